@@ -10,6 +10,7 @@
 
 mod answers;
 mod attempts;
+mod backlog;
 pub(crate) mod bases;
 mod concern;
 pub(crate) mod confirmations;
@@ -23,15 +24,18 @@ mod interest;
 mod line;
 mod mailer;
 mod marks;
+mod missing;
 mod origin;
 mod plan;
 mod preview;
 mod progress;
 pub(crate) mod reach;
+pub(crate) mod readiness;
 mod receipts;
 mod refresh_tokens;
 mod restored;
 mod revision;
+mod rooms;
 mod row;
 mod rows;
 pub(crate) mod skipped;
@@ -50,6 +54,7 @@ use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 pub(crate) use fasti_replication::notice::systems::name_of;
 use fasti_replication::replica::Replica;
+use jiff::civil::Date;
 
 use self::current::Current;
 pub use self::delivered::confirmed_deliveries;
@@ -118,6 +123,10 @@ pub(crate) struct Outbox {
     review_after: Option<String>,
     /// The events whose delivery or import ended in this step.
     exchanged: BTreeSet<(SubscriptionId, String)>,
+    /// The subscriptions that got another recipient in this step.
+    redirected: BTreeSet<SubscriptionId>,
+    /// The day on which [`Outbox::follow_rooms`] last checked all meetings.
+    rooms_checked_on: Option<Date>,
 }
 
 impl Outbox {
@@ -130,6 +139,8 @@ impl Outbox {
         let (pages, disk) = (Pages::new(Arc::clone(disk)), &**disk);
         let mut outbox = Self {
             review_after: None,
+            redirected: BTreeSet::new(),
+            rooms_checked_on: None,
             exchanged: BTreeSet::new(),
             rechecks: BTreeSet::new(),
             pages,
@@ -196,6 +207,10 @@ impl Outbox {
         // What others hear of systems says how far it goes.
         self.news |= !appended.is_empty();
         self.take_changes(cx, appended, redisplayed, entries);
+        self.follow_rooms(cx, appended);
+        for id in std::mem::take(&mut self.redirected) {
+            self.forget_recipient(cx, id);
+        }
         if self.review_after.is_none() && self.watch_due.is_some_and(|due| due <= now.monotonic) {
             self.look_again(cx);
         }

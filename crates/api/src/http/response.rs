@@ -192,6 +192,7 @@ headers! {
     Pending = "Fasti-Pending", "`true` if the event is approved, so that the change awaits approval.";
     Warning = "Fasti-Warning", "The warnings of a response that has no member for them, in ASCII.";
     EffectList = "Fasti-Effects", "The effects on a policy, in ASCII and separated by semicolons. A dry run has the whole list.";
+    DroppedDeliveries = "Fasti-Dropped-Deliveries", "The number of pending and dead deliveries that are no longer sent.";
     DocumentUrl = "Fasti-Document", "The document's `automerge:` URL.";
     Disposition = "Content-Disposition", "Makes browsers save the file under its name.";
     Length = "Content-Length", "The size in bytes.";

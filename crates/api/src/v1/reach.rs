@@ -5,9 +5,11 @@ use fasti_core::command::{
     AwaitsApproval, DeadSystems, NodeSummary, Reach, ReachView, SkippedSystem, SkippedSystems,
     SystemStatus,
 };
+use fasti_core::internal::{MissingSystem, MissingSystems};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::subscriptions::counts::replay_command;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
@@ -24,6 +26,18 @@ pub(super) struct PolicyReach {
     /// The systems that are not sent the policy, because they are registered at an office outside its audience. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     skipped: Vec<SkippedSystem>,
+    /// The systems that should have the policy, and need a replay to get it. They count in no total. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    missing: Vec<SystemToReplay>,
+}
+
+/// A system that is missing a policy.
+#[derive(Serialize, JsonSchema)]
+struct SystemToReplay {
+    #[serde(flatten)]
+    system: MissingSystem,
+    /// The command to run at the system's office.
+    remedy: String,
 }
 
 /// A system with a dead delivery.
@@ -64,5 +78,9 @@ pub(super) async fn read(
         }
     }
     let skipped = app.handle.ask(SkippedSystems { uid: view.uid.clone() }).await?;
-    Ok(PolicyReach { view, awaits_approval, dead, skipped })
+    let missing = app.handle.ask(MissingSystems { uid: view.uid.clone() }).await?;
+    let missing = missing
+        .into_iter()
+        .map(|system| SystemToReplay { remedy: replay_command(&system.system), system });
+    Ok(PolicyReach { view, awaits_approval, dead, skipped, missing: missing.collect() })
 }

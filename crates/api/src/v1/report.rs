@@ -6,6 +6,7 @@ mod csv;
 mod evidence;
 mod hindsight;
 mod html;
+mod live;
 mod overview;
 mod progress;
 mod schedule;
@@ -29,6 +30,7 @@ use serde::Deserialize;
 use self::assembly::whole;
 use self::csv::csv;
 use self::html::{CSP, html};
+use self::live::Live;
 pub(crate) use self::overview::{OVERVIEW, overview};
 use self::schedule::{Days, Selection};
 pub use self::text::{dated_text, text};
@@ -181,12 +183,25 @@ pub(crate) async fn report(
         None => None,
     };
     let report = whole(&app, ReportQuery { policy, as_of, after: None }, on).await?;
-    let systems = app.handle.status().await?.systems;
-    let offices_with_systems = systems.iter().map(|system| system.office).collect();
-    let selection = Selection { days, offices_with_systems };
+    let mut live = Live::of_offices(&app).await?;
+    let has_schedule = asked.schedule || matches!(asked.format, Some(Format::Html));
+    if has_schedule && is_present(&app, &report.report.as_of, days.as_ref()).await? {
+        live.read_policies(&app, &report.report).await?;
+    }
+    let selection = Selection { days, live };
     let rendering = move || render(&report, &asked, &selection);
     let report = app.handle.aside(rendering).await??;
     Ok((Some(audit::did("exported a report")), report))
+}
+
+/// Whether a schedule is as of now, and has a day that is not over.
+async fn is_present(app: &AppState, as_of: &AsOf, days: Option<&Days>) -> Result<bool, Problem> {
+    if *as_of != AsOf::Now {
+        return Ok(false);
+    }
+    let Some(days) = days else { return Ok(true) };
+    let today = app.handle.ask(PolicySettings).await?.today;
+    Ok(today.parse().is_ok_and(|today: Date| today <= *days.end()))
 }
 
 /// The day whose titles and sign-offs a schedule has: the one that is nearest to the report's own.

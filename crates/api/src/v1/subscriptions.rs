@@ -1,5 +1,6 @@
 //! Manages the subscriptions of external systems.
 
+pub(super) mod counts;
 pub(super) mod filter;
 mod kind;
 mod ownership;
@@ -30,6 +31,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+use self::counts::{EventCount, MissingPolicies};
 use self::filter::FilterNames;
 use self::kind::Kind;
 pub(crate) use self::preview::{PREVIEW, preview};
@@ -39,7 +41,7 @@ use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::{Problem, invalid};
-use crate::http::response::{Accepted, Created, NoContent};
+use crate::http::response::{Accepted, Created, DroppedDeliveries, NoContent};
 use crate::state::AppState;
 use crate::v1::idempotency::Idempotent;
 
@@ -137,6 +139,10 @@ pub(crate) struct Subscription {
     /// After creation or an edit: the filter's values that match nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// After creation, or an edit of the target or filter. Absent if no policy is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MissingPolicies")]
+    missing: Option<MissingPolicies>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -156,7 +162,7 @@ pub(crate) struct ReplayBody {
     /// Send a cancellation of `uid`, which this node must not have. For an event that was lost in a restore.
     #[serde(default)]
     cancel_unknown: bool,
-    /// Replay every event changed since this day or RFC 3339 time, or since the `beginning`.
+    /// Replay every event that changed or was delivered since this day or RFC 3339 time, or since the `beginning`.
     since: Option<String>,
     /// Only failed deliveries from this day or time on.
     from: Option<String>,
@@ -168,6 +174,10 @@ pub(crate) struct ReplayBody {
 pub(crate) struct ReplayResult {
     /// The number of deliveries queued immediately. With `since`, they are queued gradually instead.
     replayed: u64,
+    /// With `since`: the events that the replay sends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "EventCount")]
+    events: Option<EventCount>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -241,6 +251,7 @@ async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscriptio
         secret: None,
         old_secret_until: None,
         warnings: Vec::new(),
+        missing: None,
     })
 }
 
@@ -271,7 +282,11 @@ pub(crate) async fn add(
     ownership::check(&app, &stored.target)?;
     app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
-    Ok((done, Created(Json(Subscription { secret: text, warnings, ..shown(&app, view).await? }))))
+    let missing = counts::missing(&app, &view).await?;
+    Ok((
+        done,
+        Created(Json(Subscription { secret: text, warnings, missing, ..shown(&app, view).await? })),
+    ))
 }
 
 async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription, Problem> {
@@ -527,6 +542,7 @@ pub(crate) async fn edit(
         warnings.push(NEW_VERSION.into());
     }
     let sets_target = target.is_some();
+    let may_miss_policies = sets_target || filter != before.filter;
     let edit = SubscriptionEdit {
         name: asked.name,
         target,
@@ -538,7 +554,8 @@ pub(crate) async fn edit(
     if sets_target {
         app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     }
-    Ok((done, Json(Subscription { warnings, ..shown(&app, view).await? })))
+    let missing = if may_miss_policies { counts::missing(&app, &view).await? } else { None };
+    Ok((done, Json(Subscription { warnings, missing, ..shown(&app, view).await? })))
 }
 
 pub(crate) const REMOVE: Doc =
@@ -546,10 +563,14 @@ pub(crate) const REMOVE: Doc =
         .path(NAME)
         .errors(&[404]);
 
-pub(crate) async fn remove(app: AppState, Id(system): Id) -> Result<NoContent, Problem> {
+pub(crate) async fn remove(
+    app: AppState,
+    Id(system): Id,
+) -> Result<(DroppedDeliveries, NoContent), Problem> {
     let system = ownership::managed(&app, system).await?;
+    let view = find(&app, system.clone()).await?;
     app.handle.ask(Unsubscribe { system }).await?;
-    Ok(NoContent)
+    Ok((DroppedDeliveries((view.pending + view.dead).into()), NoContent))
 }
 
 pub(crate) const ROTATE: Doc = Doc::new("rotateSecret", "Rotate a subscription's signing secret")
@@ -659,7 +680,7 @@ pub(crate) async fn replay(
     let what = match (uid, since) {
         (Some(uid), None) if cancel_unknown => {
             let replayed = app.handle.ask(command::CancelUnknown { system, uid }).await?;
-            return Ok(Accepted(Json(ReplayResult { replayed })));
+            return Ok(Accepted(Json(ReplayResult { replayed, events: None })));
         }
         (None, _) if cancel_unknown => return Err(invalid("uid", "name the event to cancel")),
         (Some(uid), None) => Replayed::Event(uid),
@@ -672,8 +693,12 @@ pub(crate) async fn replay(
         }
         (Some(_), Some(_)) => return Err(invalid("since", "omit it to replay one event")),
     };
-    let count = app.handle.ask(Replay { system, what }).await?;
-    Ok(Accepted(Json(ReplayResult { replayed: count })))
+    let replayed = app.handle.ask(Replay { system: system.clone(), what: what.clone() }).await?;
+    let events = match what {
+        Replayed::Since(since) => Some(counts::replayed(&app, &system, since).await?),
+        Replayed::Event(_) | Replayed::Dead { .. } => None,
+    };
+    Ok(Accepted(Json(ReplayResult { replayed, events })))
 }
 
 pub(crate) const RESOLVE: Doc =

@@ -39,6 +39,10 @@ use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
 pub use crate::model::bookings::RoomClashes;
 pub use crate::model::cards::{CardChoice, CardDays, CardTime, ConflictCard, ConflictCards};
 pub use crate::model::collisions::{Collision, CollisionKind, CollisionQuery, PendingCollisions};
+use crate::model::deliveries::{
+    CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
+    PolicyReadiness,
+};
 pub use crate::model::deliveries::{SkippedSystem, SkippedSystems};
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
@@ -325,6 +329,10 @@ commands! {
     Access(AccessStatus) for CheckAccess;
     DeadSystems(Vec<String>) for DeadSystems;
     SkippedSystems(Vec<SkippedSystem>) for SkippedSystems;
+    MissingSystems(Vec<MissingSystem>) for MissingSystems;
+    /// In the order of the request.
+    Readiness(Vec<PolicyReadiness>) for CheckReadiness;
+    PartialCount(PartialCount) for CountMissing, CountReplay;
     AwaitsApproval(bool) for AwaitsApproval;
     /// Unix milliseconds, for the edits that state a time.
     AuthorTimes(std::collections::BTreeMap<fasti_base::ids::EntryHash, i64>) for AuthorTimes;

@@ -1,6 +1,6 @@
 //! Requests that manage subscriptions and their deliveries, and their responses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
 use fasti_base::ids::{EntryHash, OfficeId};
@@ -76,6 +76,32 @@ requests! {
     SkippedSystems {
         /// The policy's event.
         uid: String,
+    } for Anyone, query = true;
+    /// The systems that should have a policy, and need a replay to get it.
+    MissingSystems {
+        /// The policy's event.
+        uid: String,
+    } for Anyone, query = true;
+    /// The present state of policies' systems and rooms.
+    CheckReadiness {
+        /// The policies' events. Writes wait for the response, so ask for a few dozen at a time.
+        uids: Vec<String>,
+    } for Anyone, query = true;
+    /// Count the policies that bind this office, and that a subscription selects but is not sent.
+    CountMissing {
+        /// The subscription's name or ID.
+        system: String,
+        /// Only policies with a greater UID.
+        after: String,
+    } for Anyone, query = true;
+    /// Count the events that a replay since a time sends.
+    CountReplay {
+        /// The subscription's name or ID.
+        system: String,
+        /// As in [`Replayed::Since`].
+        since: i64,
+        /// Only events with a greater UID.
+        after: String,
     } for Anyone, query = true;
     /// Deliver again.
     Replay(Replay) for Anyone;
@@ -330,8 +356,7 @@ pub enum Replayed {
         /// The exclusive end.
         to: i64,
     },
-    /// All matching events that changed since this time (Unix milliseconds, by their authors' clocks), confirmed or
-    /// not.
+    /// All matching events that changed or were delivered since this time (Unix milliseconds), confirmed or not.
     Since(i64),
 }
 
@@ -405,6 +430,44 @@ pub struct SkippedSystem {
     pub office_name: String,
     /// The system's name.
     pub system: String,
+}
+
+/// A system that should have a policy, but whose subscription, URL or filter is newer than the policy's last change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MissingSystem {
+    /// The public key of the office at whose node it is registered.
+    pub office: OfficeId,
+    /// That office's name.
+    pub office_name: String,
+    /// The system's name.
+    pub system: String,
+    /// False for another office's system. Only that office knows whether it got the policy anyway.
+    pub certain: bool,
+}
+
+/// The present state of a policy's systems and room.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PolicyReadiness {
+    /// The offices with a system whose filter selects the policy. They can be outside its audience.
+    pub subscribed: BTreeSet<OfficeId>,
+    /// Those with a system that awaits a delivery of the policy, or needs a replay.
+    pub behind: BTreeSet<OfficeId>,
+    /// The systems that need a replay.
+    pub missing: Vec<MissingSystem>,
+    /// Whether its meeting lacks its room today or later.
+    pub lacks_room: bool,
+}
+
+/// A count over one batch of events.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PartialCount {
+    /// The number of matching events in the batch.
+    pub count: u64,
+    /// The UID after which the next batch starts. `None` at the end.
+    pub next: Option<String>,
 }
 
 /// The status of a policy at one office.

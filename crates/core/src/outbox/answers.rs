@@ -17,10 +17,9 @@ use super::{
 };
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
+use crate::model::systems::narrowing::has_other_recipient;
 use crate::model::systems::subscription::filter_with_defaults;
-use crate::model::systems::subscription::{
-    self, Backlog, NewSubscription, Pause, SubscriptionEdit, Target,
-};
+use crate::model::systems::subscription::{self, NewSubscription, Pause, SubscriptionEdit, Target};
 use crate::model::{
     Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, Replay, Replayed, SubscriptionView,
 };
@@ -36,7 +35,7 @@ const PAGE_MAX: usize = 1000;
 
 impl Outbox {
     /// By its name, or its id.
-    fn find(&self, system: &str) -> Result<SubscriptionId, CommandError> {
+    pub(super) fn find(&self, system: &str) -> Result<SubscriptionId, CommandError> {
         let is_it = |it: &&Subscription| it.name == system || it.id.to_string() == system;
         let mut all = self.lines.values().map(|it| &*it.subscription);
         let found = all.find(is_it).map(|it| it.id);
@@ -122,7 +121,7 @@ impl Outbox {
         };
         let has_new_view = mode(&target) != mode(&before.target);
         if has_new_view || filter != before.filter {
-            progress::FILTERED_SINCE.set(&mut self.pages, id, &now.wall);
+            progress::COVERED_SINCE.set(&mut self.pages, id, &now.wall);
         }
         if has_new_view
             || filter.approved != before.filter.approved
@@ -132,6 +131,9 @@ impl Outbox {
             for uid in Vec::from_iter(self.lines[&id].slots.keys().cloned()) {
                 self.renew(id, &uid, now);
             }
+        }
+        if has_other_recipient(&before.target, &target) {
+            self.redirected.insert(id);
         }
         if target != before.target {
             self.set_failed_test(id, None);
@@ -271,18 +273,7 @@ impl Outbox {
                 Ok(count)
             }
             Replayed::Since(since) => {
-                self.change(id, |it| {
-                    // What was asked for before, and not looked at yet, is still wanted.
-                    let before = it.backlog.as_ref().map_or(since, |before| before.since);
-                    it.backlog = Some(Backlog { after: String::new(), since: since.min(before) });
-                    it.since = it.since.min(since);
-                });
-                if let Some(before) = progress::FILTERED_SINCE.get(&self.pages, id) {
-                    progress::FILTERED_SINCE.set(&mut self.pages, id, &before.min(since));
-                }
-                if resends {
-                    progress::MAIL_REPLAY.set(&mut self.pages, id, &self.version);
-                }
+                self.begin_replay(id, since);
                 Ok(0)
             }
         }

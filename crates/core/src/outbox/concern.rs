@@ -12,7 +12,7 @@ use super::current::Current;
 use super::finality;
 use super::interest::Interest;
 use crate::model::systems::Target;
-use crate::model::systems::{DeliveryState, System};
+use crate::model::systems::{DeliveryState, Filter, System};
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
@@ -23,7 +23,7 @@ pub(super) struct Concern<'a> {
     pub(super) entry: Index,
     /// The event, and a policy's meeting and deadlines.
     pub(super) uids: Vec<String>,
-    current: Current<'a>,
+    pub(super) current: Current<'a>,
     /// Mail is not sent for an event in the past.
     is_over: bool,
 }
@@ -32,9 +32,17 @@ pub(super) struct Concern<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Coverage {
     None,
+    /// Its filter selects the event, but it subscribed after the last matching change.
+    Missed,
     /// It has the newest version only if that existed when it was sent an earlier change.
     Earlier,
     Newest,
+}
+
+impl Coverage {
+    pub(super) fn is_sent(self) -> bool {
+        matches!(self, Self::Earlier | Self::Newest)
+    }
 }
 
 impl<'a> Concern<'a> {
@@ -87,28 +95,49 @@ impl<'a> Concern<'a> {
 
     /// The version that a system is sent if its office is in the audience.
     pub(super) fn coverage(&self, system: &System) -> Coverage {
-        let (current, filter, log) = (&self.current, &system.filter, self.current.log);
+        let current = &self.current;
+        let filter = &system.filter;
         let interest = Interest::anywhere(filter);
+        let is_past_mail = is_mail(system) && self.is_over;
         if current.is_unadopted(interest)
             || system.mails_attendees_since().is_some()
-            || is_mail(system) && self.is_over
+            || is_past_mail
         {
             return Coverage::None;
         }
-        let changed = current.changed_at(filter);
-        if changed >= system.since && current.matches(filter) {
+
+        let selects_newest = current.matches(filter);
+        if selects_newest && self.last_sent_at(filter) >= system.since {
             return Coverage::Newest;
         }
-        if !current.tracks_history(filter) {
-            return Coverage::None;
-        }
-        match current.transitions(interest).map(|found| log.graph().node(found.at).time).max() {
-            Some(time) if time < system.since => Coverage::None,
+
+        match self.last_transition_at(interest) {
+            Some(time) if time < system.since => Coverage::Missed,
             // Edits of one step are delivered together.
-            Some(time) if time == changed => Coverage::Newest,
+            Some(time) if time == current.changed_at(filter) => Coverage::Newest,
             Some(_) => Coverage::Earlier,
+            None if selects_newest => Coverage::Missed,
             None => Coverage::None,
         }
+    }
+
+    /// The time of the last entry that sends the event to a system that does not have it yet.
+    fn last_sent_at(&self, filter: &Filter) -> i64 {
+        let current = &self.current;
+        match decided_at(current) {
+            // A pending change sends nothing to a system that takes only approved versions.
+            Some(decided) if filter.approved && !current.repeats_approved_version() => decided,
+            _ => changed_or_decided_at(current, filter),
+        }
+    }
+
+    /// The time of the last change that a filter of types or offices selects.
+    fn last_transition_at(&self, interest: Interest<'_>) -> Option<i64> {
+        if !self.current.tracks_history(interest.filter) {
+            return None;
+        }
+        let graph = self.current.log.graph();
+        self.current.transitions(interest).map(|found| graph.node(found.at).time).max()
     }
 
     /// Whether an office has signed that one of its systems accepted the last edits.
@@ -123,6 +152,23 @@ impl<'a> Concern<'a> {
     }
 }
 
-fn is_mail(system: &System) -> bool {
+/// The time of an event's last change or decision, by its author's clock.
+pub(super) fn changed_or_decided_at(current: &Current<'_>, filter: &Filter) -> i64 {
+    let changed = current.changed_at(filter);
+    decided_at(current).map_or(changed, |decided| decided.max(changed))
+}
+
+fn decided_at(current: &Current<'_>) -> Option<i64> {
+    Some(current.log.graph().node(current.last_decision()?).time)
+}
+
+/// False for a target that is only read, a room's calendar, and invitation mail.
+pub(super) fn gets_policies(system: &System) -> bool {
+    system.since < i64::MAX
+        && system.filter.room.is_none()
+        && system.mails_attendees_since().is_none()
+}
+
+pub(super) fn is_mail(system: &System) -> bool {
     Target { url: format!("{}:", system.scheme()), options: String::new() }.is_mail()
 }

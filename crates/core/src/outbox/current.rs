@@ -34,7 +34,7 @@ use crate::state::present::{
     Access, Audience, Presented, VersionKind, Versions, present, tombstone,
 };
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{conflicts, effective, history, meetings};
+use crate::state::rules::{conflicts, effective, history, meetings, room_status};
 
 /// An event's current state, for any subscription.
 pub(super) struct Current<'a> {
@@ -189,7 +189,7 @@ impl<'a> Current<'a> {
     }
 
     /// A publication that changes no field needs no approval, so its type and office apply to the approved version too.
-    fn repeats_approved_version(&self) -> bool {
+    pub(super) fn repeats_approved_version(&self) -> bool {
         self.is_approved_as_is() && self.is_retyped()
     }
 
@@ -590,6 +590,15 @@ impl<'a> Current<'a> {
         } else {
             self.finality
         }
+    }
+
+    /// Whether a policy's delivery says that its meeting lacks its room. Calendars get a label on the meeting instead.
+    pub(super) fn reports_missing_room(&self, interest: Interest<'_>) -> bool {
+        if self.own_record().is_none() || interest.is_calendar {
+            return false;
+        }
+        room_status::meeting_lacks_room(self.log, self.calendars, &self.uid)
+            && !self.is_ended(interest)
     }
 
     pub(super) fn is_policy(&self) -> bool {

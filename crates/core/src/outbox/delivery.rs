@@ -88,7 +88,7 @@ pub(super) fn build(
         approval: current.review().map(|view| summary(view, view.changed)),
         payload,
         event,
-        conflict: current.has_conflict(),
+        conflict: current.has_conflict() || current.reports_missing_room(interest),
         has_rival_edits: conflicts::has_rival_edits(log, calendars, uid),
         base: None,
         is_erased: false,

@@ -127,6 +127,15 @@ impl Line {
         }
     }
 
+    /// Makes the attempts in flight confirm nothing, so that each is repeated when it ends.
+    pub(super) fn abandon_attempts(&mut self) {
+        for flight in self.slots.values_mut().filter_map(|slot| slot.flying.as_mut()) {
+            flight.covers = 0;
+            flight.cursor = None;
+            flight.holding = None;
+        }
+    }
+
     /// Forgets past failures, so that no delivery waits for its next attempt.
     pub(super) fn retry_now(&mut self, now: Now) {
         self.breaker.succeeded();

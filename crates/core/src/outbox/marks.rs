@@ -10,15 +10,16 @@ use fasti_events::place::is_calendar;
 use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
 
+use super::concern::changed_or_decided_at;
 use super::current::Current;
 use super::desired::{Desired, desired};
 use super::finality::{self, Finality};
 use super::line::{Flight, Line};
 use super::plan::{Input, Known, Presence, Queue, is_news, plan};
 use super::row::{Row, key};
-use super::{BACKLOG_STEP, Outbox, StepContext, WATCH_PAUSE, origin, progress, restored, revision};
+use super::{Outbox, StepContext, WATCH_PAUSE, origin, progress, restored, revision};
 use crate::model::Appended;
-use crate::model::systems::{Backlog, DeliveryState, Format, Owed, Subscription, SubscriptionId};
+use crate::model::systems::{DeliveryState, Format, Owed, Subscription, SubscriptionId};
 use crate::state::rules::history;
 
 impl Outbox {
@@ -102,28 +103,6 @@ impl Outbox {
         states.into_iter().map(move |(uid, state)| Current::of(cx.log, cx.calendars, &uid, state))
     }
 
-    /// Makes some more of the events that were there before the subscription owed.
-    pub(super) fn take_backlogs(&mut self, cx: StepContext<'_>) {
-        for id in self.ids(Line::wants_backlog) {
-            let Some(backlog) = self.lines[&id].subscription.backlog.clone() else { continue };
-            let resends = progress::MAIL_REPLAY.get(&self.pages, id).is_some();
-            let uids = cx.calendars.projection().events_after(&backlog.after, BACKLOG_STEP);
-            for current in self.as_told(cx, &uids) {
-                let (uid, line) = (&current.uid, &self.lines[&id]);
-                if (resends || !line.slots.contains_key(uid))
-                    && self.select(line, &current, Some(backlog.since)).is_some()
-                {
-                    self.owe(id, &current, backlog.since, cx.now);
-                    if resends {
-                        self.mark_mail_replay(id, uid);
-                    }
-                }
-            }
-            let backlog = uids.into_iter().next_back().map(|after| Backlog { after, ..backlog });
-            self.change(id, |subscription| subscription.backlog = backlog);
-        }
-    }
-
     /// Reads everything that a plan needs.
     pub(super) fn input<'a>(&self, line: &'a Line, desired: &Desired<'a>) -> Input<'a> {
         let (pages, id, uid) = (&self.pages, line.subscription.id, &desired.current.uid);
@@ -155,7 +134,9 @@ impl Outbox {
         current: &Current<'_>,
         since: Option<i64>,
     ) -> Option<&'static str> {
-        if since.is_some_and(|since| current.changed_at(&line.subscription.filter) < since) {
+        if since
+            .is_some_and(|since| changed_or_decided_at(current, &line.subscription.filter) < since)
+        {
             return None;
         }
         let desired = desired(&line.subscription, current);
@@ -180,7 +161,7 @@ impl Outbox {
     }
 
     /// Queues an event if a system's copy is outdated. Returns whether it did.
-    fn compare(
+    pub(super) fn compare(
         &mut self,
         id: SubscriptionId,
         current: &Current<'_>,
@@ -245,7 +226,7 @@ impl Outbox {
             for id in self.ids(|line| {
                 line.slots.contains_key(uid)
                     && !line.slots.contains_key(&part)
-                    && Row::load(&self.pages, line.subscription.id, &part).confirmed.is_none()
+                    && self.may_lack(line.subscription.id, &part)
                     && self.select(line, &current, None).is_some()
             }) {
                 self.owe(id, &current, i64::MIN, now);

@@ -19,8 +19,10 @@ pub(super) const START: Progress<Index> = Progress("c", PhantomData);
 pub(super) const UPGRADED: Progress<Index> = Progress("o", PhantomData);
 /// Set by a requested replay of all mail. A subscription's first backlog, and the first after a restore, are no replays.
 pub(super) const MAIL_REPLAY: Progress<u64> = Progress("p", PhantomData);
-/// The time since which the present filter has applied.
-pub(super) const FILTERED_SINCE: Progress<i64> = Progress("s", PhantomData);
+/// Set by a requested replay since a time. Every later backlog is a replay too.
+pub(super) const REPLAYED: Progress<bool> = Progress("y", PhantomData);
+/// The time since which changes have gone through the present filter to the present recipient.
+pub(super) const COVERED_SINCE: Progress<i64> = Progress("s", PhantomData);
 /// See [`receipts_since`].
 pub(super) const RECEIPTS_SINCE: Progress<i64> = Progress("t", PhantomData);
 /// The range of entries that the node fetched after a restore. The end is [`Index::MAX`] until it has caught up.

@@ -9,9 +9,13 @@ use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::Role;
 
-use super::concern::{Concern, Coverage};
+use super::concern::{Concern, Coverage, gets_policies};
+use super::missing::Possession;
+use super::{Outbox, StepContext};
 use crate::model::systems::{System, Systems};
-use crate::model::{OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView};
+use crate::model::{
+    MissingSystem, OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView,
+};
 use crate::outbox;
 use crate::query::viewer::Context;
 use crate::query::views::{systems::said, title};
@@ -56,7 +60,12 @@ pub(crate) fn unconfirmed(
 }
 
 /// Who holds an event as it stands here, and who confirmed it.
-pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<ReachView> {
+pub(crate) fn reach(
+    cx: Context<'_>,
+    gossip: &Gossip,
+    outbox: &Outbox,
+    uid: &str,
+) -> Option<ReachView> {
     let Context { log, calendars, actor, now: wall } = cx;
     let concern = Concern::of(log, calendars, uid, wall)?;
     let (graph, entry, causes) = (log.graph(), concern.entry, concern.causes());
@@ -73,27 +82,11 @@ pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<Reach
         let holds = keys.contains(&own)
             || wrote
             || acknowledged.is_some_and(|it| covers(&it.heads, &[entry]));
-        let (status, is_skipped) = (latest_systems(gossip, office), concern.skips(office));
-        let heard = status.as_ref().is_some_and(|it| covers(&it.heads, &causes));
-        let all = || status.iter().flat_map(|status| &status.systems);
-        let coverages: Vec<Coverage> = all()
-            .map(|system| if is_skipped { Coverage::None } else { concern.coverage(system) })
-            .collect();
-        // A receipt does not say which system confirmed.
-        let candidates = coverages.iter().filter(|coverage| **coverage != Coverage::None).count();
-        let mut systems = Vec::new();
-        for (system, coverage) in all().zip(coverages) {
-            let reach = system_reach(system, heard, &concern.uids);
-            let is_listed = match (coverage, reach.status) {
-                (Coverage::Newest, _) | (_, SystemStatus::Pending) => true,
-                (Coverage::None, _) => false,
-                (Coverage::Earlier, SystemStatus::Unknown) => true,
-                (Coverage::Earlier, SystemStatus::Confirmed) => {
-                    candidates == 1 && concern.has_receipt(office)
-                }
-            };
-            systems.extend(is_listed.then_some(reach));
-        }
+        let status = latest_systems(gossip, office);
+        let systems = status.as_ref().map_or_else(Vec::new, |status| {
+            let has_heard = covers(&status.heads, &causes);
+            systems_of(&concern, outbox, office, status, has_heard).listed
+        });
         offices.push(OfficeReach {
             office: *office,
             name: member.name.clone(),
@@ -113,6 +106,101 @@ pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<Reach
         systems: all().count() as u64,
         offices,
     })
+}
+
+/// The systems of all offices that should have a policy, and are not sent it.
+pub(crate) fn missing(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Vec<MissingSystem> {
+    let Some(concern) = Concern::of(cx.log, cx.calendars, uid, cx.now.wall) else {
+        return Vec::new();
+    };
+
+    let mut missing = Vec::new();
+    for (office, _) in cx.log.roster().members_in_use() {
+        // This office's own notice can be a second old, and lack a system that was just added.
+        let status = match cx.log.is_own_key(office) {
+            true => Some(outbox.systems(cx.log)),
+            false => latest_systems(cx.gossip, office),
+        };
+        let Some(status) = status else { continue };
+        missing.extend(systems_of(&concern, outbox, office, &status, true).missing);
+    }
+    missing
+}
+
+/// The systems of one office whose filters select an event.
+#[derive(Default)]
+pub(super) struct OfficeSystems {
+    /// Those that are sent it.
+    pub(super) listed: Vec<SystemReach>,
+    /// Those that need a replay.
+    pub(super) missing: Vec<MissingSystem>,
+}
+
+/// `has_heard` says whether the office had the event's last change when it reported `status`.
+pub(super) fn systems_of(
+    concern: &Concern<'_>,
+    outbox: &Outbox,
+    office: &OfficeId,
+    status: &Systems,
+    has_heard: bool,
+) -> OfficeSystems {
+    let is_skipped = concern.skips(office);
+    let coverages = Vec::from_iter(status.systems.iter().map(|system| match is_skipped {
+        true => Coverage::None,
+        false => concern.coverage(system),
+    }));
+    // A receipt does not say which system confirmed.
+    let has_one_recipient = coverages.iter().filter(|coverage| coverage.is_sent()).count() == 1;
+
+    let mut systems = OfficeSystems::default();
+    for (system, coverage) in status.systems.iter().zip(coverages) {
+        let reach = system_reach(system, has_heard, &concern.uids);
+        match (coverage, reach.status) {
+            (Coverage::Newest, _)
+            | (_, SystemStatus::Pending)
+            | (Coverage::Earlier, SystemStatus::Unknown) => {
+                systems.listed.push(reach);
+            }
+            (Coverage::Earlier, _) if has_one_recipient && concern.has_receipt(office) => {
+                systems.listed.push(reach);
+            }
+            (Coverage::Missed, _) if concern.current.has_versions() && gets_policies(system) => {
+                systems.add_latecomer(concern, outbox, office, reach);
+            }
+            (Coverage::None | Coverage::Missed | Coverage::Earlier, _) => {}
+        }
+    }
+    systems
+}
+
+impl OfficeSystems {
+    /// Adds a system that subscribed after the policy's last change. Only its own office knows if it got the policy anyway,
+    /// as by a replay of that one event.
+    fn add_latecomer(
+        &mut self,
+        concern: &Concern<'_>,
+        outbox: &Outbox,
+        office: &OfficeId,
+        reach: SystemReach,
+    ) {
+        let log = concern.current.log;
+        let is_own = log.is_own_key(office);
+        let possession = match is_own {
+            true => outbox.possession(&reach.name, &concern.current),
+            false => Possession::Missing,
+        };
+
+        match possession {
+            Possession::Sent(status) => self.listed.push(SystemReach { status, ..reach }),
+            Possession::Missing => self.missing.push(MissingSystem {
+                office: *office,
+                office_name: log.name_of(office),
+                system: reach.name,
+                certain: is_own,
+            }),
+            Possession::Unwanted => {}
+        }
+    }
 }
 
 /// An office's systems, from its reply to a poll or else from its notice.

@@ -132,5 +132,8 @@ pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
     {
         decision += &format!(" amended {day}");
     }
+    if current.reports_missing_room(interest) {
+        decision += " without room";
+    }
     Ruling { status, decision }
 }

@@ -72,7 +72,7 @@ pub(super) struct Holding {
 pub(super) struct Ruling {
     /// The payload's `fasti:status`.
     pub(super) status: Option<Standing>,
-    /// Describes a withdrawal, a rejection, a supersession, or the amendment that applies. Empty without one.
+    /// Describes a withdrawal, a rejection, a supersession, the amendment that applies, or a missing room. Empty without one.
     pub(super) decision: String,
 }
 

@@ -4,7 +4,7 @@ use fasti_base::ids::OfficeId;
 use fasti_policy::timeline::Timeline;
 use fasti_replication::statement::Role;
 
-use super::concern::{Concern, Coverage};
+use super::concern::{Concern, gets_policies};
 use super::reach::latest_systems;
 use super::{Outbox, StepContext};
 use crate::model::SkippedSystem;
@@ -63,15 +63,8 @@ fn systems_at(cx: StepContext<'_>, office: &OfficeId) -> Vec<System> {
 
 /// The names of the systems whose filters select the policy.
 fn interested(concern: &Concern<'_>, systems: Vec<System>) -> impl Iterator<Item = String> {
-    let selected = systems.into_iter().filter(|system| concern.coverage(system) != Coverage::None);
+    let selected = systems.into_iter().filter(|system| concern.coverage(system).is_sent());
     selected.map(|system| system.name)
-}
-
-/// False for a target that is only read, a room's calendar, and invitation mail.
-fn gets_policies(system: &System) -> bool {
-    system.since < i64::MAX
-        && system.filter.room.is_none()
-        && system.mails_attendees_since().is_none()
 }
 
 /// `None` if there are no names.

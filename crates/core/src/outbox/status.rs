@@ -25,7 +25,7 @@ impl Line {
         }
     }
 
-    fn status(&self, pages: &Pages) -> System {
+    pub(super) fn status(&self, pages: &Pages) -> System {
         let it = &self.subscription;
         let backlog = u64::from(it.backlog.is_some());
         let mut unconfirmed: Vec<(i64, &String)> =
@@ -43,7 +43,7 @@ impl Line {
             since: match it.target.is_import_only() {
                 true => i64::MAX,
                 false => {
-                    it.since.max(progress::FILTERED_SINCE.get(pages, it.id).unwrap_or(it.since))
+                    it.since.max(progress::COVERED_SINCE.get(pages, it.id).unwrap_or(it.since))
                 }
             },
             state: self.state(),

@@ -318,7 +318,10 @@ fn a_system_begins_where_it_wants() {
     assert_eq!(one[0].delivery.uid, "policy-P007");
     replay(&mut world, denver, "now", Replayed::Since(middle));
     let since = confirm_all(&mut world, denver);
-    assert_eq!(told(&since), [("policy-LATE", DeliveryState::Settled)]);
+    assert_eq!(
+        told(&since),
+        ["policy-LATE", "policy-P007"].map(|uid| (uid, DeliveryState::Settled))
+    );
     let unknown = Replayed::Event("nowhere".into());
     let unknown = Replay { system: "now".into(), what: unknown };
     let unknown = world.ask(denver, unknown).unwrap_err();

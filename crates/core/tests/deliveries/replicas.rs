@@ -6,8 +6,11 @@ mod discards;
 mod erasures;
 mod formats;
 mod marks;
+mod missing;
 mod proposals;
+mod replays;
 mod restores;
+mod rooms;
 mod write_backs;
 
 use fasti_core::command::{Approve, Condition, Propose, Reject, Withdraw};

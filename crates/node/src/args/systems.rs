@@ -235,7 +235,7 @@ pub struct ReplayArgs {
     /// Send a cancellation of an event that this node does not have, such as one lost in a restore
     #[arg(long, requires = "event", conflicts_with_all = ["since", "from", "to"])]
     pub cancel_unknown: bool,
-    /// Replay all events changed since a UTC date or date-time, or since the beginning, even if they were confirmed
+    /// Replay all events that changed or were delivered since a UTC date or date-time, or since the beginning, even if they were confirmed
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["from", "to"])]
     pub since: Option<Moment>,
     /// Replay only failed and dead deliveries queued at or after this time

@@ -62,19 +62,23 @@ fn each_releases_queue_is_delivered_once_and_nothing_else() {
         let all = ["CRM", "Approved", "Effective", "ERP", "Plain"];
         let systems = if release.is_first() { &all[..1] } else { &all[..] };
         for system in systems {
-            let expected = expected(&release, system);
-            assert_eq!(queued(&node, system), expected, "{system}");
+            assert_eq!(queued(&node, system), expected(&release, system), "{system}");
+        }
+        let deliver = |system: &str| {
             does(&node, &format!("system edit {system} --url {}", sink.url()));
             does(&node, &format!("system resume {system}"));
-            assert_eq!(drain(&node, system), expected.len(), "{system}");
+            assert_eq!(drain(&node, system), expected(&release, system).len(), "{system}");
             does(&node, &format!("system pause {system}"));
-        }
-        // A publication without a change has each row compared. CRM is newer than these policies.
+        };
+        deliver("CRM");
+
+        // A publication without a change has each row compared. CRM is newer than these policies, and a new URL would lack them too.
         for (id, _) in POLICIES.iter().filter(|_| !release.is_first()) {
             publish(&node, "policy_update", &json!({ "policy_id": id }));
         }
         for system in &systems[1..] {
-            assert_eq!(queued(&node, system), [""; 0], "{system}");
+            assert_eq!(queued(&node, system), expected(&release, system), "{system}");
+            deliver(system);
         }
     }
 }

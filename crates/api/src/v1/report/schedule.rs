@@ -1,11 +1,9 @@
 //! The approved schedule: one row for each adopted policy, as text or CSV. The HTML report opens with it.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
 use fasti_calendar::encoding::one_line;
-use fasti_core::OfficeId;
 use fasti_core::command::{
     AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, SignatureView,
 };
@@ -14,6 +12,7 @@ use jiff::civil::Date;
 
 use super::compliance::office_label;
 use super::hindsight;
+use super::live::Live;
 use super::progress::{Progress, has_signed_off};
 use super::wording::{Section, as_of_words, clean, day, missing, sections, signer, utc, word};
 use crate::http::csv;
@@ -48,8 +47,7 @@ pub(super) type Days = RangeInclusive<Date>;
 pub(super) struct Selection {
     /// Limits it to the policies that are in force or suspended on one of these days.
     pub(super) days: Option<Days>,
-    /// The offices that have a subscribed system now. The log does not record subscriptions.
-    pub(super) offices_with_systems: BTreeSet<OfficeId>,
+    pub(super) live: Live,
 }
 
 /// One adopted policy.
@@ -95,7 +93,9 @@ pub(super) fn text(report: &DatedReport, selection: &Selection) -> String {
     let mut out = format!("Approved schedule{period}\nas of {}\n", as_of_words(&report.report));
     if days.is_some() {
         let _ = writeln!(out, "{COUNTS_NOTE}");
-        out.push_str("later approvals and corrections count too; --as-of gives the schedule as known then\n");
+        out.push_str(
+            "later approvals and corrections count too; --as-of gives the schedule as known then\n",
+        );
     }
     out.push('\n');
     let mut lines = vec![HEADINGS.map(str::to_uppercase)];
@@ -197,6 +197,8 @@ impl<'a> Row<'a> {
             None => Vec::new(),
         };
         all_notes.extend(notes(section, compliance));
+        let uid = &section.policy.policy.uid;
+        all_notes.extend(selection.live.notes(uid));
 
         Some(Self {
             policy: &section.policy.policy.policy,
@@ -206,7 +208,7 @@ impl<'a> Row<'a> {
             standing,
             offices: office_list(compliance, &offices, standing),
             approval: version.approved.then_some(&version.by),
-            counts: Counts::of(&offices, &Progress::of(section, standing), selection),
+            counts: Counts::of(uid, &offices, &Progress::of(section, standing), &selection.live),
             notes: all_notes,
         })
     }
@@ -214,14 +216,16 @@ impl<'a> Row<'a> {
 
 impl Counts {
     fn of(
+        uid: &str,
         offices: &[(&OfficeDuties, Standing)],
         progress: &Progress,
-        selection: &Selection,
+        live: &Live,
     ) -> Self {
         let mut counts = Self { offices: offices.len(), ..Self::default() };
         for (office, _) in offices {
-            let has_confirmed = progress.confirmed.contains(&office.office);
-            let has_system = selection.offices_with_systems.contains(&office.office);
+            let has_receipt = progress.confirmed.contains(&office.office);
+            let has_confirmed = has_receipt && !live.is_behind(uid, &office.office);
+            let has_system = live.is_subscribed(uid, &office.office);
             let is_awaited = has_system && !progress.is_of_revocation;
 
             counts.received += usize::from(progress.received.contains(&office.office));

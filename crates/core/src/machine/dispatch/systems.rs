@@ -11,7 +11,8 @@ use crate::model::command::{
 };
 use crate::model::lists::ListDeliveries;
 use crate::model::systems::NewSubscription;
-use crate::outbox::{StepContext, reach, skipped};
+use crate::model::{CheckReadiness, CountMissing, CountReplay, MissingSystems};
+use crate::outbox::{StepContext, reach, readiness, skipped};
 use crate::state::rules::{meetings, policies};
 
 impl Handler<NewSubscription> for Dispatcher<'_> {
@@ -135,7 +136,7 @@ impl Handler<Reach> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Reach) -> Handled<Reach> {
         let uid = policies::find(self.log, self.calendars, &query.policy)?.uid;
         meetings::check_visible(self.log, self.calendars, actor, &uid)?;
-        reach::reach(self.context(actor), self.gossip, &uid)
+        reach::reach(self.context(actor), self.gossip, self.outbox, &uid)
             .ok_or(CommandError::UnknownPolicy(query.policy))
     }
 }
@@ -157,6 +158,31 @@ impl Handler<SkippedSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: SkippedSystems) -> Handled<SkippedSystems> {
         meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
         Ok(skipped::systems(self.step_context(), &query.uid))
+    }
+}
+
+impl Handler<MissingSystems> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: MissingSystems) -> Handled<MissingSystems> {
+        meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
+        Ok(reach::missing(self.step_context(), self.outbox, &query.uid))
+    }
+}
+
+impl Handler<CheckReadiness> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: CheckReadiness) -> Handled<CheckReadiness> {
+        Ok(readiness::of_policies(self.step_context(), self.outbox, &query.uids))
+    }
+}
+
+impl Handler<CountMissing> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: CountMissing) -> Handled<CountMissing> {
+        self.outbox.count_missing(self.step_context(), &query)
+    }
+}
+
+impl Handler<CountReplay> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: CountReplay) -> Handled<CountReplay> {
+        self.outbox.count_replay(self.step_context(), &query)
     }
 }
 

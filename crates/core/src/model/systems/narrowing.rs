@@ -1,4 +1,4 @@
-//! Decides whether an edit of a subscription takes a right from its system.
+//! Decides whether an edit of a subscription takes a right from its system, or names another system.
 
 use std::collections::BTreeSet;
 
@@ -21,6 +21,18 @@ pub(crate) fn loses_access(old: &Subscription, new: &Subscription) -> bool {
         || rights.any(|(had, has)| had && !has)
         || is_redirected(&old.target, &new.target)
         || is_narrowed(&old.filter, &new.filter)
+}
+
+/// Whether deliveries may reach another system than before. A new password does not count.
+pub(crate) fn has_other_recipient(old: &Target, new: &Target) -> bool {
+    recipient(old) != recipient(new)
+}
+
+/// The parts of a target that select its recipient.
+fn recipient(target: &Target) -> impl PartialEq + use<> {
+    let query = target.url.split_once('?').map(|(_, query)| query.to_owned());
+    let options: Value = serde_json::from_str(&target.options).unwrap_or_default();
+    (target.shown(), query, RECIPIENT_OPTIONS.map(|name| options[name].clone()))
 }
 
 fn rights(target: &Target) -> [bool; 5] {

@@ -11,6 +11,7 @@ use fasti_events::room_label::{self, TAKEN, UNBOOKED};
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::ResourceKind;
 use fasti_replication::replica::Replica;
+use jiff::civil::Date;
 use serde_json::Value;
 
 use super::bookings::{local_time, state};
@@ -42,23 +43,15 @@ pub(crate) fn notes(
     event: &Event,
     only: Option<ResourceId>,
 ) -> RoomNotes {
-    let rooms_among = |ids: Vec<ResourceId>| -> Vec<ResourceBookings<'_>> {
-        let registers = ids.iter().filter_map(|id| calendars.bookings().register(id));
-        registers.filter(|register| register.description().kind == ResourceKind::Room).collect()
-    };
     let is_meeting = parts::is_meeting(uid);
-    let mut rooms = rooms_among(match only {
-        Some(room) => vec![room],
-        None if is_meeting => meeting_rooms::chosen(
-            calendars,
-            &meeting_rooms::base_uid(uid),
-            &log.origin().first_key(),
-        ),
-        None => calendars.bookings().of_event(uid).collect(),
-    });
+    let mut rooms = match only {
+        Some(room) => rooms_among(calendars, [room]),
+        None if is_meeting => chosen_rooms(log, calendars, uid),
+        None => rooms_among(calendars, calendars.bookings().of_event(uid)),
+    };
     let mut location = None;
     if is_meeting && rooms.is_empty() {
-        rooms = rooms_among(Vec::from_iter(parts::room(event.object())));
+        rooms = rooms_among(calendars, parts::room(event.object()));
     } else if is_meeting {
         let names: Vec<&str> = rooms.iter().map(|room| &*room.description().name).collect();
         location = Some(names.join(ROOM_SEPARATOR));
@@ -68,7 +61,8 @@ pub(crate) fn notes(
     let shows_rooms = !has_place && !is_redacted(event.object());
     let (mut first_label, mut names) = (None, Vec::new());
     for room in rooms.into_iter().filter(|_| !event.is_canceled()) {
-        let label = label(log, calendars, room, (uid, event), is_shown_there);
+        let label =
+            shortage(log, calendars, room, (uid, event), is_shown_there).map(|found| found.label);
         if shows_rooms && is_for_whole_event(calendars, room, (uid, event), label.as_deref()) {
             names.push(room.description().name.as_str());
         }
@@ -79,6 +73,51 @@ pub(crate) fn notes(
     let may_be_typed = first_label.is_none() && only.is_none();
     let typed = may_be_typed.then(|| typed::label(log, calendars, uid, event)).flatten();
     RoomNotes { is_typed: typed.is_some(), label: first_label.or(typed), location, booked }
+}
+
+/// Whether a policy's meeting lacks its room at this office, today or on a later day.
+pub(crate) fn meeting_lacks_room(log: &Replica, calendars: &CalendarState, policy: &str) -> bool {
+    let all_series = meeting_rooms::series(calendars, &meeting_rooms::base_uid(policy));
+    all_series
+        .iter()
+        .any(|uid| last_day_without_room(log, calendars, uid) >= Some(calendars.today()))
+}
+
+/// An event as of the last step, if calendars label it as lacking a room.
+pub(crate) fn labeled(calendars: &CalendarState, uid: &str) -> Option<Event> {
+    let (copy, responses) = calendars.projection().with_rsvps(uid)?;
+    RoomNotes::among(&responses).label.is_some().then_some(copy.event)
+}
+
+/// For one series of a policy's meeting.
+fn last_day_without_room(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Date> {
+    let event = labeled(calendars, uid)?;
+    let mut rooms = chosen_rooms(log, calendars, uid);
+    if rooms.is_empty() {
+        rooms = rooms_among(calendars, parts::room(event.object()));
+    }
+
+    let shortages =
+        rooms.into_iter().filter_map(|room| shortage(log, calendars, room, (uid, &event), true));
+    shortages.map(|found| found.last_day).max()
+}
+
+/// The rooms that this office uses for a policy's meeting, in place of the policy's own.
+fn chosen_rooms<'a>(
+    log: &Replica,
+    calendars: &'a CalendarState,
+    uid: &str,
+) -> Vec<ResourceBookings<'a>> {
+    let office = log.origin().first_key();
+    rooms_among(calendars, meeting_rooms::chosen(calendars, &meeting_rooms::base_uid(uid), &office))
+}
+
+fn rooms_among(
+    calendars: &CalendarState,
+    ids: impl IntoIterator<Item = ResourceId>,
+) -> Vec<ResourceBookings<'_>> {
+    let registers = ids.into_iter().filter_map(|id| calendars.bookings().register(&id));
+    registers.filter(|register| register.description().kind == ResourceKind::Room).collect()
 }
 
 /// A series has one location, so each occurrence must have the room unless the label names its day.
@@ -114,14 +153,21 @@ fn is_taken(room: ResourceBookings<'_>, key: Key) -> bool {
     }
 }
 
-/// A booking that only awaits a grant, or is about to follow its event, needs no label.
-fn label(
+/// The occurrences of an event that lack a room.
+struct Shortage {
+    /// The prefix of the title, such as `[Room taken]`.
+    label: String,
+    last_day: Date,
+}
+
+/// A booking that only awaits a grant, or is about to follow its event, is no shortage.
+fn shortage(
     log: &Replica,
     calendars: &CalendarState,
     room: ResourceBookings<'_>,
     (uid, event): (&str, &Event),
     is_shown_there: bool,
-) -> Option<String> {
+) -> Option<Shortage> {
     let is_taken = |key: Key| is_taken(room, key);
     let offices: BTreeSet<OfficeId> =
         room.live(uid, |_| true).map(|key| room.author(key)).collect();
@@ -157,5 +203,6 @@ fn label(
         days.push(occurrence.start.date());
     }
     let listed = if days.len() == claimed.len() { &[][..] } else { &days };
-    (!days.is_empty()).then(|| room_label::label(opening, listed))
+    let last_day = *days.iter().max()?;
+    Some(Shortage { label: room_label::label(opening, listed), last_day })
 }

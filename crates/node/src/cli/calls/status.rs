@@ -7,6 +7,7 @@ use fasti_core::command::{
     DatedPolicy, Deliveries, MemberStatus, NodeSummary, OfficeReach, PrivateVisibility, ReachView,
     SkippedSystem, SystemReach, SystemStatus, SystemView,
 };
+use fasti_core::internal::MissingSystem;
 use jiff::Timestamp;
 
 use super::keep::kept;
@@ -213,6 +214,8 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         reach.confirmed_by,
         reach.systems,
     );
+    let missing: Option<Vec<SystemToReplay>> = read(&answer["policy"]["missing"])?;
+    out.extend(missing.iter().flatten().map(missing_line));
     if let Some(warning) = isolation(&status) {
         let _ = writeln!(out, "{YELLOW}{warning}{YELLOW:#}");
     }
@@ -244,6 +247,26 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         }
     }
     Ok(out)
+}
+
+#[derive(serde::Deserialize)]
+struct SystemToReplay {
+    #[serde(flatten)]
+    missing: MissingSystem,
+    remedy: String,
+}
+
+fn missing_line(SystemToReplay { missing, remedy }: &SystemToReplay) -> String {
+    let system = clean(&missing.system);
+    let office = clean(&missing.office_name);
+    let reason = match missing.certain {
+        true => "was not sent this version",
+        false => "was added or changed after this version",
+    };
+    format!(
+        "{RED}missing:{RED:#} {system} at {office} {reason}; at {office}, run: {}\n",
+        clean(remedy)
+    )
 }
 
 /// Whether the terms can change without a new entry.

@@ -141,10 +141,44 @@ fn with_secret(answer: &Value) -> anyhow::Result<String> {
     if !filter.calendars.is_empty() {
         let _ = writeln!(out, "calendars: {}", clean(&Vec::from_iter(filter.calendars).join(", ")));
     }
+    out.push_str(&missing_note(answer));
     // Others have a log-in of their own, and check no signatures.
     if TargetKind::from_scheme(&url) == Some(TargetKind::Webhook) && answer["kind"] != "feed" {
         let secret = plain(&answer["secret"]);
         let _ = writeln!(out, "secret (shown only once):\n{secret}");
+    }
+    Ok(out)
+}
+
+/// The line about the policies that a new or edited subscription does not get. Empty if there are none.
+fn missing_note(subscription: &Value) -> String {
+    match subscription["missing"]["message"].as_str() {
+        Some(message) => format!("{YELLOW}{}{YELLOW:#}\n", clean(message)),
+        None => String::new(),
+    }
+}
+
+fn remove(client: &Client, name: &str, json: bool) -> anyhow::Result<String> {
+    let path = format!("/v1/subscriptions/{}", path_segment(name));
+    let subscription: SubscriptionView = read(&client.get(&path)?)?;
+    client.ask("DELETE", &path, None, None)?;
+    if subscription.url.starts_with("smtp") {
+        warning(
+            "no other subscription can cancel the invitations that this one sent; tell those guests if you remove them or cancel a meeting",
+        );
+    }
+
+    let dropped = subscription.pending + subscription.dead;
+    if json {
+        return Ok(pretty(&json!({ "name": name, "dropped": dropped })));
+    }
+    let mut out = format!("removed subscription {}\n", clean(name));
+    if dropped > 0 {
+        let _ = writeln!(
+            out,
+            "dropped {}",
+            member::counted(dropped, "queued delivery", "queued deliveries")
+        );
     }
     Ok(out)
 }
@@ -200,19 +234,7 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
         SystemCall::Resume { name } => {
             edited(&name, Map::from_iter([("paused".into(), json!(false))]))
         }
-        SystemCall::Remove { name } => {
-            let is_mail = client
-                .get(&path(&name))
-                .is_ok_and(|found| plain(&found["url"]).starts_with("smtp"));
-            client.ask("DELETE", &path(&name), None, None)?;
-            if is_mail {
-                warning(
-                    "no other subscription can cancel the invitations that this one sent; tell those guests if you remove them or cancel a meeting",
-                );
-            }
-            let text = format!("removed subscription {}\n", clean(&name));
-            Ok(if json { pretty(&json!({ "name": name })) } else { text })
-        }
+        SystemCall::Remove { name } => remove(client, &name, json),
         SystemCall::Test { name } => {
             let answer = client.post(&format!("{}/test", path(&name)), &json!({}))?;
             if answer["delivered"] != json!(true) {
@@ -342,7 +364,7 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
     if let Some(problem) = &it.problem {
         facts.push(("problem", styled(problem, YELLOW)));
     }
-    Ok(card(&it.name, facts))
+    Ok(card(&it.name, facts) + &missing_note(answer))
 }
 
 fn deliveries(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Result<String> {
@@ -467,11 +489,27 @@ fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::Result<Stri
         return Ok(pretty(&answer));
     }
     Ok(match answer["replayed"].as_u64() {
-        _ if args.since.is_some() => "all events are being delivered again\n".into(),
+        _ if args.since.is_some() => replayed_events(read(&answer["events"])?),
         _ if args.cancel_unknown => {
             "queued a cancellation; this node cannot verify the UID, so check the system\n".into()
         }
         Some(1) => "retrying 1 delivery\n".into(),
         count => format!("retrying {} deliveries\n", count.unwrap_or(0)),
     })
+}
+
+#[derive(serde::Deserialize)]
+struct EventCount {
+    count: u64,
+    more: bool,
+}
+
+fn replayed_events(events: Option<EventCount>) -> String {
+    let amount = match events {
+        Some(EventCount { count, more: true }) => format!("{count} or more events"),
+        Some(EventCount { count, .. }) => member::counted(count, "event", "events"),
+        // Nodes up to release 0.6 do not count them.
+        None => "the changed events".to_owned(),
+    };
+    format!("delivering {amount} again\n")
 }

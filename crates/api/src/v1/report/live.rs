@@ -1,0 +1,75 @@
+//! The present state of systems and rooms, which the schedule adds to a report's signed evidence. No bundle has it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_core::OfficeId;
+use fasti_core::command::ReportView;
+use fasti_core::internal::{CheckReadiness, PolicyReadiness};
+
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+/// The number of policies in one engine command. Writes run in between.
+const BATCH: usize = 64;
+/// The maximum number of systems that a note names.
+const NAMED_MAX: usize = 10;
+
+pub(super) struct Live {
+    offices_with_systems: BTreeSet<OfficeId>,
+    /// By UID. Empty for a schedule of the past.
+    policies: BTreeMap<String, PolicyReadiness>,
+}
+
+impl Live {
+    /// Knows only which offices have any system.
+    pub(super) async fn of_offices(app: &AppState) -> Result<Self, Problem> {
+        let systems = app.handle.status().await?.systems;
+        let offices_with_systems = systems.iter().map(|system| system.office).collect();
+        Ok(Self { offices_with_systems, policies: BTreeMap::new() })
+    }
+
+    /// Adds the state of a report's policies.
+    pub(super) async fn read_policies(
+        &mut self,
+        app: &AppState,
+        report: &ReportView,
+    ) -> Result<(), Problem> {
+        for batch in report.policies.chunks(BATCH) {
+            let uids = Vec::from_iter(batch.iter().map(|report| report.policy.uid.clone()));
+            let states = app.handle.ask(CheckReadiness { uids: uids.clone() }).await?;
+            self.policies.extend(uids.into_iter().zip(states));
+        }
+        Ok(())
+    }
+
+    /// Whether an office has a system that should get a policy.
+    pub(super) fn is_subscribed(&self, uid: &str, office: &OfficeId) -> bool {
+        match self.policies.get(uid) {
+            Some(policy) => policy.subscribed.contains(office),
+            None => self.offices_with_systems.contains(office),
+        }
+    }
+
+    /// Whether one of an office's systems lacks a policy, whatever the office has signed earlier.
+    pub(super) fn is_behind(&self, uid: &str, office: &OfficeId) -> bool {
+        self.policies.get(uid).is_some_and(|policy| policy.behind.contains(office))
+    }
+
+    pub(super) fn notes(&self, uid: &str) -> Vec<String> {
+        let Some(policy) = self.policies.get(uid) else { return Vec::new() };
+        let mut notes = Vec::new();
+        if policy.lacks_room {
+            notes.push("its meeting lacks its room".to_owned());
+        }
+
+        if !policy.missing.is_empty() {
+            let named = policy.missing.iter().take(NAMED_MAX);
+            let names = Vec::from_iter(
+                named.map(|missing| format!("{} at {}", missing.system, missing.office_name)),
+            );
+            let more = if policy.missing.len() > NAMED_MAX { " and more" } else { "" };
+            notes.push(format!("a replay is needed for {}{more}", names.join(", ")));
+        }
+        notes
+    }
+}

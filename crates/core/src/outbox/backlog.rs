@@ -1,0 +1,171 @@
+//! Selects and queues existing events, for a new subscription or a replay since a time.
+//!
+//! A new subscription gets the events that were edited or decided on since its start. A replay also gets every event that
+//! the system confirmed since then, whatever caused that delivery. For example, an offline office's edit from Monday can
+//! arrive on Wednesday, so a backup from Tuesday lacks it.
+
+use std::collections::BTreeSet;
+
+use fasti_base::disk::{Table, key_text};
+use fasti_base::error::CommandError;
+
+use super::current::Current;
+use super::desired::desired;
+use super::line::Line;
+use super::plan::plan;
+use super::row::{Row, key};
+use super::{BACKLOG_STEP, Outbox, StepContext, progress};
+use crate::model::systems::{Backlog, DeliveryState, SubscriptionId};
+use crate::model::{CountReplay, PartialCount};
+
+/// A time before every change.
+pub(super) const BEGINNING: i64 = i64::MIN;
+
+impl Outbox {
+    /// Starts a replay since a time. [`Self::take_backlogs`] queues its events.
+    pub(super) fn begin_replay(&mut self, id: SubscriptionId, since: i64) {
+        self.change(id, |subscription| {
+            // An unfinished backlog can reach further back.
+            let unfinished = subscription.backlog.as_ref().map_or(since, |backlog| backlog.since);
+            subscription.backlog =
+                Some(Backlog { after: String::new(), since: since.min(unfinished) });
+            subscription.since = subscription.since.min(since);
+        });
+
+        progress::REPLAYED.set(&mut self.pages, id, &true);
+        if let Some(before) = progress::COVERED_SINCE.get(&self.pages, id) {
+            progress::COVERED_SINCE.set(&mut self.pages, id, &before.min(since));
+        }
+        if self.lines[&id].subscription.target.is_mail() {
+            progress::MAIL_REPLAY.set(&mut self.pages, id, &self.version);
+        }
+    }
+
+    /// Counts the events that a replay sends, among the next batch.
+    pub(crate) fn count_replay(
+        &self,
+        cx: StepContext<'_>,
+        query: &CountReplay,
+    ) -> Result<PartialCount, CommandError> {
+        let id = self.find(&query.system)?;
+        let mut uids = self.next_batch(cx, id, &query.after);
+
+        let replayed = uids.iter().filter(|uid| {
+            let current = self.current(cx.log, cx.calendars, uid);
+            self.replay_start(&self.lines[&id], &current, query.since).is_some()
+        });
+        Ok(PartialCount { count: replayed.count() as u64, next: uids.pop_last() })
+    }
+
+    /// Queues one batch of each subscription's backlog.
+    pub(super) fn take_backlogs(&mut self, cx: StepContext<'_>) {
+        for id in self.ids(Line::wants_backlog) {
+            let Some(backlog) = self.lines[&id].subscription.backlog.clone() else { continue };
+            let mut uids = self.next_batch(cx, id, &backlog.after);
+            self.queue_batch(cx, id, &uids, backlog.since);
+
+            let rest = uids.pop_last().map(|after| Backlog { after, ..backlog });
+            self.change(id, |subscription| subscription.backlog = rest);
+        }
+    }
+
+    fn queue_batch(
+        &mut self,
+        cx: StepContext<'_>,
+        id: SubscriptionId,
+        uids: &BTreeSet<String>,
+        since: i64,
+    ) {
+        let is_replay = progress::REPLAYED.get(&self.pages, id).is_some();
+        let resends_mail = progress::MAIL_REPLAY.get(&self.pages, id).is_some();
+
+        for current in self.as_told(cx, uids) {
+            let line = &self.lines[&id];
+            let is_pending =
+                line.slots.get(&current.uid).is_some_and(|slot| slot.owed.dead.is_none());
+            if is_pending && !resends_mail {
+                continue;
+            }
+
+            let start = match is_replay {
+                true => self.replay_start(line, &current, since),
+                false => self.select(line, &current, Some(since)).map(|_| since),
+            };
+            let Some(start) = start else { continue };
+            self.owe(id, &current, start, cx.now);
+            if resends_mail {
+                self.mark_mail_replay(id, &current.uid);
+            }
+        }
+    }
+
+    /// The next UIDs of events that exist or were sent to a system. A removed deadline or an erased event has only its row.
+    fn next_batch(&self, cx: StepContext<'_>, id: SubscriptionId, after: &str) -> BTreeSet<String> {
+        let mut uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
+        // A replay does not mail guests about events that no longer exist.
+        if self.lines[&id].subscription.target.is_mail() {
+            return uids;
+        }
+
+        uids.extend(self.sent_after(id, after));
+        uids.into_iter().take(BACKLOG_STEP).collect()
+    }
+
+    /// The next UIDs that have a row for a system.
+    pub(super) fn sent_after(&self, id: SubscriptionId, after: &str) -> Vec<String> {
+        let prefix = key(id, "");
+        let mut uids = Vec::new();
+        self.pages.each(Table::Confirmed, &key(id, after), |key, _| {
+            let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
+            if uid != after.as_bytes() {
+                uids.push(key_text(uid));
+            }
+            uids.len() < BACKLOG_STEP
+        });
+        uids
+    }
+
+    /// The time from which a replay repeats an event's changes. `None` if it leaves the event out.
+    fn replay_start(&self, line: &Line, current: &Current<'_>, since: i64) -> Option<i64> {
+        if self.may_have_received(line, current, since) {
+            // Only the last delivery is recorded, so the system may have lost the earlier ones too.
+            return self.wants_again(line, current).then_some(BEGINNING);
+        }
+        self.select(line, current, Some(since)).map(|_| since)
+    }
+
+    fn may_have_received(&self, line: &Line, current: &Current<'_>, since: i64) -> bool {
+        // Even a failed attempt may have arrived.
+        if line.slots.contains_key(&current.uid) {
+            return true;
+        }
+
+        match Row::load(&self.pages, line.subscription.id, &current.uid).confirmed {
+            Some(last) => last.at >= since,
+            // The record is gone if this node was restored, or the subscription was added again.
+            None => has_changed_without_entry(current),
+        }
+    }
+
+    /// Whether a system that lost its deliveries of an event needs one, be it a cancellation.
+    fn wants_again(&self, line: &Line, current: &Current<'_>) -> bool {
+        let desired = desired(&line.subscription, current);
+        let mut input = self.input(line, &desired);
+        input.known.cursor = 0;
+
+        // A backup from before a cancellation has a live copy.
+        if let Some(last) = &mut input.known.row.confirmed
+            && !input.system.is_mail
+        {
+            last.state = DeliveryState::Settled;
+        }
+        plan(&input).kind.is_some()
+    }
+}
+
+/// Whether a new day may have changed a policy, because an amendment or a successor began.
+fn has_changed_without_entry(current: &Current<'_>) -> bool {
+    let Some(record) = &current.record else { return false };
+    let timeline = record.shown_timeline();
+    timeline.amended_on(current.calendars.today()).is_some() || !timeline.successors.is_empty()
+}

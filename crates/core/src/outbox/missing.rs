@@ -1,0 +1,135 @@
+//! The policies that this node's systems lack, although their filters select them.
+//!
+//! A subscription covers the changes since a time: its start, a new filter or a new recipient. It misses older policies
+//! until they change or are replayed. Other offices know only that time, but this node has the record of each delivery.
+
+use fasti_base::error::CommandError;
+
+use super::backlog::BEGINNING;
+use super::concern::gets_policies;
+use super::current::Current;
+use super::line::Line;
+use super::row::Row;
+use super::{BACKLOG_STEP, Outbox, StepContext, progress, revision};
+use crate::model::systems::SubscriptionId;
+use crate::model::{CountMissing, PartialCount, SystemStatus};
+use crate::state::rules::policies;
+
+/// The state of a policy at one of this node's systems.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Possession {
+    /// The system has its version, or a delivery is on its way.
+    Sent(SystemStatus),
+    /// Only a replay or a further change would send it.
+    Missing,
+    /// Even a replay would not send it.
+    Unwanted,
+}
+
+impl Outbox {
+    /// Counts the policies that bind this office and that a system is missing, among the next batch.
+    pub(crate) fn count_missing(
+        &self,
+        cx: StepContext<'_>,
+        query: &CountMissing,
+    ) -> Result<PartialCount, CommandError> {
+        let StepContext { log, calendars, .. } = cx;
+        let line = &self.lines[&self.find(&query.system)?];
+        let status = line.status(&self.pages);
+        if status.since == BEGINNING || !gets_policies(&status) {
+            return Ok(PartialCount { count: 0, next: None });
+        }
+
+        let mut uids = policies::uids_after(log, calendars, &query.after, BACKLOG_STEP);
+        let missing = uids.iter().filter(|uid| {
+            let current = self.current(log, calendars, uid);
+            binds_this_office(&current)
+                && self.possession(&query.system, &current) == Possession::Missing
+        });
+        Ok(PartialCount { count: missing.count() as u64, next: uids.pop_last() })
+    }
+
+    pub(super) fn possession(&self, system: &str, policy: &Current<'_>) -> Possession {
+        let Ok(id) = self.find(system) else { return Possession::Unwanted };
+        let line = &self.lines[&id];
+        if line.slots.contains_key(&policy.uid) || self.is_in_backlog(line, policy) {
+            return Possession::Sent(SystemStatus::Pending);
+        }
+
+        let content = revision::content(policy, line.subscription.as_ref().into());
+        let holding = Row::load(&self.pages, id, &policy.uid).holding;
+        if holding.is_some_and(|holding| holding.content == content) {
+            return Possession::Sent(SystemStatus::Confirmed);
+        }
+
+        match self.select(line, policy, Some(BEGINNING)) {
+            Some(_) => Possession::Missing,
+            None => Possession::Unwanted,
+        }
+    }
+
+    /// Whether an event has no confirmation since the subscription got its present filter and recipient.
+    pub(super) fn may_lack(&self, id: SubscriptionId, uid: &str) -> bool {
+        let Some(last) = Row::load(&self.pages, id, uid).confirmed else { return true };
+        progress::COVERED_SINCE.get(&self.pages, id).is_some_and(|since| last.at < since)
+    }
+
+    fn is_in_backlog(&self, line: &Line, policy: &Current<'_>) -> bool {
+        let Some(backlog) = &line.subscription.backlog else { return false };
+        policy.uid > backlog.after && self.select(line, policy, Some(backlog.since)).is_some()
+    }
+
+    /// Stops counting on the confirmations of a subscription's former recipient.
+    ///
+    /// The subscription then covers only the changes after the last one that went there. So an operator who corrects a URL
+    /// that never worked needs no replay: all deliveries are still queued.
+    pub(super) fn forget_recipient(&mut self, cx: StepContext<'_>, id: SubscriptionId) {
+        let Some(line) = self.lines.get_mut(&id) else { return };
+        line.abandon_attempts();
+
+        let mut covered_since = progress::COVERED_SINCE.get(&self.pages, id).unwrap_or(BEGINNING);
+        let mut uids = self.sent_after(id, "");
+        while let Some(last) = uids.last() {
+            for uid in &uids {
+                if let Some(changed) = self.forget_copy(cx, id, uid) {
+                    covered_since = covered_since.max(changed.saturating_add(1));
+                }
+            }
+            uids = self.sent_after(id, last);
+        }
+        progress::COVERED_SINCE.set(&mut self.pages, id, &covered_since);
+    }
+
+    /// Returns the time of the event's last change, if only the former recipient gets it.
+    fn forget_copy(&mut self, cx: StepContext<'_>, id: SubscriptionId, uid: &str) -> Option<i64> {
+        let mut row = Row::load(&self.pages, id, uid);
+        let is_queued = self.lines[&id].slots.contains_key(uid);
+        let mut changed = row.confirmed.as_ref()?.at;
+
+        // The ruling stays, because the same system at a new address must still hear of a revocation.
+        if let Some(holding) = &mut row.holding {
+            holding.content = Default::default();
+            holding.entries.clear();
+            if !is_queued {
+                row.sent.revision = None;
+            }
+            row.store(&mut self.pages, id, uid);
+            changed = last_entry_time(cx, uid).unwrap_or(changed);
+        }
+        (!is_queued).then_some(changed)
+    }
+}
+
+/// The time of a policy's last edit, proposal or decision, by its author's clock.
+fn last_entry_time(cx: StepContext<'_>, uid: &str) -> Option<i64> {
+    let graph = cx.log.graph();
+    let mut entries = cx.calendars.documents().latest(graph, uid);
+    entries.extend(cx.calendars.approvals().last(uid));
+    entries.into_iter().map(|at| graph.node(at).time).max()
+}
+
+/// Whether a policy is in force or upcoming here.
+fn binds_this_office(policy: &Current<'_>) -> bool {
+    let Some(record) = &policy.record else { return false };
+    record.timeline().standing(&policy.log.origin(), policy.calendars.today()).binds()
+}

@@ -1,0 +1,101 @@
+//! The facts in the schedule that no receipt has: which systems lack a policy now, and whether its meeting has its room.
+
+use std::cell::LazyCell;
+
+use fasti_base::ids::OfficeId;
+use fasti_policy::PolicyKind;
+
+use super::concern::{Concern, gets_policies, is_mail};
+use super::reach::{self, latest_systems};
+use super::{Outbox, StepContext};
+use crate::model::systems::{System, Systems};
+use crate::model::{PolicyReadiness, SystemStatus};
+use crate::state::rules::room_status;
+
+/// The readiness of each of these policies, in the same order.
+pub(crate) fn of_policies(
+    cx: StepContext<'_>,
+    outbox: &Outbox,
+    uids: &[String],
+) -> Vec<PolicyReadiness> {
+    let mut offices = Vec::new();
+    for (office, _) in cx.log.roster().members_in_use() {
+        let Some(mut status) = latest_systems(cx.gossip, office) else { continue };
+        status.systems.retain(gets_policies);
+        if !status.systems.is_empty() {
+            offices.push((*office, status));
+        }
+    }
+    uids.iter().map(|uid| of_policy(cx, outbox, &offices, uid)).collect()
+}
+
+fn of_policy(
+    cx: StepContext<'_>,
+    outbox: &Outbox,
+    offices: &[(OfficeId, Systems)],
+    uid: &str,
+) -> PolicyReadiness {
+    let StepContext { log, calendars, now, .. } = cx;
+    let lacks_room = room_status::meeting_lacks_room(log, calendars, uid);
+    let mut readiness = PolicyReadiness { lacks_room, ..PolicyReadiness::default() };
+
+    let summary = LazyCell::new(|| Summary::of(cx, uid));
+    let concern = LazyCell::new(|| Concern::of(log, calendars, uid, now.wall));
+    for (office, status) in offices {
+        let Some(summary) = &*summary else { break };
+        if status.systems.iter().all(|system| summary.is_surely_sent_to(system)) {
+            readiness.subscribed.insert(*office);
+            continue;
+        }
+
+        let Some(concern) = &*concern else { break };
+        // The office's receipt shows whether it has heard of the version.
+        let systems = reach::systems_of(concern, outbox, office, status, true);
+        let is_missing = !systems.missing.is_empty();
+        if is_missing || !systems.listed.is_empty() {
+            readiness.subscribed.insert(*office);
+        }
+        if is_missing
+            || systems.listed.iter().any(|system| system.status != SystemStatus::Confirmed)
+        {
+            readiness.behind.insert(*office);
+        }
+        readiness.missing.extend(systems.missing);
+    }
+    readiness
+}
+
+/// The facts that decide the usual case, without the cost of a policy's record.
+struct Summary {
+    /// The time of the last edit.
+    edited: i64,
+    calendar: String,
+    /// False for an ordinary event with approvals, whose changes have other types.
+    is_policy: bool,
+}
+
+impl Summary {
+    fn of(cx: StepContext<'_>, uid: &str) -> Option<Self> {
+        let last_edit = cx.calendars.documents().latest(cx.log.graph(), uid).pop()?;
+        let copy = cx.calendars.projection().working_copy(uid)?;
+        let is_policy = copy.event.policy().is_some();
+        Some(Self {
+            edited: cx.log.graph().node(last_edit).time,
+            calendar: copy.event.calendar().to_owned(),
+            is_policy,
+        })
+    }
+
+    /// Whether a system takes every change of the policy, and has confirmed all its deliveries.
+    fn is_surely_sent_to(&self, system: &System) -> bool {
+        let filter = &system.filter;
+        let takes_types =
+            self.is_policy && PolicyKind::ALL.iter().all(|kind| filter.accepts(kind.as_str()));
+        let takes_calendar =
+            filter.calendars.is_empty() || filter.calendars.contains(&self.calendar);
+        let is_selective = filter.approved || !filter.offices.is_empty() || is_mail(system);
+        let is_idle = system.pending == 0 && system.dead == 0;
+
+        takes_types && takes_calendar && !is_selective && is_idle && system.since <= self.edited
+    }
+}

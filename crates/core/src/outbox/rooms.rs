@@ -1,0 +1,60 @@
+//! Sends a policy again when its meeting loses its room or gets one.
+//!
+//! The bookings belong to the meeting, which is an event of its own. Many systems take only policies, and would never learn of them.
+
+use std::collections::BTreeSet;
+
+use fasti_policy::parts;
+
+use super::desired::desired;
+use super::row::Row;
+use super::{Outbox, StepContext};
+use crate::model::Appended;
+use crate::state::CalendarState;
+use crate::state::rules::{effective, room_status};
+
+impl Outbox {
+    /// Compares the policies whose meetings changed in this step.
+    pub(super) fn follow_rooms(&mut self, cx: StepContext<'_>, appended: &[Appended]) {
+        let changed = appended.iter().flat_map(|change| &change.uids);
+        let mut meetings = Vec::from_iter(changed.filter(|uid| parts::is_meeting(uid)).cloned());
+
+        // No entry is written when the last day without a room passes.
+        let today = Some(cx.calendars.today());
+        if self.rooms_checked_on != today && self.review_after.is_none() {
+            self.rooms_checked_on = today;
+            meetings.extend(labeled_meetings(cx.calendars));
+        }
+
+        let policies = meetings.iter().map(|uid| effective::source(cx.calendars, uid));
+        // A removed meeting names no policy, but that policy has changed itself.
+        for uid in BTreeSet::from_iter(policies.filter(|uid| !parts::is_part(uid))) {
+            self.update_copies(cx, &uid);
+        }
+    }
+
+    /// Queues a policy for the systems that were sent another revision of it.
+    fn update_copies(&mut self, cx: StepContext<'_>, uid: &str) {
+        let policy = self.current(cx.log, cx.calendars, uid);
+        for id in self.ids(|line| !line.subscription.target.is_calendar()) {
+            let Some(sent) = Row::load(&self.pages, id, uid).sent.revision else { continue };
+            if desired(&self.lines[&id].subscription, &policy).revision() != Some(sent) {
+                self.compare(id, &policy, self.next_version(cx.now), cx.now);
+            }
+        }
+    }
+}
+
+/// The meetings of all policies that lack a room on any day, even a past one.
+fn labeled_meetings(calendars: &CalendarState) -> Vec<String> {
+    let mut meetings = Vec::new();
+    calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
+        let is_part = parts::is_part(&uid);
+        if parts::is_meeting(&uid) {
+            meetings.push(uid);
+        }
+        is_part
+    });
+    meetings.retain(|uid| room_status::labeled(calendars, uid).is_some());
+    meetings
+}

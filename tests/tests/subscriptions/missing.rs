@@ -1,0 +1,84 @@
+//! The command line and the schedule show a system that lacks a policy, and a meeting that lacks its room.
+#![allow(clippy::unwrap_used)]
+
+use fasti_tests::mocks::WebhookSink;
+use fasti_tests::{Cluster, Node, fasti, wait_for};
+use serde_json::json;
+
+fn run(node: &Node, line: &str) -> String {
+    node.call(&Vec::from_iter(line.split(' '))).unwrap()
+}
+
+/// Waits until a command prints these words, whatever the width of its columns.
+fn shows(node: &Node, line: &str, words: &str) {
+    let printed = || Vec::from_iter(run(node, line).split_whitespace()).join(" ");
+    let found = wait_for(words, || Ok(printed().contains(words)));
+    assert!(found.is_ok(), "expected {words:?} in {}", printed());
+}
+
+#[test]
+fn a_late_system_is_named_until_its_replay() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
+    let [core, austin] = &cluster.nodes[..] else { unreachable!() };
+    let [first, late] = [(); 2].map(|()| WebhookSink::start().unwrap());
+    run(austin, &format!("subscription add First {}", first.url()));
+    run(core, "policy publish policy_start --policy P --start 2020-01-01");
+    // Received, confirmed and signed off. Core has no system.
+    shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
+
+    let added = run(austin, &format!("subscription add Ann's {}", late.url()));
+    let remedy = r"fasti subscription replay 'Ann'\''s' --since beginning";
+    assert!(added.contains("will not get 1 policy") && added.contains(remedy), "{added}");
+    for node in [core, austin] {
+        shows(node, "status --policy P", "1 of 1 systems missing: Ann's at Austin");
+        shows(node, "status --policy P", remedy);
+        shows(
+            node,
+            "report --schedule",
+            "2 of 2 0 of 1 0 of 2 a replay is needed for Ann's at Austin",
+        );
+    }
+
+    assert_eq!(
+        run(austin, "subscription replay Ann's --since beginning"),
+        "delivering 1 event again"
+    );
+    shows(core, "status --policy P", "2 of 2 systems OFFICE");
+    shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
+    assert_eq!(late.latest()["policy-P"]["start_date"], "2020-01-01");
+
+    let moved = run(austin, &format!("subscription edit First --url {}", late.url()));
+    assert!(moved.contains("will not get 1 policy"), "{moved}");
+    run(austin, "subscription pause First");
+    run(austin, "policy publish policy_start --policy Q --start 2020-01-01");
+    assert!(run(austin, "subscription remove First").ends_with("dropped 1 queued delivery"));
+}
+
+#[test]
+fn systems_and_the_schedule_follow_a_meetings_room() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let system = WebhookSink::start().unwrap();
+    run(core, &format!("subscription add CRM {}", system.url()));
+    run(core, "resource add Hall");
+    let publish = |policy: &str, time: &str| {
+        let meeting = json!({"time": time, "timeZone": "UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO", "room": "Hall"});
+        let payload =
+            json!({"policy_id": policy, "start_date": "2020-01-01", "fasti:meeting": meeting});
+        core.api()
+            .send("POST", "/v1/publish", &json!({"type": "policy_start", "payload": payload}))
+            .unwrap();
+    };
+    let has_conflict =
+        || system.latest().get("policy-B").is_some_and(|data| data["fasti:conflict"] == true);
+
+    publish("A", "09:00");
+    publish("B", "09:00");
+    wait_for("the conflict", || Ok(has_conflict())).unwrap();
+    shows(core, "report --schedule --policy B", "its meeting lacks its room");
+    assert!(!run(core, "report --schedule --policy A").contains("room"));
+
+    publish("B", "11:00");
+    wait_for("the room", || Ok(!has_conflict())).unwrap();
+    assert!(!run(core, "report --schedule").contains("room"));
+}
