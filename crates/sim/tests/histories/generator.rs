@@ -147,6 +147,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.copy_events_in_rooms();
         generator.change_an_office();
         generator.move_to_text_urls();
+        generator.steps.push(Step::RestoreReceivers);
     }
     generator.steps
 }

@@ -33,7 +33,7 @@ use super::oracles::rejections::Rejected;
 use super::oracles::rooms::{self, Locations};
 use super::oracles::waiting::Waiting;
 use super::oracles::{
-    Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers, times,
+    Fault, Findings, Rule, agreement, effects, quiet, read_back, replays, subscribers, times,
 };
 use super::step::{
     Actor, Connection, Edit, Fields, Filter, GUEST, Office, POLICIES, ROOM, Row, Step, User,
@@ -104,8 +104,13 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
             Rule::RolesHold,
             Rule::TrafficStops,
         ];
+        let mut receivers = replays::Backup::take(&run.world);
         for step in history.iter().chain(wants(&at_rest).then_some(&Step::Check)) {
             run.step(step);
+            // A restored node has no record of its earlier deliveries, so the receivers need a later backup.
+            if run.findings.steps == history.len() * 2 / 3 || matches!(step, Step::RestoreNode(_)) {
+                receivers = replays::Backup::take(&run.world);
+            }
             if target.is_some_and(|fault| run.findings.get(fault).is_some()) {
                 return;
             }
@@ -115,6 +120,11 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         }
         if wants(&[Rule::TrafficStops]) {
             quiet::check(&mut run.world, &mut run.findings);
+        }
+        let restores_receivers = history.iter().any(|step| matches!(step, Step::RestoreReceivers));
+        if restores_receivers && wants(&[Rule::HistoryDoesNotMatter]) {
+            receivers.check(&mut run.world, &mut run.findings);
+            replays::check_latecomer(&mut run.world, &mut run.findings);
         }
         if wants(&[Rule::PastStays, Rule::TrafficStops]) {
             history.iter().for_each(|step| run.change_office(step));
@@ -279,7 +289,7 @@ impl Run {
                 self.calendar_backups.extend(server.map(|server| (*office, server)));
             }
             Step::RestoreCalendar(office) => self.restore_calendar(*office),
-            Step::RenameOffice(_) | Step::CloseOffice(_) => return,
+            Step::RenameOffice(_) | Step::CloseOffice(_) | Step::RestoreReceivers => return,
             Step::Check => return self.check(),
         }
         self.settle();

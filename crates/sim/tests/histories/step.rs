@@ -206,6 +206,8 @@ pub(crate) enum Step {
     /// Takes place after the last check, as does a closure.
     RenameOffice(Office),
     CloseOffice(Office),
+    /// After the last check, each webhook's receiver goes back to a backup from the last third of the history.
+    RestoreReceivers,
     /// Repairs all links and systems, and compares all outputs. Every history ends with one.
     Check,
 }
@@ -524,6 +526,9 @@ impl fmt::Display for Step {
             Self::RestoreCalendar(office) => write!(f, "{office} restores its calendar server"),
             Self::RenameOffice(office) => write!(f, "In the end, Core renames {office}"),
             Self::CloseOffice(office) => write!(f, "In the end, Core removes {office}"),
+            Self::RestoreReceivers => {
+                write!(f, "In the end, the receivers are restored and replay")
+            }
             Self::Check => write!(f, "All links and systems recover"),
         }
     }

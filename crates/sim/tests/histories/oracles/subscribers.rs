@@ -44,6 +44,11 @@ pub(crate) fn check(world: &mut World, matches: &Matches, findings: &mut Finding
     }
 }
 
+/// A webhook's live records, in a form that compares.
+pub(super) fn terms(webhook: &Webhook) -> BTreeSet<String> {
+    held(webhook, without_notes)
+}
+
 fn held(webhook: &Webhook, part: impl Fn(&Record) -> Value) -> BTreeSet<String> {
     webhook.live().map(|(uid, record)| format!("{uid}: {}", part(record))).collect()
 }
