@@ -73,6 +73,7 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
     await page.getByRole('button', { name: /^Webhook/ }).click();
     await page.getByLabel('URL').fill(`${origin}/hok?key=1`);
     await page.getByLabel('Name', { exact: true }).fill('CRM');
+    await page.getByLabel('Include existing events').uncheck();
     await denver.button('Connect').click();
     const secret = await page.locator('code.secret').innerText();
     const card = page.getByRole('article', { name: 'CRM' });
@@ -138,4 +139,35 @@ test('a subscription link has the sign-offs, which the web calendar shows once',
     expect((await fetch(url)).status).toBe(404);
   }
   await dana.close();
+});
+
+test('a policy names a late integration until everything is resent', async () => {
+  const { page } = denver;
+  const receiver = createServer({ keepAliveTimeout: 60_000 }, (request, response) => request.resume().on('end', () => response.end()));
+  await new Promise<void>((done) => receiver.listen(0, '127.0.0.1', done));
+  try {
+    await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'TRAVEL', title: 'Travel', start_date: dayFromToday(0) } });
+    await denver.go('systems');
+    await denver.button('Add integration').click();
+    await page.getByRole('button', { name: /^Webhook/ }).click();
+    await page.getByLabel('URL').fill(`http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`);
+    await page.getByLabel('Name', { exact: true }).fill('Payroll');
+    await page.getByLabel('Include existing events').uncheck();
+    await denver.button('Connect').click();
+    await expect(page.getByText(/Payroll will not get \d+ current polic/)).toBeVisible();
+
+    await core.logIn();
+    await core.go('policies/TRAVEL');
+    const warning = core.page.getByText('Payroll at Denver was added or changed after this version');
+    await expect(warning).toBeVisible();
+    await look(core.page, 'missing-system');
+
+    await page.getByRole('article', { name: 'Payroll' }).getByRole('button', { name: 'Resend…' }).click();
+    await page.getByLabel('Everything').check();
+    await denver.choose('Resend');
+    await expect(denver.notice('Resending')).toContainText(/\d+ events? to Payroll/);
+    await expect(warning).toBeHidden();
+  } finally {
+    receiver.close();
+  }
 });

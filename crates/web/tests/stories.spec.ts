@@ -572,13 +572,13 @@ test('a system that was down is delivered to again when somebody asks for it', a
     await page.getByRole('button', { name: /^Webhook/ }).click();
     await page.getByLabel('Name').fill('CRM');
     await page.getByLabel('URL').fill(`http://127.0.0.1:${(system.address() as AddressInfo).port}/`);
-    await page.getByLabel('Include existing events').check();
+    await expect(page.getByLabel('Include existing events')).toBeChecked();
     await page.getByRole('button', { name: 'Connect' }).click();
     await expect(page.locator('code.secret')).toContainText('whsec_');
     expect(await core.get('/v1/subscriptions/CRM')).toMatchObject({ options: { effective: true } });
     // The next one is asked about anew.
     await page.getByRole('button', { name: /^Webhook/ }).click();
-    await expect(page.getByLabel('Include existing events')).not.toBeChecked();
+    await expect(page.getByLabel('URL')).toHaveValue('');
     const more = Array.from({ length: 11 }, (_, n) => event(`More ${n}`, 0, '18:00', { uid: `more-${n}` }));
     await core.post('/v1/events', [event('Owed', 0, '18:00', { uid: 'owed' }), ...more]);
     const crm = page.getByRole('article', { name: 'CRM' });

@@ -5,6 +5,7 @@ from .documents import Document
 from .effects import Effect
 from .errors import (
     DeliveryTimeoutError,
+    DeliveryWarning,
     NodeUnavailableError,
     PublishWarning,
     RequestError,
@@ -24,17 +25,26 @@ from .policies import (
     SignOff,
     VersionReport,
 )
-from .results import DeliveryStatus, Outcome, Publication, Subscription, SystemStatus
+from .results import (
+    DeliveryStatus,
+    MissingSystem,
+    Outcome,
+    Publication,
+    Subscription,
+    SystemStatus,
+)
 from .timeline import Duty, OfficeDuties, Period, SignOffRequest, Terms
 
 __all__ = [
     "DeliveryStatus",
     "DeliveryTimeoutError",
+    "DeliveryWarning",
     "Document",
     "Duty",
     "Effect",
     "Evidence",
     "Meeting",
+    "MissingSystem",
     "NetworkStatus",
     "NodeUnavailableError",
     "OfficeContact",

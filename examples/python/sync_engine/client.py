@@ -14,10 +14,23 @@ from urllib.parse import quote, urlencode
 from .discovery import Locator
 from .documents import Document
 from .effects import effects_in
-from .errors import DeliveryTimeoutError, PublishWarning, RequestError, SyncEngineError
+from .errors import (
+    DeliveryTimeoutError,
+    DeliveryWarning,
+    PublishWarning,
+    RequestError,
+    SyncEngineError,
+)
 from .network import NetworkStatus
 from .policies import Meeting, Policy, PolicyReport, SignOff
-from .results import DeliveryStatus, Outcome, Publication, Subscription, SystemStatus
+from .results import (
+    DeliveryStatus,
+    MissingSystem,
+    Outcome,
+    Publication,
+    Subscription,
+    SystemStatus,
+)
 from .timeline import Terms
 from .transport import Transport, parse_object
 
@@ -91,7 +104,8 @@ class SyncEngine:
 
         Repeating the call updates the subscription with this name and keeps its queue,
         its secret, and any filter or option that is not given. `start` ("now",
-        "beginning" or a date) applies only to a new subscription.
+        "beginning" or a date) applies only to a new subscription. If the system will
+        not get some policies in force, the call issues a DeliveryWarning.
 
         The node first sends a GET to `callback_url`, waits up to three seconds, and
         refuses a URL that serves a calendar. `kind="webhook"` skips this check.
@@ -130,7 +144,12 @@ class SyncEngine:
             found = self._transport.request(
                 "PATCH", f"/v1/subscriptions/{ids[0]}", {**settings, **switch}
             )
-        return Subscription(found["id"], found["name"], found.get("secret"))
+        missing = found.get("missing", {})
+        if missing:
+            warnings.warn(missing["message"], DeliveryWarning, stacklevel=2)
+        return Subscription(
+            found["id"], found["name"], found.get("secret"), missing.get("count", 0)
+        )
 
     def publish_event(
         self,
@@ -484,6 +503,12 @@ class SyncEngine:
                 if not office["holds"] or office["more_systems"]
             ),
             awaits_approval=policy.get("awaits_approval", False),
+            missing=tuple(
+                MissingSystem(
+                    item["office_name"], item["system"], item["certain"], item["remedy"]
+                )
+                for item in policy.get("missing", ())
+            ),
         )
 
     def wait_for_delivery(
@@ -495,14 +520,17 @@ class SyncEngine:
         mistaken for success. Raises DeliveryTimeoutError after `timeout` seconds.
 
         It does not wait for an approval. If a change awaits one, it issues a
-        PublishWarning, and the result has `awaits_approval`.
+        PublishWarning, and the result has `awaits_approval`. Nor does it wait for
+        systems that need a replay: it issues a DeliveryWarning, and they are `missing`.
         """
         deadline = time.monotonic() + timeout
         while True:
             status = self.delivery_status(policy_id)
             if status.complete and status.confirmed >= min_systems:
+                message = f"{policy_id}: {status}"
+                if status.missing:
+                    warnings.warn(message, DeliveryWarning, stacklevel=2)
                 if status.awaits_approval:
-                    message = f"{policy_id}: {status}"
                     warnings.warn(message, PublishWarning, stacklevel=2)
                 return status
             if time.monotonic() >= deadline:

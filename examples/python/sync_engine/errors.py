@@ -41,3 +41,7 @@ class DeliveryTimeoutError(SyncEngineError, TimeoutError):
 
 class PublishWarning(UserWarning):
     """The publication was applied, but is pending approval or probably has a mistake."""
+
+
+class DeliveryWarning(UserWarning):
+    """A subscribed system lacks a policy, and needs a replay to get it."""

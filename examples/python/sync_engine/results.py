@@ -14,6 +14,8 @@ class Subscription:
     name: str
     secret: str | None = field(repr=False)
     """The signing secret. Only the call that creates the subscription returns it."""
+    missing_policies: int = field(default=0, compare=False)
+    """The number of policies in force or upcoming that it gets only by a replay."""
 
 
 @dataclass(frozen=True)
@@ -59,6 +61,18 @@ class SystemStatus:
 
 
 @dataclass(frozen=True)
+class MissingSystem:
+    """A system whose subscription, URL or filter is newer than a policy's last change."""
+
+    office: str
+    name: str
+    certain: bool
+    """False if only the system's office knows whether it got the policy anyway."""
+    remedy: str
+    """The command to run at that office."""
+
+
+@dataclass(frozen=True)
 class DeliveryStatus:
     """How far a policy's newest version has spread, as far as this node knows."""
 
@@ -67,6 +81,8 @@ class DeliveryStatus:
     """Offices that have not acknowledged it, or have not reported on all systems."""
     awaits_approval: bool = field(default=False, compare=False)
     """Whether a change awaits approval. Systems that have confirmed may not have it."""
+    missing: tuple[MissingSystem, ...] = field(default=(), compare=False)
+    """Systems that need a replay. They count in neither `systems` nor `complete`."""
 
     @property
     def confirmed(self) -> int:
@@ -75,7 +91,7 @@ class DeliveryStatus:
 
     @property
     def complete(self) -> bool:
-        """Whether every office has it and every subscribed system has confirmed it."""
+        """Whether every office has it and each of `systems` has confirmed it."""
         return not self.pending_offices and self.confirmed == len(self.systems)
 
     def __str__(self) -> str:
@@ -88,4 +104,7 @@ class DeliveryStatus:
         summary = f"{self.confirmed} of {len(self.systems)} systems confirmed"
         if self.awaits_approval:
             summary += "; a change awaits approval"
+        for missing in self.missing:
+            summary += f"; missing in {missing.name} at {missing.office}"
+            summary += f" (there, run: {missing.remedy})"
         return f"{summary}; waiting for {', '.join(waiting)}" if waiting else summary

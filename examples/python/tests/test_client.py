@@ -18,6 +18,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 from flask import Flask, request
 from sync_engine import (
     DeliveryTimeoutError,
+    DeliveryWarning,
     Meeting,
     NetworkStatus,
     NodeUnavailableError,
@@ -104,6 +105,19 @@ class ClientTest(NodeTest):
         self.assertEqual(outcomes, {"budget": "not_applied", "note": "applied"})
         terms = engine.policy("LATE").content["fasti:policy"]
         self.assertEqual(terms["payload"], {"budget": 2, "note": "a"})
+
+    def test_a_system_that_subscribes_after_a_publication_is_named(self):
+        url = self.serve(make_server("127.0.0.1", 0, Flask("office")))
+        engine = SyncEngine()
+        engine.publish_event("policy_start", start("EARLIER"))
+        with self.assertWarnsRegex(DeliveryWarning, "Late will not get"):
+            late = engine.subscribe("Late", url)
+        self.addCleanup(call, "DELETE", f"/v1/subscriptions/{late.id}")
+        self.assertGreater(late.missing_policies, 0)
+
+        with self.assertWarnsRegex(DeliveryWarning, "replay Late --since beginning"):
+            status = engine.wait_for_delivery("EARLIER", min_systems=0)
+        self.assertEqual([system.name for system in status.missing], ["Late"])
 
     def test_an_existing_callback_gets_the_payload_untouched_and_once(self):
         app, payloads = Flask("office"), queue.Queue()

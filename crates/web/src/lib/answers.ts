@@ -1763,6 +1763,13 @@ export interface components {
         } & {
             [key: string]: unknown;
         };
+        /** @description A number of events. */
+        EventCount: {
+            /** Format: int64 */
+            count: number;
+            /** @description Whether there may be more, because the node stopped counting. */
+            more: boolean;
+        };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         EventHistory: {
             /** @description The accepted edits, ordered by their authors' clocks. */
@@ -2783,6 +2790,15 @@ export interface components {
             /** @description The UID of a policy that names it. */
             uid: string;
         };
+        /** @description The policies that are in force or upcoming at this office, and that a subscription selects but is not sent. */
+        MissingPolicies: {
+            /** Format: int64 */
+            count: number;
+            /** @description Whether there may be more, because the node stopped counting. */
+            more: boolean;
+            /** @description States their number, and how to send them. */
+            message: string;
+        };
         NewSubscription: {
             name: string;
             /** @description A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned. */
@@ -3757,6 +3773,8 @@ export interface components {
             dead: components["schemas"]["DeadSystem"][];
             /** @description The systems that are not sent the policy, because they are registered at an office outside its audience. Absent if there are none. */
             skipped?: components["schemas"]["SkippedSystem"][];
+            /** @description The systems that should have the policy, and need a replay to get it. They count in no total. Absent if there are none. */
+            missing?: components["schemas"]["SystemToReplay"][];
         };
         /** @description The reason for a change or a decision. */
         Reason: {
@@ -3859,7 +3877,7 @@ export interface components {
              * @default false
              */
             cancel_unknown: boolean;
-            /** @description Replay every event changed since this day or RFC 3339 time, or since the `beginning`. */
+            /** @description Replay every event that changed or was delivered since this day or RFC 3339 time, or since the `beginning`. */
             since?: string | null;
             /** @description Only failed deliveries from this day or time on. */
             from?: string | null;
@@ -3872,6 +3890,8 @@ export interface components {
              * @description The number of deliveries queued immediately. With `since`, they are queued gradually instead.
              */
             replayed: number;
+            /** @description With `since`: the events that the replay sends. */
+            events?: components["schemas"]["EventCount"];
         };
         /** @description The approved versions of policies, and the offices that held them. */
         Report: {
@@ -4429,6 +4449,8 @@ export interface components {
             old_secret_until?: number;
             /** @description After creation or an edit: the filter's values that match nothing. */
             warnings?: string[];
+            /** @description After creation, or an edit of the target or filter. Absent if no policy is missing. */
+            missing?: components["schemas"]["MissingPolicies"];
         };
         /**
          * @description The purpose of an HTTP URL.
@@ -4523,6 +4545,19 @@ export interface components {
          * @enum {string}
          */
         SystemStatus: "confirmed" | "pending" | "unknown";
+        /** @description A system that is missing a policy. */
+        SystemToReplay: {
+            /** @description The public key of the office at whose node it is registered. */
+            office: components["schemas"]["Id"];
+            /** @description That office's name. */
+            office_name: string;
+            /** @description The system's name. */
+            system: string;
+            /** @description False for another office's system. Only that office knows whether it got the policy anyway. */
+            certain: boolean;
+            /** @description The command to run at the system's office. */
+            remedy: string;
+        };
         /** @description The limits on a resource's bookings. */
         Terms: {
             /**
@@ -5037,6 +5072,7 @@ export type ErasurePlanWithWarnings = components['schemas']['ErasurePlanWithWarn
 export type ErasureState = components['schemas']['ErasureState'];
 export type ErasureWithWarnings = components['schemas']['ErasureWithWarnings'];
 export type Event = components['schemas']['Event'];
+export type EventCount = components['schemas']['EventCount'];
 export type EventHistory = components['schemas']['EventHistory'];
 export type EventMessage = components['schemas']['EventMessage'];
 export type EventPage = components['schemas']['EventPage'];
@@ -5097,6 +5133,7 @@ export type MemberList = components['schemas']['MemberList'];
 export type MergeBody = components['schemas']['MergeBody'];
 export type MergedValues = components['schemas']['MergedValues'];
 export type MissingDocument = components['schemas']['MissingDocument'];
+export type MissingPolicies = components['schemas']['MissingPolicies'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type NumberedVersion = components['schemas']['NumberedVersion'];
 export type Occurrence = components['schemas']['Occurrence'];
@@ -5208,6 +5245,7 @@ export type System = components['schemas']['System'];
 export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
+export type SystemToReplay = components['schemas']['SystemToReplay'];
 export type Terms = components['schemas']['Terms'];
 export type TestResult = components['schemas']['TestResult'];
 export type TicketList = components['schemas']['TicketList'];

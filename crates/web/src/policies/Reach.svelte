@@ -6,6 +6,7 @@
   import type { Policy, Status } from '../lib/types';
   import { withFields } from './amendments';
   import { appliesTo } from './audience';
+  import MissingSystems from './MissingSystems.svelte';
 
   let { policy }: { policy: Policy } = $props();
   const status = reading(() => withQuery('/v1/status', { policy: policy.policy }), (answer: Status) => answer, () => true, 2000);
@@ -20,5 +21,6 @@
     <h2 id="reach">{t.policies.reach}</h2>
     <p role="status">{t.policies.heldBy(offices.filter((it) => it.holds).length, offices.length)}{systems.length > 0 ? ` · ${t.policies.confirmedBy(systems.filter((it) => it.status === 'confirmed').length, systems.length)}` : ''}</p>
     {#if lacks.length > 0}<p>{t.policies.notYet(lacks.join(', '))}</p>{/if}
+    <MissingSystems status={status.value} />
   </section>
 {/if}

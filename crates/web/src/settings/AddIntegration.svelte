@@ -159,6 +159,7 @@
 <div role="status">
   {#if added}
     {#if testResult !== null}<p>{testResult || t.setup.connecting}</p>{/if}
+    {#if added.missing}<p class="note">{t.systems.missesPolicies(added.name, added.missing.count, t.systems.again)}</p>{/if}
     {#if added.secret}<p>{t.systems.signed}</p><ToCopy name={t.systems.secret} text={added.secret} />{/if}
   {/if}
 </div>

@@ -33,7 +33,8 @@
     [problem, isBusy] = [null, true];
     try {
       const { body } = await ask<Subscription>('PATCH', `/v1/subscriptions/${system.id}`, changes);
-      notices.tell([t.event.saved(body.name), ...(body.warnings ?? [])].join(' '));
+      const missing = body.missing ? [t.systems.missesPolicies(body.name, body.missing.count, t.systems.again)] : [];
+      notices.tell([t.event.saved(body.name), ...(body.warnings ?? []), ...missing].join(' '));
       saved(body, 'callback_url' in changes || 'set_options' in changes);
       close();
     } catch (error) {

@@ -1,5 +1,6 @@
 <!-- What to deliver again to a system: what was given up, or everything since a day. -->
 <script lang="ts">
+  import type { ReplayResult } from '../lib/answers';
   import { explain, post, segment } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -17,8 +18,8 @@
     event.preventDefault();
     const body = { dead: {}, since: { since }, all: { since: 'beginning' } }[what];
     try {
-      await post(`/v1/subscriptions/${segment(system.name)}/replay`, body);
-      notices.tell(t.systems.deliversAgain(system.name));
+      const { events } = await post<ReplayResult>(`/v1/subscriptions/${segment(system.name)}/replay`, body);
+      notices.tell(events ? t.systems.resends(system.name, events.count, events.more) : t.systems.deliversAgain(system.name));
       done();
     } catch (error) {
       problem = explain(error);

@@ -59,7 +59,11 @@
       if (problem) throw new Error(`${system.name}: ${problem}`);
     }, t.systems.answered(system.name));
 
-  const remove = (system: Subscription) => confirmRemoval(system.name, to(system));
+  function remove(system: Subscription): Promise<boolean> {
+    const queued = system.pending + system.dead;
+    const text = queued > 0 ? `${t.systems.drops(queued)} ${t.frame.isFinal}` : t.frame.isFinal;
+    return confirmRemoval(system.name, to(system), text);
+  }
 
   const waiting = ({ state, pending, dead }: Pick<Subscription, 'state' | 'pending' | 'dead'>) =>
     [pending > 0 ? t.systems.pending(pending) : '', dead > 0 ? t.systems.dead(dead) : ''].filter((it) => it !== '').join(', ') || (state === 'failing' ? t.systems.noneQueued : t.systems.settled);

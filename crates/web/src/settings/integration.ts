@@ -25,7 +25,7 @@ export const emptySetup = () => ({
   /** A Fasti calendar's ID, or empty for all. */
   calendar: '',
   direction: 'send' as 'send' | 'receive' | 'both',
-  includesExisting: false,
+  includesExisting: true,
   isApprovedOnly: false,
   isWorkingCopy: false,
   api: '',
