@@ -73,6 +73,8 @@ fn all_outputs_agree_after_each_transition() {
         check_outputs(core, &step);
     }
 
+    refuses(core.dir(), &words("policy revoke D"), "is already revoked");
+    refuses(core.dir(), &words("policy revoke F"), "reject that proposal instead");
     let history = flat(&run(core, "event history policy-A"));
     assert!(history.contains("Core retracted") && history.contains("Core revoked"), "{history}");
 }
@@ -134,6 +136,24 @@ fn the_effective_export_has_no_unmarked_pending_date() {
 }
 
 #[test]
+fn a_document_is_current_only_while_its_policy_is_adopted() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let file = cluster.root().join("rules.txt");
+    fs::write(&file, "Rules").unwrap();
+    let draft = format!(
+        "publish policy_start --policy P --start 2020-01-01 --draft --document {}",
+        file.display()
+    );
+    run(core, "policy four-eyes off");
+
+    for (command, current) in [(draft.as_str(), "no"), ("approve P", "yes"), ("revoke P", "no")] {
+        run(core, &format!("policy {command}"));
+        assert_eq!(cell(&run(core, "policy documents P"), "rules.txt", "CURRENT"), current);
+    }
+}
+
+#[test]
 fn a_byte_order_mark_is_optional() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
@@ -184,6 +204,8 @@ fn check_policy(node: &Node, step @ Step { policy, stage, standing, .. }: &Step)
     let shown = flat(&run(node, &format!("policy show {policy}")));
     assert_has(&shown, &format!("stage {stage} "));
     assert_has(&shown, &format!("standing {standing} at"));
+    let status = run(node, &format!("status --policy {policy}"));
+    assert_has(&status, &format!("stage: {stage}; standing: {standing} at"));
     let terms = flat(&run(node, &format!("policy terms {policy}")));
     assert_has(&terms, &format!("stage {} standing {standing} at", step.stage_value()));
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
-use fasti_core::command::Object;
+use fasti_core::command::{DatedPolicy, Object};
 use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document};
 use fasti_runtime::folder::unfinished::Unfinished;
 use jiff::civil::Date;
@@ -144,7 +144,11 @@ fn list(client: &Client, policy: &str, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(&answer));
     }
-    let adopted = adopted(client, policy, None)?;
+    let dated: DatedPolicy = read(&client.get(&format!("/v1/policies/{}", path_segment(policy)))?)?;
+    // A draft and a revoked policy have terms too, but no current documents.
+    let is_adopted = dated.stage_view().stage.is_adopted();
+    let adopted = if is_adopted { adopted(client, policy, None)? } else { Vec::new() };
+
     let mut rows = Vec::new();
     for item in answer["documents"].as_array().into_iter().flatten() {
         let document: Document = read(item)?;
@@ -159,7 +163,8 @@ fn list(client: &Client, policy: &str, json: bool) -> anyhow::Result<String> {
     if rows.is_empty() {
         return Ok("no uploaded documents; attach one: fasti policy publish policy_update --policy ID --document FILE\n".into());
     }
-    Ok(table(["NAME", "BYTES", "CURRENT", "STORED", "SHA-256"], rows))
+    Ok(table(["NAME", "BYTES", "CURRENT", "STORED", "SHA-256"], rows)
+        + &super::policy::status_line(&dated))
 }
 
 fn find(client: &Client, policy: &str, wanted: &str, on: Option<Date>) -> anyhow::Result<Document> {

@@ -119,7 +119,13 @@ pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandEr
     let uid = find_public(tx, id, &Condition::Always)?.uid;
     let record = tx.policy(&uid);
     if record.lifecycle.is_refused() {
-        return Err(CommandError::NotAllowed(format!("policy {id:?} is already revoked")));
+        let problem = match record.stage() {
+            model::PolicyStage::Proposed => {
+                "is only proposed again; reject that proposal instead".into()
+            }
+            stage => format!("is already {stage}"),
+        };
+        return Err(CommandError::NotAllowed(format!("policy {id:?} {problem}")));
     }
     if !record.lifecycle.was_approved() {
         tx.log().levels().require(
