@@ -564,7 +564,10 @@ fn the_overview_searches_todays_text_and_pages_drafts() {
     assert_eq!(column(&overview("words=TAXI+travel")["policies"], "policy"), json!(["B"]));
     assert_eq!(overview("words=trains"), json!({ "offices": [], "policies": [], "next": null }));
     let first = overview("words=taxi&limit=1");
-    assert_eq!(first["drafts"], json!([{ "policy": "A", "title": "A", "state": "draft" }]));
+    assert_eq!(
+        first["drafts"],
+        json!([{ "policy": "A", "title": "A", "state": "draft", "stage": "draft" }])
+    );
     assert!(first["next"].is_string());
 }
 
