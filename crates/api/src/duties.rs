@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use fasti_core::UserRole;
 use fasti_core::command::{
-    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, DescribeMembers, OwnKeys,
-    POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, SignatureView, Subscriptions,
+    Act, CONFLICTS_AT_ONCE, ConflictCards, ConflictKind, ConflictView, ConflictsQuery,
+    DescribeMembers, OverruledValue, Overruling, OwnKeys, POLICIES_AT_ONCE, PersonRole,
+    PolicyRange, ReadScope, SignatureView, Subscriptions,
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
@@ -56,6 +57,25 @@ impl Assignee {
     /// The whole office, without the details of private events.
     pub fn public() -> Self {
         Self { viewer: Viewer::Public(PersonRole::Operator), ..Self::office() }
+    }
+
+    /// The values that the assignee answers for. An operator who overruled a program needs no notice of that.
+    fn overruled_values(
+        &self,
+        edit: &Overruling,
+        own_keys: &BTreeSet<OfficeId>,
+    ) -> Vec<OverruledValue> {
+        let has_own_name = edit.by.person.as_ref().is_some_and(|name| self.authors.contains(name));
+        if has_own_name && own_keys.contains(&edit.by.office) {
+            return Vec::new();
+        }
+
+        let mut values = edit.values.clone();
+        values.retain(|OverruledValue { by, .. }| {
+            own_keys.contains(&by.office)
+                && self.answers_for(std::slice::from_ref(&by.person), UserRole::Editor)
+        });
+        values
     }
 
     /// Whether the assignee answers for edits by these local authors. Operators answer for programs, for departed users,
@@ -129,6 +149,7 @@ impl Duties {
                                 .any(|choice| choice.may && choice.keep == "approve")
                     }
                     ConflictKind::Dispute => approves,
+                    _ if approves && awaits_approval(&client, &conflict).await? => true,
                     _ => is_assigned(&client, assignee, &own_keys, &conflict).await?,
                 };
                 if is_duty {
@@ -188,7 +209,24 @@ fn add_indexed(
                 add_revision(Duty::ended(id, &policy.outline.title, work), &work.authors);
             }
         }
+        for edit in &policy.outline.overruled {
+            let values = assignee.overruled_values(edit, own_keys);
+            let authors = Vec::from_iter(values.iter().map(|value| value.by.clone()));
+            if let Some(duty) = Duty::overruled(id, &policy.outline.title, edit, values) {
+                add_revision(duty, &authors);
+            }
+        }
     }
+}
+
+/// Whether a side of the conflict is a request to the approvers, even one that the working copy does not show.
+async fn awaits_approval(client: &Client, conflict: &ConflictView) -> Result<bool, CommandError> {
+    if !matches!(conflict.kind, ConflictKind::Field | ConflictKind::Time | ConflictKind::Cancelled)
+    {
+        return Ok(false);
+    }
+    let cards = client.ask(ConflictCards { conflicts: vec![conflict.clone()] }).await?;
+    Ok(cards.iter().flatten().any(|card| card.awaits_approval))
 }
 
 async fn add_proposals(client: &Client, page: &mut Collector<'_>) -> Result<(), CommandError> {

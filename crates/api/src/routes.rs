@@ -110,6 +110,7 @@ routes! {
     READER   put    "/v1/calendars/{id}/hidden"        calendars::{hide, HIDE};
     READER   get    "/v1/conflicts"                    conflicts::{list, LIST};
     STAFF    post   "/v1/conflicts/{id}/resolve"       conflicts::{resolve, RESOLVE};
+    APPROVER post   "/v1/conflicts/{id}/approve"       conflicts::{approve, APPROVE};
     READER   post   "/v1/merge"                        merge::{merge, MERGE};
     READER   get    "/v1/duties"                       duties::{list, LIST};
     EDITOR   delete "/v1/duties/{id}"                  duties::{dismiss, DISMISS};

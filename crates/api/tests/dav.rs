@@ -107,6 +107,21 @@ fn an_edit_that_ends_a_conflict_gets_a_note() {
 }
 
 #[test]
+fn from_level_5_an_apps_edit_leaves_a_conflict_open() {
+    let Office { node, dav } = Office::new();
+    common::json(&node, "PUT /v1/level", r#"{"level":5,"force":true}"#);
+    put(&dav, "a.ics", &talk("a"), &[]);
+    let mut boston = node.boston();
+    common::json(&node, "PATCH /v1/events/a", r#"{"title":"Talk one"}"#);
+    boston.patch("a", &serde_json::json!({ "title": "Talk two" }));
+
+    let shown = dav.request("GET", "a.ics", &[], "").unwrap().body;
+    assert_eq!(put(&dav, "a.ics", &shown.replace("Talk", "Lecture"), &[]).status, 204);
+    let list = common::json(&node, "GET /v1/conflicts", "").text;
+    assert!(["Lecture", "Talk one", "Talk two"].iter().all(|title| list.contains(title)), "{list}");
+}
+
+#[test]
 fn an_event_comes_out_as_it_went_in() {
     let office = Office::new();
     let text = event(

@@ -210,6 +210,15 @@ fn policies(tour: &mut Tour) {
     let conflict = open.iter().find(|it| it["kind"] == "approval").unwrap();
     let resolve = format!("POST /v1/conflicts/{}/resolve", conflict["id"].as_str().unwrap());
     tour.ask(&resolve, json!({ "keep": conflict["choices"][0]["keep"] }));
+
+    let mut boston = tour.node.boston();
+    let budget = |amount: u32| json!({ "fasti:policy": { "payload": { "budget": amount } } });
+    json(&tour.node, "PATCH /v1/events/policy-YSP-2024", &budget(1).to_string());
+    boston.patch("policy-YSP-2024", &budget(2));
+    let open = tour.get("/v1/conflicts?uid=policy-YSP-2024").json();
+    let approve =
+        format!("POST /v1/conflicts/{}/approve", open["conflicts"][0]["id"].as_str().unwrap());
+    tour.ask(&approve, json!({ "keep": 2 }));
     tour.ask("POST /v1/policies/YSP-2024/withdraw", Value::Null);
 }
 

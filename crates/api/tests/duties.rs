@@ -402,3 +402,23 @@ fn operators_learn_of_a_tokens_expiry_before_and_after_it() {
     }
     assert_eq!((check()["status"].take(), operator.duties()), (json!("ok"), String::new()));
 }
+
+#[test]
+fn an_author_learns_that_her_pending_value_was_replaced_but_not_that_it_was_extended() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let [ann, bob] = ["ann", "bob"].map(|name| office.add(name, "editor"));
+    office.publish("P", json!({ "start_date": "2020-01-01", "fee": 1, "description": "Ask HR." }));
+    office.add("kim", "approver").ok("POST /v1/policies/P/approve", json!({}));
+
+    ann.publish("P", json!({ "fee": 2, "description": "Ask HR. Keep receipts." }));
+    bob.publish("P", json!({ "description": "Ask HR. Keep receipts. Fly coach." }));
+    assert_eq!(ann.duties(), "");
+
+    bob.publish("P", json!({ "fee": 3 }));
+    let notice = ann.first();
+    assert_eq!(notice["summary"], "bob (Denver) chose \"3\" instead of your \"2\" (fee).");
+    let dismiss = format!("DELETE /v1/duties/{}", notice["id"].as_str().unwrap());
+    assert_eq!(ann.send(&dismiss, Value::Null).status, 204);
+    assert_eq!([ann.duties(), bob.duties()], ["", ""]);
+}

@@ -63,6 +63,7 @@ pub use write::handlers::network::found::{check_name, found, found_at_level};
 pub mod internal {
     pub use crate::machine::step::Output;
     pub use crate::model::command::call::{Call, Response};
+    pub use crate::model::{ApproveSide, ApprovedSide};
     pub use crate::model::{
         CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
         PolicyReadiness,

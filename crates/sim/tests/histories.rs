@@ -103,6 +103,7 @@ fn the_seeds_of_rare_faults_pass() {
         .into_iter()
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
         .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948, 5_396_760_002_407])
+        .chain([8_101_000_319])
         .chain(known::rare().map(|(_, seed)| seed))
     {
         Sweep::run(seed..seed + 1, 1).assert_nothing_new();

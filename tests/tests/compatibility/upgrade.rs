@@ -377,7 +377,9 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
 pub(crate) fn forget_what_passes(answer: &mut Value) {
     match answer {
         Value::Object(all) => {
-            all.retain(|name, _| !["may", "pending", "dead", "problem"].contains(&name.as_str()));
+            all.retain(|name, _| {
+                !["may", "may_approve", "pending", "dead", "problem"].contains(&name.as_str())
+            });
             // Attempt counters start at zero after a restart.
             all.retain(|name, _| !["confirmed", "failed"].contains(&name.as_str()));
             // A policy's terms name the office that asked and today's date.

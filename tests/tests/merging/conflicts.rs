@@ -18,6 +18,7 @@ fn conflicts(dir: &Path) -> Vec<Value> {
 
 /// Without what only this office may do.
 fn agreed(mut conflict: Value) -> Value {
+    conflict["card"].as_object_mut().unwrap().remove("may_approve");
     for list in ["/choices", "/card/choices"] {
         for choice in conflict.pointer_mut(list).unwrap().as_array_mut().unwrap() {
             choice.as_object_mut().unwrap().remove("may");
@@ -316,5 +317,59 @@ fn each_version_of_a_dispute_gives_the_terms_that_it_showed() {
             [card, choice].map(|text| text.split([',', ' ', '\n']).next().unwrap());
         says(denver.dir(), &["conflicts", "resolve", conflict, "--keep", keep]);
         assert!(has_its_terms(), "{card}");
+    }
+}
+
+#[test]
+fn an_approver_office_settles_two_dates_in_one_command() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let [core, denver] = [0, 1].map(|at| cluster.nodes[at].dir());
+    let run = |dir: &Path, line: &str| {
+        let said = fasti().says(dir, &Vec::from_iter(line.split(' '))).unwrap();
+        assert_eq!(said.status, 0, "{line}: {}", said.err);
+        said.out
+    };
+    run(core, "policy publish policy_start --policy A --start 2087-04-01 --title Travel");
+    run(core, "policy four-eyes off");
+    run(core, "policy approve A");
+    cluster.wait_until_equal().unwrap();
+
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    run(denver, "policy publish policy_update --policy A --start 2087-05-01 --title Trips");
+    run(core, "policy publish policy_update --policy A --start 2087-06-01");
+    cluster.divide(&[&[0, 1]]).unwrap();
+    wait_for("the conflict", || Ok(conflicts(core).len() == 2)).unwrap();
+
+    let list = run(core, "conflicts");
+    assert!(list.contains("--keep 2087-05-01  Denver") && !list.contains("T00:00"), "{list}");
+    let offer = list.lines().find_map(|line| line.strip_prefix("approve: fasti ")).unwrap();
+    let (command, _) = offer.split_once(',').unwrap();
+    let id = command.split(' ').nth(2).unwrap();
+    refuses(
+        core,
+        &["conflicts", "approve", id, "--keep", "2087-05-01", "--if-match", "0"],
+        "precondition failed",
+    );
+    assert!(run(core, &format!("{command} --keep 2087-05-01")).starts_with("approved"));
+
+    cluster.wait_until_equal().unwrap();
+    let terms = cluster.nodes[1].api().get("/v1/policies/A/terms").unwrap();
+    assert_eq!(
+        [&terms["payload"]["start_date"], &terms["payload"]["title"]],
+        ["2087-05-01", "Travel"]
+    );
+}
+
+#[test]
+fn a_new_approver_at_an_office_that_does_not_approve_gets_a_warning() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    for (node, warns) in cluster.nodes.iter().zip([false, true]) {
+        let added =
+            fasti().says(node.dir(), &["user", "add", "maria", "--role", "approver"]).unwrap();
+        assert_eq!(added.err.contains("not an approver office"), warns, "{}", added.err);
+
+        let edited =
+            node.api().send("PATCH", "/v1/users/maria", &json!({ "role": "approver" })).unwrap();
+        assert_eq!(edited["warnings"].to_string().contains("not an approver office"), warns);
     }
 }

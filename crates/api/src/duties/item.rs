@@ -1,7 +1,8 @@
 //! One duty, with its wording and its link.
 
 use fasti_core::command::{
-    ConflictKind, ConflictView, DutyView, EndedWork, PolicyView, SignatureView, SubscriptionView,
+    ConflictKind, ConflictView, DutyView, EndedWork, OverruledValue, Overruling, PolicyView,
+    SignatureView, SubscriptionView,
 };
 use fasti_core::outbox::SystemState;
 use jiff::civil::Date;
@@ -22,7 +23,7 @@ pub(super) const POLICY_PREFIX: &str = "policy-";
 pub enum DutyKind {
     /// Approve or reject a proposal or a pending change.
     Approve,
-    /// Revise rejected work, reinstate retracted or discarded work, or dismiss the duty.
+    /// Revise rejected or overruled work, reinstate retracted or discarded work, or dismiss the duty.
     Revise,
     /// Record that this office has implemented a policy.
     SignOff,
@@ -62,12 +63,15 @@ pub struct Duty {
     pub summary: String,
     /// The item's URL in the web UI, relative to the node's address.
     pub link: String,
-    /// The user and office that proposed the policy, or rejected, retracted or discarded the work.
+    /// The user and office that proposed the policy, or rejected, overruled, retracted or discarded the work.
     pub by: Option<String>,
-    /// The reason for a rejection. Null if the work ended without a decision.
+    /// The reason for a rejection, or for overruling a value. Null if there is none.
     pub reason: Option<String>,
     /// How the work ended without a decision. `POST /v1/policies/{id}/reinstate` undoes that.
     pub ended: Option<Ended>,
+    /// The user's values that lost a conflict, or that were replaced while they awaited approval.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overruled: Vec<OverruledValue>,
     /// The sign-off request: `original`, or the day of an amendment.
     pub request: Option<String>,
     /// The last day for a sign-off.
@@ -104,6 +108,7 @@ impl Duty {
             by: None,
             reason: None,
             ended: None,
+            overruled: Vec::new(),
             request: None,
             due: None,
             days_left: None,
@@ -133,6 +138,32 @@ impl Duty {
             (true, false) => (Ended::ChangeDiscarded, "discarded the proposed change."),
         };
         Self { ended: Some(ended), ..Self::revise(policy, title, &work.by, action) }
+    }
+
+    /// `values` are those that the assignee answers for. `None` without any.
+    pub(super) fn overruled(
+        policy: &str,
+        title: &str,
+        edit: &Overruling,
+        values: Vec<OverruledValue>,
+    ) -> Option<Self> {
+        let OverruledValue { label, value, kept, .. } = values.first()?;
+        let more = match values.len() - 1 {
+            0 => String::new(),
+            count => format!(", and {count} more"),
+        };
+        let reason =
+            edit.reason.as_ref().map(|reason| format!(" Reason: {reason}")).unwrap_or_default();
+        let action =
+            format!("chose \"{kept}\" instead of your \"{value}\" ({label}{more}).{reason}");
+
+        let duty = Self::revise(policy, title, &edit.by, &action);
+        Some(Self {
+            id: format!("{}-overruled", duty.id),
+            reason: edit.reason.clone(),
+            overruled: values,
+            ..duty
+        })
     }
 
     fn revise(policy: &str, title: &str, by: &SignatureView, action: &str) -> Self {

@@ -2,7 +2,11 @@
 
 use axum::extract::{FromRequest, Request};
 use axum::{Extension, Json};
-use fasti_core::command::{CONFLICTS_AT_ONCE, ConflictsQuery, Resolve};
+use fasti_core::command::{
+    CONFLICTS_AT_ONCE, Condition, ConflictsQuery, Outcome, ReasonOutcome, Resolve,
+};
+use fasti_core::internal::{ApproveSide, ApprovedSide};
+use fasti_core::policy::Effects;
 use fasti_core::query::{ListConflicts, Page};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,7 +16,7 @@ use crate::conflict::Conflict;
 use crate::guard::audit::Did;
 use crate::http::body;
 use crate::http::extract::{Id, Query};
-use crate::http::json::JsonObject;
+use crate::http::json::{JsonBody, JsonObject};
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::{Problem, invalid};
@@ -109,17 +113,79 @@ pub(crate) async fn resolve(
     Id(conflict): Id,
     ResolveConflictBody { keep, reason }: ResolveConflictBody,
 ) -> Result<(Extension<Did>, WriteResult), Problem> {
-    // A value may be somebody's text; what is approved, given up and the like is a version, or one of a few words.
-    let is_version = |it: &str| !it.is_empty() && it.bytes().all(|it| it.is_ascii_hexdigit());
-    let is_told = |it: &&str| DECISIONS.contains(it) || is_version(it);
-    let what = keep.as_str().filter(is_told).unwrap_or("a value");
-    let what = what.to_owned();
+    let what = for_audit(&keep).to_owned();
     let resolve = Resolve { conflict: conflict.clone(), keep };
     let outcome = mode.write(&app, effects::reason(reason.as_deref())?.attach(resolve)).await?;
+
     let about = match &*outcome.answer.uid {
         "" => String::new(),
         uid => format!(" about event {uid:?}"),
     };
     let done = mode.did(format!("resolved conflict {conflict:?}{about}: {what}"));
     Ok((done, mode.result(outcome)?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ApproveSideBody {
+    /// The `keep` value or the `name` of one of the conflict's choices.
+    keep: Value,
+    /// The `etag` of the conflict's card. The request fails if the policy has changed since.
+    etag: Option<String>,
+    /// Also approve the terms without which the side cannot be approved. Requires `etag`, except in a dry run.
+    #[serde(default)]
+    with_others: bool,
+    /// The reason, in up to 2,000 bytes. All offices can read it, and the other side's author gets it.
+    reason: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SideApproval {
+    #[serde(flatten)]
+    side: ApprovedSide,
+    #[serde(flatten)]
+    effects: Effects,
+    /// Messages to show to the approver.
+    warnings: Vec<String>,
+    /// Whether nothing was changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    dry_run: bool,
+}
+
+pub(crate) const APPROVE: Doc = Doc::new("approveSide", "Settle a policy's conflict by approving one side")
+    .details("It writes the choice and approves only that change, or writes nothing. If the side cannot be approved without other terms, the request is refused. A dry run with `with_others` lists those terms.")
+    .errors(&[403, 404, 412]);
+
+pub(crate) async fn approve(
+    app: AppState,
+    mode: Mode,
+    Id(conflict): Id,
+    JsonBody(ApproveSideBody { keep, etag, with_others, reason }): JsonBody<ApproveSideBody>,
+) -> Result<(Extension<Did>, Json<SideApproval>), Problem> {
+    let condition = match etag {
+        Some(etag) => Condition::Matches(vec![etag.trim_matches('"').to_owned()]),
+        None if with_others && !mode.dry_run => {
+            let problem =
+                "expected the card's ETag, so that you approve only terms that you have seen";
+            return Err(invalid("etag", problem));
+        }
+        None => Condition::Always,
+    };
+
+    let request = ApproveSide { conflict: conflict.clone(), keep, condition, with_others };
+    let request = effects::reason(reason.as_deref())?.attach(request);
+    let Outcome { answer: side, effects, mut warnings, reason, .. } =
+        mode.write(&app, request).await?;
+    warnings.extend(reason.and_then(ReasonOutcome::warning));
+
+    let done =
+        mode.did(format!("approved one side of conflict {conflict:?} about event {:?}", side.uid));
+    Ok((done, Json(SideApproval { side, effects, warnings, dry_run: mode.dry_run })))
+}
+
+/// A choice as the audit log names it: a decision or a version's digest, but never a user's text.
+fn for_audit(keep: &Value) -> &str {
+    let text = keep.as_str().unwrap_or_default();
+    let is_version = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_version || DECISIONS.contains(&text) { text } else { "a value" }
 }

@@ -3,6 +3,8 @@
 use axum::{Extension, Json};
 use fasti_core::UserRole;
 use fasti_core::address;
+use fasti_core::command::DescribeMembers;
+use fasti_core::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -162,8 +164,10 @@ pub(crate) async fn add(
         expires: Some(expires),
         ..UserEdit::default()
     };
+    let role_warning = role_warning(&app, edit.role).await?;
     let (user, password) = app.people.change(move |people| people.add(&edit)).await?;
-    let (id, warnings) = (user.account.id().to_string(), Vec::from_iter(namesake_warning(&user)));
+    let id = user.account.id().to_string();
+    let warnings = namesake_warning(&user).into_iter().chain(role_warning).collect();
     app.people.note_set_up(app.handle.viewer.name(), id.clone()).await;
     let expiry = expiry.map(|time| format!(", until {time}")).unwrap_or_default();
     let done = audit::did(format!(
@@ -226,12 +230,14 @@ pub(crate) async fn edit(
     }
     let (author, disabled) = (before.account.author().to_owned(), edit.disabled);
     let held = credentials::local(&app);
+    let role_warning = role_warning(&app, edit.role).await?;
     let user = app.people.change(move |people| people.edit(&author, &edit)).await?;
     let mut effects = match disabled {
         Some(true) => depart(&app, &user, held).await,
         _ => Offboarding::default(),
     };
     let warnings = &mut effects.revocations.warnings;
+    warnings.extend(role_warning);
     if disabled == Some(false) && user.passwords.is_empty() && user.signs_on.is_none() {
         warnings.push("the user has no password; create one with fasti user reset-password".into());
     }
@@ -327,4 +333,19 @@ fn future_time(milliseconds: i64) -> Result<Timestamp, Problem> {
 fn namesake_warning(user: &User) -> Option<String> {
     let author = user.account.author();
     (author != user.name).then(|| format!("another user has or had this name or a similar one; this user gets none of their events or addresses, and appears in history as {author:?}"))
+}
+
+/// Warns of a new approver at an office whose approvals the network refuses.
+async fn role_warning(app: &AppState, role: Option<UserRole>) -> Result<Option<String>, Problem> {
+    if role != Some(UserRole::Approver) {
+        return Ok(None);
+    }
+    let own = app.handle.ask(DescribeMembers).await?.into_iter().find(|member| member.this);
+    let without_role = own.filter(|office| !office.roles.contains(&Role::Approver));
+    Ok(without_role.map(|office| {
+        format!(
+            "this user cannot approve policies yet, because {} is not an approver office; an admin office can give it that role",
+            office.name
+        )
+    }))
 }

@@ -18,7 +18,7 @@ requests! {
 }
 
 /// A conflict's subject, and the author and the result of each choice.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ConflictCard {
     /// The subject in English, such as `Text from 2027-03-01`, `budget` or a room's name.
@@ -35,11 +35,43 @@ pub struct ConflictCard {
     pub problem: String,
     /// Whether an approval that includes the subject is refused until the conflict is resolved.
     pub blocks_approval: bool,
+    /// Whether an approver can settle it by approving one side.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_approval: bool,
+    /// Whether the caller may do that. The four-eyes rule bars the authors of all sides.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_approve: bool,
+    /// With `awaits_approval`: the ETag of the working copy that the card describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub etag: Option<String>,
+    /// Whether one side is a plain value and another is an object.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub value_and_object: bool,
+    /// For a pending change: the policy's open conflicts, of which the working copy shows only one side.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conflicts: Vec<CardConflict>,
+    /// For a pending change: whether all of its parts are in `conflicts`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_conflicts: bool,
+    /// For a pending change: its authors, without those whose values the working copy does not show.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub authors: Vec<SignatureView>,
     /// The places where the choices' texts or lists differ. Their values are in the order of `choices`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub passages: Vec<Passage>,
     /// In the order of the conflict's choices.
     pub choices: Vec<CardChoice>,
+}
+
+/// Another conflict of the same policy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CardConflict {
+    /// Its ID.
+    pub id: String,
+    /// Its subject in English.
+    pub label: String,
 }
 
 /// A choice and its result.
@@ -48,6 +80,10 @@ pub struct ConflictCard {
 pub struct CardChoice {
     /// The value to send as `keep`.
     pub keep: Value,
+    /// For whole days: a readable name that is accepted in place of `keep`, such as `2027-10-01` or `2027-10-01..2027-12-31`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub name: Option<String>,
     /// Whether the caller may choose it.
     pub may: bool,
     /// The author of this version. Omitted if no one wrote it, as for a combination or a free time.
@@ -56,6 +92,13 @@ pub struct CardChoice {
     pub by: Option<SignatureView>,
     /// Whether the working copy has this result now. Among a policy's versions, whether it is the adopted one. At most one choice is shown.
     pub shown: bool,
+    /// Whether a policy's adopted version has this result.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub adopted: bool,
+    /// The first day of the amendment in which its author wrote it. Omitted for the original terms.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub from: Option<String>,
     /// Whether its author rejected a change, which the other choices may contain.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rejection: bool,

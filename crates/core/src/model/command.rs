@@ -37,7 +37,9 @@ pub use self::slices::{
 pub use crate::model::SaveTestResult;
 use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
 pub use crate::model::bookings::RoomClashes;
-pub use crate::model::cards::{CardChoice, CardDays, CardTime, ConflictCard, ConflictCards};
+pub use crate::model::cards::{
+    CardChoice, CardConflict, CardDays, CardTime, ConflictCard, ConflictCards,
+};
 pub use crate::model::collisions::{Collision, CollisionKind, CollisionQuery, PendingCollisions};
 use crate::model::deliveries::{
     CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
@@ -90,6 +92,7 @@ pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
     ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
+use crate::model::{ApproveSide, ApprovedSide};
 pub use crate::model::{CheckAdmission, EditTerms, Links, OfficeLinks, OtherEditingOffices};
 pub use crate::model::{
     CopyField, CopyOutcome, ImportCopy, Invitees, Observation, Provenance, SaveSyncToken,
@@ -232,6 +235,8 @@ commands! {
     /// The policy's current state.
     Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke,
         ApproveChanges, RejectChanges, Reinstate;
+    /// What was approved.
+    ApprovedSide(ApprovedSide) for ApproveSide;
     /// Up to [`POLICIES_AT_ONCE`] policies, sorted by UID. A shorter page is the last.
     Policies(Vec<PolicyView>) for Policies;
     /// The report, or the evidence from which to build it.

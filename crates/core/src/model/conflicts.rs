@@ -1,5 +1,6 @@
 //! Conflicts that need a user's decision, and the choices that resolve them.
 
+use fasti_base::error::Condition;
 use fasti_base::ids::{EntryHash, LogId, OfficeId, ResourceId};
 use fasti_events::merge;
 pub use fasti_events::merge::Passage;
@@ -8,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
+use super::ChangedTerm;
 use super::bookings::Key;
 
 requests! {
@@ -25,6 +27,31 @@ requests! {
         /// One of the conflict's choices. A field conflict also accepts any other value.
         keep: Value,
     } for Office;
+    /// Settle a policy's conflict by approving one of its sides.
+    ApproveSide {
+        /// The conflict's ID.
+        conflict: String,
+        /// One of the conflict's choices.
+        keep: Value,
+        /// A precondition on the working copy, whose ETag is on the conflict's card.
+        condition: Condition,
+        /// Whether to approve other terms too if the side cannot be approved without them. A dry run lists them.
+        with_others: bool,
+    } for Approver;
+}
+
+/// The result of approving one side of a conflict.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ApprovedSide {
+    /// The policy's event.
+    pub uid: String,
+    /// False if the side was already adopted, so that only the conflict ended.
+    pub approved: bool,
+    /// Whether the policy had no adopted version, so that all of it is approved.
+    pub whole: bool,
+    /// The terms that are approved with the side, because it cannot be approved without them.
+    pub others: Vec<ChangedTerm>,
 }
 
 /// The maximum number of conflicts in one response. A malicious office could create any number of them.

@@ -123,6 +123,8 @@ pub struct PolicyOutline {
     pub discarded: bool,
     /// The work that users recently ended without a decision, newest first.
     pub ended: Vec<EndedWork>,
+    /// The recent edits that overruled other users' values, newest first.
+    pub overruled: Vec<super::Overruling>,
     /// The earlier rejections that left other changes pending. A decision on those does not concern their authors.
     pub separate_rejections: Vec<SeparateRejection>,
 }

@@ -52,6 +52,35 @@ pub struct HistoryEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub reason: Option<String>,
+    /// For a policy: the other users' values that lost a conflict which this edit ended. Only editors get them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overruled: Vec<OverruledValue>,
+}
+
+/// An edit that overruled other users' values in a policy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Overruling {
+    /// Its author, entry and time.
+    pub by: SignatureView,
+    /// Its author's reason.
+    pub reason: Option<String>,
+    /// The values that lost, unless their authors have edited the policy since.
+    pub values: Vec<OverruledValue>,
+}
+
+/// A value that lost a conflict, or that another user replaced while it awaited approval.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct OverruledValue {
+    /// The field in English, such as `Text from 2027-03-01`.
+    pub label: String,
+    /// The value's author.
+    pub by: SignatureView,
+    /// The value as text, shortened if it is long. Of a policy's text, only the passages that differ.
+    pub value: String,
+    /// The value that took its place, in the same form.
+    pub kept: String,
 }
 
 /// The reason for a change or a decision.

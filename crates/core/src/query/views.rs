@@ -9,6 +9,7 @@ pub(crate) mod conflicts;
 pub(crate) mod erasures;
 pub(crate) mod levels;
 pub(crate) mod offices;
+pub(crate) mod overruled;
 pub(crate) mod policies;
 pub(crate) mod reasons;
 pub(crate) mod systems;

@@ -14,4 +14,5 @@ pub(crate) mod network;
 pub(crate) mod policies;
 pub(crate) mod publications;
 pub(crate) mod rooms;
+pub(crate) mod side_approval;
 pub(crate) mod undo;

@@ -116,6 +116,8 @@ pub(crate) struct Effect {
     /// The days and values of a policy that the request named.
     pub(crate) named: Named,
     pub(crate) cause: Cause,
+    /// Whether its author edited a copy that shows no conflicts, which therefore stay open.
+    pub(crate) is_from_copy: bool,
     /// The fields whose values are the results of a merge.
     pub(crate) merges: FieldNotes,
 }
@@ -166,6 +168,7 @@ pub(crate) fn interpret(
         is_catching_up,
     };
     let (named, cause) = (change.named(condition, calendars.today()), change.cause());
+    let is_from_copy = change.is_from_copy(&target);
     let Layers { replicated, personal } =
         layers::divide(log, calendars, &target, writer.user, change, condition)?;
     let size = personal.as_ref().map_or(0, |data| serde_json::json!(data).to_string().len());
@@ -197,6 +200,8 @@ pub(crate) fn interpret(
         Interpretation::Edit(mut edit) => {
             (edit.0.personal, edit.0.effect.is_own_part) = (personal, is_own_part);
             (edit.0.effect.named, edit.0.effect.cause) = (named, cause);
+            // A conflict must not keep the public values of an event that becomes private.
+            edit.0.effect.is_from_copy = is_from_copy && edit.0.private.is_none();
             Interpretation::Edit(edit)
         }
         Interpretation::Unchanged(copy) if is_own_part || personal.is_some() => {
@@ -267,6 +272,7 @@ impl Effect {
             is_own_part: false,
             named: Named::default(),
             cause: Cause::Authored,
+            is_from_copy: false,
             merges: FieldNotes::new(),
         }
     }

@@ -17,6 +17,7 @@ use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
 use fasti_events::personal::Personal;
 use fasti_events::place::{Place, REMOVED, is_calendar, known_as};
+use fasti_events::undecided;
 use fasti_policy::effects::Named;
 use fasti_policy::id_in;
 use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
@@ -24,7 +25,7 @@ use fasti_replication::bodies::receipts::SignOff;
 use fasti_replication::bodies::resource::Reservation;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::{Branch, Draft, Replica};
-use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
+use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation};
 use fasti_replication::statement::{
     Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
@@ -50,7 +51,7 @@ use crate::write::authorship::AuthorTime;
 use crate::write::interpret::{
     Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, Target, interpret,
 };
-use crate::write::open_conflicts::{EndedConflict, OpenConflicts, Resolution};
+use crate::write::open_conflicts::{EndedConflict, NewEdit, OpenConflicts, Resolution};
 use crate::write::reason::PendingReason;
 use crate::write::watch::Watch;
 
@@ -65,7 +66,10 @@ pub(crate) struct Transaction<'a> {
     author_time: AuthorTime,
     resolution: Option<Resolution>,
     ended_conflicts: Vec<EndedConflict>,
+    /// The overwrite marks that only left a conflict open.
+    keeping_marks: Vec<String>,
     is_incremental: bool,
+    is_from_copy: bool,
 }
 
 /// What handlers collect besides entries: the step's messages for operators, and facts for the current command's response.
@@ -143,7 +147,9 @@ impl<'a> Transaction<'a> {
             author_time: AuthorTime::Now,
             resolution: None,
             ended_conflicts: Vec::new(),
+            keeping_marks: Vec::new(),
             is_incremental: false,
+            is_from_copy: false,
         }
     }
 
@@ -198,6 +204,11 @@ impl<'a> Transaction<'a> {
     /// Declares whether the edits from now on are keystrokes.
     pub(crate) fn set_incremental(&mut self, is_incremental: bool) {
         self.is_incremental = is_incremental;
+    }
+
+    /// Declares that the edits from now on derive from a copy that shows no conflicts, whatever their kind of change.
+    pub(crate) fn set_from_copy(&mut self) {
+        self.is_from_copy = true;
     }
 
     /// Whether the network has authors' times and merges values by their parts.
@@ -451,6 +462,11 @@ impl<'a> Transaction<'a> {
         &self.ended_conflicts
     }
 
+    /// Whether an edit has this overwrite mark only because it left a conflict open.
+    pub(crate) fn is_keeping_mark(&self, mark: &str) -> bool {
+        self.keeping_marks.iter().any(|added| added == mark)
+    }
+
     /// The key of the actor's notes.
     pub(crate) fn editor(&self) -> Tag {
         let user = meetings::user(self.log, &self.actor);
@@ -599,25 +615,32 @@ impl<'a> Transaction<'a> {
     }
 
     fn keep_conflicts(
-        &self,
+        &mut self,
         uid: &str,
         edits: &mut FieldEdits,
         effect: &mut Effect,
         branch: Option<&Branch>,
     ) -> OpenConflicts {
-        let resolution = self.resolution.as_ref();
-        if effect.cause == Cause::Authored && resolution.is_some_and(|found| found.is_choice) {
-            effect.cause = Cause::Chosen;
+        let scope = Scope::now(self.log, self.calendars);
+        if let Some(resolution) = &self.resolution {
+            resolution.annotate(scope, edits, effect);
         }
-        let resolved = resolution.map(|found| &found.conflict);
-        OpenConflicts::keep(
-            Scope::now(self.log, self.calendars),
-            (uid, edits),
-            effect,
-            branch,
-            resolved,
-            self.is_incremental.then(|| self.actor.name().unwrap_or_default()),
-        )
+
+        let parents = branch.map(|branch| {
+            Vec::from_iter(branch.parents.iter().filter_map(|hash| scope.log.graph().index(hash)))
+        });
+        let is_from_copy = effect.is_from_copy || self.is_from_copy;
+        let new = NewEdit {
+            scope,
+            uid,
+            parents: parents.as_deref(),
+            resolved: self.resolution.as_ref().map(|resolution| &resolution.conflict),
+            is_from_copy: is_from_copy && scope.log.levels().active() >= undecided::LEVEL,
+            is_keystroke: self.is_incremental,
+        };
+        let mut open = OpenConflicts::keep(new, edits, effect);
+        self.keeping_marks.append(&mut open.added_marks);
+        open
     }
 
     fn annotate(

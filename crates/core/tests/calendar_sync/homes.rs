@@ -289,7 +289,7 @@ fn a_removed_deadline_is_canceled_when_its_own_offices_copy_is_found() {
 }
 
 #[test]
-fn an_imported_edit_gets_a_note_exactly_if_it_ends_a_conflict() {
+fn an_imported_edit_ends_a_conflict_only_with_the_other_value_and_then_gets_a_note() {
     let mut offices = Offices::new();
     let (item, office) =
         ((offices.subscribe(1, ANN, "{}", Filter::default()), "e"), offices.all[1]);
@@ -304,9 +304,10 @@ fn an_imported_edit_gets_a_note_exactly_if_it_ends_a_conflict() {
     lunch["title"] = stored(&offices, "e")["title"].take();
     import(&mut offices, item, [None, lunch.as_object()], observation(None));
 
+    let hidden = offices.world.conflicts(office)[0].values[1].value.clone();
     for (field, ends) in [("description", false), ("title", true)] {
         let before = lunch.clone();
-        lunch[field] = json!("Dinner");
+        lunch[field] = hidden.clone();
         import(&mut offices, item, [before.as_object(), lunch.as_object()], observation(None));
         assert_eq!(offices.world.conflicts(office).is_empty(), ends);
         let notes = edit_notes(&*offices.world.offices[&office].disk.0, ANN).unwrap();

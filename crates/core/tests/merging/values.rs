@@ -12,7 +12,9 @@ mod lasting;
 mod orders;
 mod prose;
 mod saves;
+mod sides;
 mod times;
+mod unseen;
 mod write_backs;
 
 use fasti_core::command::{

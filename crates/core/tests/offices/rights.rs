@@ -158,6 +158,13 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             only: Vec::new(),
         }
         .into(),
+        fasti_core::internal::ApproveSide {
+            conflict: none(),
+            keep: none().into(),
+            condition: Condition::Always,
+            with_others: false,
+        }
+        .into(),
         fasti_core::command::RejectChanges {
             reject: Reject { policy: none(), reason: none(), condition: Condition::Always },
             only: Vec::new(),

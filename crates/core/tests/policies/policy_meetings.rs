@@ -466,7 +466,7 @@ fn a_restart_between_the_halves_of_a_split_leaves_one_meeting() {
 }
 
 #[test]
-fn an_edit_of_a_meeting_that_ends_its_policys_conflict_says_so() {
+fn an_edit_of_a_meeting_leaves_its_policys_conflict_open() {
     let cases = [Route::Synced, Route::App].map(|route| [(route, false), (route, true)]);
     for (route, is_reversed) in cases.concat() {
         let mut meeting = Meeting::weekly(route);
@@ -493,11 +493,9 @@ fn an_edit_of_a_meeting_that_ends_its_policys_conflict_says_so() {
         for (uid, text) in [is_reversed, !is_reversed].map(|nth| &halves[usize::from(nth)]) {
             meeting.save_as(uid, text);
         }
-        assert_eq!(meeting.offices.world.conflicts(denver), []);
-        let shown = meeting.shown_to_editor();
-        assert!(shown.contains("ended a conflict"), "{route:?} {is_reversed}: {shown}");
-        let is_logged = meeting.offices.world.alarms(denver).concat().contains("ended a conflict");
-        assert_eq!(is_logged, route == Route::Synced);
+        let conflicts = json!(meeting.offices.world.conflicts(denver)).to_string();
+        assert!(conflicts.contains("15:00"), "{route:?} {is_reversed}: {conflicts}");
+        assert!(!meeting.shown_to_editor().contains("ended a conflict"));
     }
 }
 

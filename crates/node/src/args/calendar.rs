@@ -815,4 +815,34 @@ pub enum ConflictsCall {
         #[command(flatten)]
         reason: ReasonArgs,
     },
+    /// Settle a policy's conflict by approving one side; requires an approver office
+    ///
+    /// Other pending changes stay pending. If the side cannot be approved without some, it lists them and asks first.
+    Approve(ApproveSideArgs),
+}
+
+/// `fasti conflicts approve`
+#[derive(Debug, Args)]
+pub struct ApproveSideArgs {
+    /// The conflict ID from `fasti conflicts`
+    pub id: String,
+    /// One of the choices that `fasti conflicts` lists, or the day on which only one starts
+    #[arg(long, allow_hyphen_values = true, value_parser = |text: &str| Ok::<_, String>(value(text)))]
+    #[arg(required_unless_present = "side")]
+    pub keep: Option<Value>,
+    /// Approve one side's whole value of a field, by the ID that `fasti conflicts` lists
+    #[arg(long, conflicts_with = "keep")]
+    pub side: Option<String>,
+    /// Fail unless the policy still has this ETag, so that you approve the value that you reviewed
+    #[arg(long, value_name = "ETAG")]
+    pub if_match: Option<String>,
+    /// Also approve the terms that the side cannot be approved without, and do not ask
+    #[arg(long)]
+    pub yes: bool,
+    /// Show the effects and warnings, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    /// The reason.
+    #[command(flatten)]
+    pub reason: ReasonArgs,
 }

@@ -1,10 +1,15 @@
-//! Histories of a text's conflict with each kind of writer, and of two decisions in each order.
+//! Histories of a text's conflict with each kind of writer, of two decisions in each order, and of rival proposals.
 
+use serde_json::{Value, json};
+
+use super::oracles::Findings;
+use super::oracles::requests::{Requests, UNLISTED, UNTOLD};
 use super::passages::{LIST, TEXT};
 use super::run::run;
 use super::sample::{approve, bob, replace, start, webhook};
 use super::step::Office::{Boston, Core, Denver};
 use super::step::{Actor, Edit, Item, Place, Revision, Session, Step, User, Writer};
+use super::world::{World, items, text};
 
 #[test]
 fn a_conflict_outlasts_each_writers_edit_of_another_sentence() {
@@ -110,5 +115,100 @@ fn no_order_of_decisions_adopts_an_undecided_or_rejected_passage() {
             let refusals = outcome.responses.iter().flatten().filter(|(status, _)| *status >= 400);
             assert_eq!(refusals.count(), usize::from(first == 1 && verdicts[1]));
         }
+    }
+}
+
+/// Bob at Boston and then Bob at Core have proposed a change to an approved policy during a partition.
+fn with_rivals(edits: [&Value; 2]) -> (World, Requests) {
+    let mut world = World::new();
+    world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 5, "force": true }));
+    let payload = json!({
+        "policy_id": "A", "start_date": "2090-04-01", "limit": 1, TEXT: "Ask HR. Pay 1.",
+        "fasti:amendments": { "2090-08-01": { "limit": 9 } },
+    });
+    world.expect(
+        Core.operator(),
+        "POST /v1/publish",
+        &json!({ "type": "policy_start", "payload": payload }),
+    );
+    world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/approve", &json!({}));
+    world.settle();
+    world.network.cut(Boston, Core);
+    world.network.cut(Boston, Denver);
+
+    let mut requests = Requests::default();
+    for (office, edit) in [Boston, Core].into_iter().zip(edits) {
+        let mut body = json!({ "type": "policy_update", "payload": edit });
+        body["payload"]["policy_id"] = json!("A");
+        world.wait(2);
+        let written = world.expect(bob(office), "POST /v1/publish", &body);
+        requests.add(&mut world, bob(office), "A", &written["entry"]);
+    }
+    world.reconnect();
+    world.settle();
+    (world, requests)
+}
+
+/// Ann at Denver finds the conflict on her list, and approves the side of one office.
+fn approve_side_of(world: &mut World, office: &str) {
+    let ann = Actor(Denver, User::Ann);
+    let duties = world.get(ann, "/v1/duties");
+    let duty = items(&duties["duties"]).iter().find(|duty| duty["kind"] == "resolve").unwrap();
+    let card = &duty["conflict"]["card"];
+    let choice =
+        items(&card["choices"]).iter().find(|choice| choice["by"]["name"] == office).unwrap();
+
+    let body = json!({ "keep": choice["keep"], "etag": card["etag"], "with_others": true, "reason": "Budget" });
+    world.expect(ann, &format!("POST /v1/conflicts/{}/approve", text(&duty["id"])), &body);
+    world.settle();
+}
+
+#[test]
+fn only_the_overruled_author_of_each_kind_of_conflict_gets_a_notice() {
+    let wording = |amount: u8, day: &str| json!({ TEXT: format!("Ask HR. Pay {amount}."), "fasti:from": day });
+    let cases = json!([
+        [{ "limit": 2 }, { "limit": null }, "2", "none"],
+        [{ "limit": { "amount": 2 } }, { "limit": 3 }, "amount: 2", "3"],
+        [{ "start_date": "2090-05-01" }, { "start_date": "2090-06-01" }, "2090-05-01", "2090-06-01"],
+        [{ "start_date": "2090-06-01" }, { "end_date": "2090-05-01" }, "2090-06-01", "2090-05-01"],
+        [wording(2, "2090-05-01"), wording(3, "2090-05-01"), "Pay 2.", "Pay 3."],
+        [wording(2, "2090-05-01"), wording(3, "2090-06-01"), "Pay 2.", "Pay 3."],
+        [{ "limit": 2, "fasti:from": "2090-08-01" }, { "fasti:amendments": { "2090-08-01": null } }, "kept", "removed"],
+    ]);
+    for case in items(&cases) {
+        for (winner, loser, lost) in [(Core, Boston, &case[2]), (Boston, Core, &case[3])] {
+            let (mut world, _) = with_rivals([&case[0], &case[1]]);
+            approve_side_of(&mut world, &format!("{winner:?}"));
+
+            assert_eq!(world.get(bob(winner), "/v1/duties")["duties"], json!([]), "{case}");
+            let duties = world.get(bob(loser), "/v1/duties");
+            let [notice] = items(&duties["duties"]) else { panic!("{case}: {duties}") };
+            assert_eq!(notice["overruled"][0]["value"], *lost, "{case}: {notice}");
+            assert_eq!([&notice["by"], &notice["reason"]], ["ann (Denver)", "Budget"]);
+
+            let history = world.get(bob(loser), "/v1/events/policy-A/history?limit=2");
+            assert_eq!(history["edits"][0]["overruled"], notice["overruled"], "{case}");
+        }
+    }
+}
+
+#[test]
+fn the_oracle_of_requests_finds_a_missing_duty_and_a_missing_notice() {
+    let (mut world, mut requests) = with_rivals([&json!({ "limit": 2 }), &json!({ "limit": 3 })]);
+    // The losing value stays a request after an approval of the working copy.
+    world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/approve", &json!({}));
+    world.settle();
+    for (user, is_fault) in [(User::Ann, false), (User::Bob, true)] {
+        let mut findings = Findings::default();
+        requests.check_lists(&mut world, Actor(Denver, user), &mut findings);
+        assert_eq!(findings.get(UNLISTED).is_some(), is_fault);
+    }
+
+    approve_side_of(&mut world, "Core");
+    for (user, is_fault) in [(User::Bob, false), (User::Ann, true)] {
+        let mut findings = Findings::default();
+        requests.0[0].by = Actor(Boston, user);
+        requests.clone().check_results(&mut world, &mut findings);
+        assert_eq!(findings.get(UNTOLD).is_some(), is_fault);
     }
 }

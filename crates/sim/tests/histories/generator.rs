@@ -6,6 +6,7 @@ mod level_4;
 mod level_5;
 mod offices;
 mod revocations;
+mod rivals;
 mod rooms;
 mod text_urls;
 
@@ -147,6 +148,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.copy_events_in_rooms();
         generator.change_an_office();
         generator.move_to_text_urls();
+        generator.maybe_settle_rivals(seed);
         generator.steps.push(Step::RestoreReceivers);
     }
     generator.steps

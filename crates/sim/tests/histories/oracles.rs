@@ -22,6 +22,7 @@ pub(crate) mod read_back;
 pub(crate) mod reasons;
 pub(crate) mod rejections;
 pub(crate) mod replays;
+pub(crate) mod requests;
 pub(crate) mod roles;
 pub(crate) mod rooms;
 pub(crate) mod skipped;

@@ -7,6 +7,7 @@ mod passages;
 mod policies;
 mod races;
 mod roles;
+mod sides;
 
 use std::collections::BTreeMap;
 use std::mem::Discriminant;
@@ -30,6 +31,7 @@ use super::oracles::merges::{Partition, Written};
 use super::oracles::outcomes::{self, SentTimes};
 use super::oracles::overwrites::LastValues;
 use super::oracles::rejections::Rejected;
+use super::oracles::requests::Requests;
 use super::oracles::rooms::{self, Locations};
 use super::oracles::waiting::Waiting;
 use super::oracles::{
@@ -71,6 +73,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         partition: None,
         waiting: Vec::new(),
         rejected: Rejected::default(),
+        requests: Requests::default(),
         matches: Matches::default(),
         sent_times: SentTimes::default(),
         last_values: LastValues::default(),
@@ -159,6 +162,7 @@ struct Run {
     partition: Option<Partition>,
     waiting: Vec<Waiting>,
     rejected: Rejected,
+    requests: Requests,
     matches: Matches,
     clients: BTreeMap<Actor, Client>,
     unadopted: Unadopted,
@@ -181,6 +185,7 @@ impl Run {
         (self.time, self.reason) = (None, None);
         self.perform(step);
         self.unadopted.update(&mut self.world);
+        self.requests.check_results(&mut self.world, &mut self.findings);
     }
 
     fn perform(&mut self, step: &Step) {
@@ -259,6 +264,7 @@ impl Run {
             Step::EditCalendar { place, item, edit } => self.edit_calendar(*place, item, edit),
             Step::Undo { by, steps } => self.undo(*by, *steps),
             Step::Resolve { by, choice } => self.resolve(*by, *choice),
+            Step::ApproveSide { by, choice } => self.approve_side(*by, *choice),
             Step::Erase { uid, only_history } => self.erase(uid, *only_history),
             Step::EraseGuest { void_approvals } => self.erase_guest(*void_approvals),
             Step::AddStaff => {
@@ -329,6 +335,11 @@ impl Run {
         }
         self.texts.check(&mut self.world, &mut self.findings);
         super::oracles::roles::check(&mut self.world, &mut self.findings);
+        self.requests.check_lists(
+            &mut self.world,
+            Actor(Office::Denver, User::Ann),
+            &mut self.findings,
+        );
     }
 
     /// Sends the step's request, and keeps the response for a failure's description.

@@ -171,6 +171,11 @@ pub(crate) enum Step {
         by: Actor,
         choice: usize,
     },
+    /// Approves one side of the first conflict that awaits approval.
+    ApproveSide {
+        by: Actor,
+        choice: usize,
+    },
     Erase {
         uid: String,
         only_history: bool,
@@ -498,6 +503,9 @@ impl fmt::Display for Step {
             Self::Undo { by, steps } => write!(f, "{by} undoes the last {steps} steps"),
             Self::Resolve { by, choice } => {
                 write!(f, "{by} resolves a conflict by choice {choice}")
+            }
+            Self::ApproveSide { by, choice } => {
+                write!(f, "{by} approves side {choice} of a conflict")
             }
             Self::Erase { uid, only_history: true } => {
                 write!(f, "Core erases the history of {uid}")

@@ -3,14 +3,26 @@
 use fasti_base::actor::Actor;
 
 use super::Dispatcher;
+use crate::model::ApproveSide;
 use crate::model::command::{ConflictCards, CountConflicts, Handled, Handler, Resolve};
 use crate::model::lists::ListConflicts;
 use crate::query::views;
-use crate::write::handlers::conflicts;
+use crate::write::handlers::{conflicts, side_approval};
 
 impl Handler<Resolve> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Resolve) -> Handled<Resolve> {
         conflicts::resolve(&mut self.transaction(actor), &request.conflict, &request.keep)
+    }
+}
+
+impl Handler<ApproveSide> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: ApproveSide) -> Handled<ApproveSide> {
+        let gossip = self.gossip;
+        // A refused approval must not leave its choice written.
+        self.on_copy(|copy| {
+            side_approval::approve(&mut copy.transaction(actor), gossip, &request)
+        })?;
+        side_approval::approve(&mut self.transaction(actor), gossip, &request)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The effects of a policy's past entries and versions, as they were on their day, and the comparison of two versions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
@@ -59,6 +59,13 @@ impl ReadPlan {
             let Page { items, next } = views::history(cx, uid, before, limit)
                 .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))?;
             let mut past = Past::new(Scope::now(log, calendars), uid);
+            let mut overruled = BTreeMap::new();
+            if has_effects && self.sees_drafts() {
+                let page = Vec::from_iter(
+                    items.iter().filter_map(|edit| log.graph().index(&edit.by.entry)),
+                );
+                overruled = views::overruled::in_history(Scope::now(log, calendars), uid, &page);
+            }
             let entry = |edit: WrittenView| {
                 let at = log.graph().index(&edit.by.entry);
                 let effects = (at.filter(|_| has_effects))
@@ -76,6 +83,7 @@ impl ReadPlan {
                     effects: effects.unwrap_or_default(),
                     changed: time.map(|micros| micros.div_euclid(1000)),
                     reason: Some(reason).filter(|text| is_public && !text.is_empty()),
+                    overruled: at.and_then(|at| overruled.remove(&at)).unwrap_or_default(),
                 }
             };
             Ok(Page { items: items.into_iter().map(entry).collect(), next })

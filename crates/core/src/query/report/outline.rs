@@ -11,6 +11,7 @@ use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 
 use crate::model::read_plan::{EndedWork, PolicyCalendarPlan, PolicyOutline, SeparateRejection};
+use crate::query::views::overruled;
 use crate::query::views::terms::stated;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
@@ -47,6 +48,7 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         .filter(|view| !timeline.is_draft || view.proposed.is_empty())
         .and_then(|view| view.rejected.last());
     let entry = rejection.and_then(|rejection| log.graph().index(&rejection.by.entry));
+    let ended = ended_work(&record);
     Some(PolicyOutline {
         title: record.title_in(stated(&record), today).unwrap_or(id).to_owned(),
         disputed: view.is_some_and(|view| view.disputed),
@@ -54,7 +56,8 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
         changed: view.is_some_and(|view| view.changed),
         discarded: !approval::discarded(&record).is_empty(),
-        ended: ended_work(&record),
+        overruled: overruled::notices(&record, &ended),
+        ended,
         rejection: rejection.map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
         rejected_authors: entry
             .map(|at| approval::refused(&record, at).authors)

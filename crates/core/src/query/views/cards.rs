@@ -1,21 +1,21 @@
 //! Adds the author and the result of each choice to a listed conflict.
 
+mod of_approvals;
 mod of_fields;
 mod of_times;
 mod of_versions;
 
-use std::cell::LazyCell;
-
 use fasti_policy::amendments::{ORIGINAL, locate};
 use fasti_policy::{candidate_id, marks, paths};
 
+pub(super) use self::of_fields::describe as describe_value;
 use super::conflicts::{id, is_visible};
 use crate::model::{
     CardChoice, ChoiceView, ConflictCard, ConflictKind, ConflictValue, ConflictView, SignatureView,
 };
 use crate::query::viewer::Context;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::conflicts::{self, Conflict, choosing, labels};
+use crate::state::rules::conflicts::{self, Conflict, labels, nested};
 
 /// `None` if the conflict was resolved or hidden since it was listed.
 pub(crate) fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictCard> {
@@ -28,30 +28,33 @@ pub(crate) fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictC
     };
     let mut card = ConflictCard {
         label: view.resource.clone(),
-        field: None,
-        amendment: None,
         problem: view.problem.clone(),
-        blocks_approval: false,
-        passages: Vec::new(),
         choices: view.choices.iter().cloned().map(plain).collect(),
+        ..ConflictCard::default()
     };
+
     match view.kind {
         ConflictKind::Booking => of_times::free_times(view, &mut card.choices),
         ConflictKind::Fork => card.label = "History".into(),
-        ConflictKind::Approval | ConflictKind::Dispute => {
+        ConflictKind::Dispute => of_versions::describe(scope, view, &mut card),
+        ConflictKind::Approval => {
             of_versions::describe(scope, view, &mut card);
+            of_approvals::pending_change(scope, &view.uid, &mut card);
         }
         _ => {
             let mut open = conflicts::of_event(cx.log, cx.calendars, &view.uid);
             let conflict = open.find(|conflict| id(cx.log, cx.calendars, conflict) == view.id)?;
-            is_visible(cx, &conflict).then(|| within_event(scope, &conflict, view, &mut card))?;
+            if !is_visible(cx, &conflict) {
+                return None;
+            }
+            within_event(scope, &conflict, view, &mut card);
+            of_approvals::conflict(cx, &conflict, &mut card);
         }
     }
-    card.choices
-        .iter_mut()
-        .filter(|choice| choice.shown)
-        .skip(1)
-        .for_each(|choice| choice.shown = false);
+
+    for repeated in card.choices.iter_mut().filter(|choice| choice.shown).skip(1) {
+        repeated.shown = false;
+    }
     Some(card)
 }
 
@@ -71,12 +74,14 @@ fn within_event(
     {
         card.problem = view.problem.replace(&format!("at {id}"), &format!("on {day}"));
     }
+
     let choices = &mut card.choices;
     match conflict {
         Conflict::Field { uid, path } => {
-            let name = paths::of_stored(path)
-                .filter(|_| candidate_id(uid).is_some() && !marks::is_mark(path));
-            card.field = name.map(|name| paths::split(&name).1.to_owned());
+            if candidate_id(uid).is_some() && !marks::is_mark(path) {
+                card.field = paths::of_stored(path).map(|name| paths::split(&name).1.to_owned());
+            }
+            card.value_and_object = nested::is_listed(scope.calendars, uid, path);
             card.amendment =
                 locate(path).filter(|(day, _)| *day != ORIGINAL).map(|(day, _)| day.to_string());
             card.problem = view.problem.replacen(path, &card.label, 1);
@@ -90,13 +95,6 @@ fn within_event(
         Conflict::Orphan { id, .. } => of_times::orphan(scope, view, id, choices),
         Conflict::Moved { .. } => of_times::moved(scope, view, choices),
         Conflict::Policy { .. } | Conflict::Booking { .. } | Conflict::Fork { .. } => {}
-    }
-    let is_free = LazyCell::new(|| {
-        let sides = view.values.iter().filter_map(|side| scope.log.graph().index(&side.entry));
-        choosing::is_free(scope, conflict, sides)
-    });
-    for choice in &mut card.choices {
-        choice.makes_author = choosing::edits_policy(scope, conflict, &choice.keep) && !*is_free;
     }
 }
 

@@ -47,6 +47,8 @@ pub(crate) enum Mark {
     Overwritten(String),
     /// The amendment's field at this path undoes a concurrent change to an earlier period.
     Outdated(String),
+    /// The field at this path has both a plain value and the members of an object.
+    Nested(String),
     /// The event was canceled and edited concurrently.
     Canceled,
     /// This occurrence has a time that no office wrote. Empty for the event's whole schedule.
@@ -218,6 +220,8 @@ impl Mark {
             Self::Overwritten(path.to_owned())
         } else if let Some(path) = text.strip_prefix("/outdated/") {
             Self::Outdated(path.to_owned())
+        } else if let Some(path) = text.strip_prefix("/nested/") {
+            Self::Nested(path.to_owned())
         } else if text == "/split" {
             Self::Split
         } else if let Some(path) = text.strip_prefix("/removed/") {
@@ -237,6 +241,7 @@ impl fmt::Display for Mark {
             Self::Field(path) => out.write_str(path),
             Self::Overwritten(path) => write!(out, "/overwritten/{path}"),
             Self::Outdated(path) => write!(out, "/outdated/{path}"),
+            Self::Nested(path) => write!(out, "/nested/{path}"),
             Self::Canceled => Ok(()),
             Self::Time(id) => write!(out, "/time/{id}"),
             Self::Dropped(id) => write!(out, "/dropped/{id}"),

@@ -8,11 +8,14 @@ pub(crate) mod labels;
 pub(crate) mod lasting;
 mod listing;
 pub(crate) mod moved;
+pub(crate) mod nested;
 pub(crate) mod outdated;
+pub(crate) mod overruled;
 pub(crate) mod rejected;
 pub(crate) mod schedules;
 pub(crate) mod sides;
 pub(crate) mod splits;
+pub(crate) mod subject;
 mod writes;
 
 use std::collections::BTreeSet;
@@ -92,55 +95,72 @@ pub(crate) fn detect(
     changed: &Changed,
     event: Option<&Event>,
 ) -> Vec<(Mark, bool)> {
-    let (graph, documents) = (log.graph(), calendars.documents());
+    let scope = Scope::now(log, calendars);
     let known: Vec<Mark> = calendars.conflicts().marks_of(uid).collect();
-    let contested = documents.contested(graph, uid);
-    let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
-    // Any other field neither gains nor loses a mark.
-    let may_change =
-        |path: &&String| !known.is_empty() || contested.contains(*path) || is_amended(path);
-    let mut paths = BTreeSet::new();
-    paths.extend(changed.paths.iter().filter(may_change).cloned());
-    if changed.is_rebuilt {
-        paths.extend(documents.paths(graph, uid));
-    }
-    // Whether these merge also depends on other fields.
-    let is_dependent = |path: &&String| {
-        DERIVED.contains(&path.as_str())
-            || text::is_mergeable(path)
-            || path.starts_with("participants/")
-    };
-    paths.extend(contested.iter().filter(is_dependent).cloned());
-    for mark in &known {
-        if let Mark::Field(path) = mark
-            && (changed.is_rebuilt || is_dependent(&path))
-        {
-            paths.insert(path.clone());
-        }
-    }
+
     let is_canceled = event.is_some_and(|event| Status::has_cancellation(event.object()));
-    let mut marks = vec![(
-        Mark::Canceled,
-        is_canceled && is_cancellation_contested(log, calendars, uid, changed),
-    )];
+    let is_contested = is_canceled && is_cancellation_contested(log, calendars, uid, changed);
+    let mut marks = vec![(Mark::Canceled, is_contested)];
 
     marks.extend(schedule_marks(log, calendars, uid, changed, event, &known));
     marks.extend(guest_marks(log, calendars, uid, changed, &known));
     marks.extend(overwrite_marks(log, calendars, uid, changed, &known));
-    marks.extend(outdated::detect(Scope::now(log, calendars), uid, event, &known));
-    let may_be_split = changed.is_concurrent
-        && documents.paths(graph, uid).iter().any(|path| time_fields::is_split_link(path));
-    if may_be_split || known.contains(&Mark::Split) {
-        marks.push((Mark::Split, splits::is_open(log, calendars, uid)));
-    }
+    marks.extend(outdated::detect(scope, uid, event, &known));
+    marks.extend(nested_marks(scope, uid, changed, &known));
+    marks.extend(split_mark(scope, uid, changed, &known));
+    marks.extend(field_marks(scope, uid, changed, &known));
+    marks.extend(orphan_marks(scope, uid, changed, event, &known));
+    marks
+}
 
-    if paths.iter().any(is_amended) {
-        // Removing an amendment also ends the conflicts within it.
-        let stored = calendars.shared_fields(graph, uid);
-        let (removals, visible) =
-            (policy::marks::contested(&stored), policy::marks::visible(stored));
+fn nested_marks(
+    scope: Scope<'_>,
+    uid: &str,
+    changed: &Changed,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let mut own = known.to_vec();
+    own.retain(|mark| matches!(mark, Mark::Nested(_)));
+    moved::replace(own, nested::marks(scope, uid, changed, known))
+}
+
+fn split_mark(
+    scope: Scope<'_>,
+    uid: &str,
+    changed: &Changed,
+    known: &[Mark],
+) -> Option<(Mark, bool)> {
+    let Scope { log, calendars, .. } = scope;
+    let may_be_split = changed.is_concurrent
+        && calendars
+            .documents()
+            .paths(log.graph(), uid)
+            .iter()
+            .any(|path| time_fields::is_split_link(path));
+    let needs_check = may_be_split || known.contains(&Mark::Split);
+    needs_check.then(|| (Mark::Split, splits::is_open(log, calendars, uid)))
+}
+
+fn field_marks(
+    scope: Scope<'_>,
+    uid: &str,
+    changed: &Changed,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let graph = scope.log.graph();
+    let documents = scope.calendars.documents();
+    let contested = documents.contested(graph, uid);
+    let mut paths = paths_to_check(scope, uid, changed, known, &contested);
+    let mut marks = Vec::new();
+
+    // Removing an amendment also ends the conflicts within it.
+    if paths.iter().any(|path| is_amended(path)) {
+        let stored = scope.calendars.shared_fields(graph, uid);
+        let removals = policy::marks::contested(&stored);
+        let visible = policy::marks::visible(stored);
         let is_hidden = |path: &String| is_amended(path) && !visible.contains_key(path);
         paths.retain(|path| !is_hidden(path));
+
         let old = known.iter().filter(|mark| matches!(mark, Mark::Field(path) if is_hidden(path)));
         let new = removals
             .into_iter()
@@ -150,30 +170,74 @@ pub(crate) fn detect(
 
     // Preserved iCalendar lines are formatting, which users should not be asked about.
     for path in paths.into_iter().filter(|path| !event::is_kept(path)) {
-        let differs = || {
-            documents.values(graph, uid, &path).windows(2).any(|pair| pair[0].leaf != pair[1].leaf)
-        };
-        let is_set = contested.contains(&path) && differs();
+        let is_set = contested.contains(&path)
+            && documents
+                .values(graph, uid, &path)
+                .windows(2)
+                .any(|pair| pair[0].leaf != pair[1].leaf);
         if is_set || !known.is_empty() {
             marks.push((Mark::Field(path), is_set));
         }
     }
+    marks
+}
 
-    let known_orphans: Vec<Mark> =
-        known.into_iter().filter(|mark| matches!(mark, Mark::Orphan(_))).collect();
-    let may_have_orphans = !known_orphans.is_empty()
+/// The fields that can gain or lose a mark through a change.
+fn paths_to_check(
+    scope: Scope<'_>,
+    uid: &str,
+    changed: &Changed,
+    known: &[Mark],
+    contested: &BTreeSet<String>,
+) -> BTreeSet<String> {
+    let may_change =
+        |path: &&String| !known.is_empty() || contested.contains(*path) || is_amended(path);
+    let mut paths = BTreeSet::from_iter(changed.paths.iter().filter(may_change).cloned());
+    if changed.is_rebuilt {
+        paths.extend(scope.calendars.documents().paths(scope.log.graph(), uid));
+    }
+
+    paths.extend(contested.iter().filter(|path| depends_on_others(path)).cloned());
+    for mark in known {
+        let Mark::Field(path) = mark else { continue };
+        if changed.is_rebuilt || depends_on_others(path) {
+            paths.insert(path.clone());
+        }
+    }
+    paths
+}
+
+/// Whether other fields decide if this one's values merge.
+fn depends_on_others(path: &str) -> bool {
+    DERIVED.contains(&path) || text::is_mergeable(path) || path.starts_with("participants/")
+}
+
+fn is_amended(path: &str) -> bool {
+    path.starts_with(event::AMENDMENTS)
+}
+
+fn orphan_marks(
+    Scope { log, calendars, .. }: Scope<'_>,
+    uid: &str,
+    changed: &Changed,
+    event: Option<&Event>,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let mut own = known.to_vec();
+    own.retain(|mark| matches!(mark, Mark::Orphan(_)));
+    let may_have_orphans = !own.is_empty()
         || changed.paths.iter().any(|path| path.starts_with(OVERRIDES))
         || event.map(Event::schedule).is_some_and(|when| when.has_rules() || when.has_overrides());
+
     let mut orphans = Vec::new();
     if may_have_orphans && event.is_some() && !calendars.private().is_secret(uid) {
-        let mut fields = calendars.local_fields(graph, uid);
+        let mut fields = calendars.local_fields(log.graph(), uid);
         // A response to an occurrence that no longer exists needs no decision.
         fields.retain(|path, _| !responses::is_response(path));
         let whole = event::unflatten(&fields);
         orphans.extend(fasti_calendar::lost(&whole).into_iter().map(Mark::Orphan));
     }
-    marks.extend(moved::replace(known_orphans, orphans));
-    marks
+    moved::replace(own, orphans)
 }
 
 /// Reads the history only if the schedule has concurrent edits.
@@ -192,21 +256,35 @@ fn schedule_marks(
     if !is_edited && !is_policy {
         return Vec::new();
     }
-    let has_rivals = || {
-        let has_values =
-            |path: &&str| calendars.documents().values(log.graph(), uid, path).len() > 1;
-        known.iter().any(|mark| matches!(mark, Mark::Field(path) if times::is_relevant(path)))
-            || is_policy && DERIVED.iter().any(has_values)
-            || calendars.documents().hides_schedule(log.graph(), uid)
+
+    let needs_history = match is_edited {
+        _ if !own.is_empty() => true,
+        true => changed.is_concurrent || has_rival_schedules(log, calendars, uid, is_policy, known),
+        false => false,
     };
     let mut found = Vec::new();
-    if !own.is_empty() || is_edited && (changed.is_concurrent || has_rivals()) {
+    if needs_history {
         found = calendars.documents().schedule(log.graph(), uid).marks();
     }
     if event.is_some_and(|event| !event.is_canceled() && days::disagree(uid, event.object())) {
         found.push(Mark::Time(String::new()));
     }
     moved::replace(own, found)
+}
+
+fn has_rival_schedules(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    is_policy: bool,
+    known: &[Mark],
+) -> bool {
+    let documents = calendars.documents();
+    let has_field_conflict =
+        known.iter().any(|mark| matches!(mark, Mark::Field(path) if times::is_relevant(path)));
+    let has_derived_values =
+        is_policy && DERIVED.iter().any(|path| documents.values(log.graph(), uid, path).len() > 1);
+    has_field_conflict || has_derived_values || documents.hides_schedule(log.graph(), uid)
 }
 
 fn overwrite_marks(
@@ -218,19 +296,19 @@ fn overwrite_marks(
 ) -> Vec<(Mark, bool)> {
     let mut own = known.to_vec();
     own.retain(|mark| matches!(mark, Mark::Overwritten(_)));
-    let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
+
     // A concurrent edit can bring back a removed amendment with the conflicts within it, collide with a cleared term,
     // or make a text differ from its rival again.
     let is_relevant = |path: &String| {
-        is_amended(path)
-            || Shape::of(path).is_some()
-            || policy::candidate_id(uid).is_some() && policy::marks::is_clearable(path)
+        let is_term = policy::candidate_id(uid).is_some() && policy::marks::is_clearable(path);
+        is_term || is_amended(path) || Shape::of(path).is_some()
     };
-    let may_collide =
-        changed.is_concurrent && (changed.is_rebuilt || changed.paths.iter().any(is_relevant));
+    let has_relevant_edit = || changed.is_rebuilt || changed.paths.iter().any(is_relevant);
+    let may_collide = changed.is_concurrent && has_relevant_edit();
     if own.is_empty() && !changed.overwrites && !may_collide {
         return Vec::new();
     }
+
     let visible = policy::marks::visible(calendars.shared_fields(log.graph(), uid));
     let edits = calendars.documents().edits(log.graph(), uid);
     let mut paths = undecided::paths(&edits);
@@ -287,7 +365,13 @@ fn is_covered(calendars: &CalendarState, uid: &str, mark: &Mark) -> bool {
     let series_is_open = || has(Mark::Split) || has(Mark::Time(String::new()));
     let occurrence_is_open =
         |id: &str| has(Mark::Orphan(id.to_owned())) || has(Mark::Dropped(id.to_owned()));
+
     match mark {
+        Mark::Field(path) | Mark::Overwritten(path) | Mark::Outdated(path)
+            if is_in_nested(calendars, uid, path) =>
+        {
+            true
+        }
         Mark::Overwritten(path) => {
             let field = Mark::Field(path.clone());
             !is_covered(calendars, uid, &field) && has(field)
@@ -306,11 +390,18 @@ fn is_covered(calendars: &CalendarState, uid: &str, mark: &Mark) -> bool {
             None => time_fields::is_of_series(path) && series_is_open(),
             Some(id) => {
                 let is_time = overrides::field_of(path).is_some_and(|f| OF_OCCURRENCE.contains(&f));
-                occurrence_is_open(id) || is_time && has(Mark::Time(id.to_owned()))
+                let time_is_open = is_time && has(Mark::Time(id.to_owned()));
+                time_is_open || occurrence_is_open(id)
             }
         },
-        Mark::Split | Mark::Guest(_) | Mark::Moved { .. } => false,
+        Mark::Nested(_) | Mark::Split | Mark::Guest(_) | Mark::Moved { .. } => false,
     }
+}
+
+/// Whether a path is, or is a member of, a field whose plain value conflicts with an object.
+fn is_in_nested(calendars: &CalendarState, uid: &str, path: &str) -> bool {
+    let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
+    parents.chain([path]).any(|outer| nested::is_listed(calendars, uid, outer))
 }
 
 fn from_mark(log: &Replica, calendars: &CalendarState, uid: &str, mark: Mark) -> Option<Conflict> {
@@ -340,7 +431,7 @@ fn conflict_of(
         Mark::Field(path) if policy::marks::is_bookkeeping(&path) => None,
         // An attendee replaces a response by responding again.
         Mark::Field(path) if responses::is_response(&path) => None,
-        Mark::Field(path) | Mark::Overwritten(path) | Mark::Outdated(path) => {
+        Mark::Field(path) | Mark::Overwritten(path) | Mark::Outdated(path) | Mark::Nested(path) => {
             Some(Conflict::Field { uid, path })
         }
         Mark::Moved { resource, office } => {

@@ -20,28 +20,46 @@ pub(crate) fn check(
     actor: &Actor,
     selected: Option<&[&Change]>,
 ) -> Result<(), CommandError> {
-    let Scope { log, calendars, .. } = record.scope;
-    if actor.is_node() || !calendars.approvals().take_four_eyes(log.graph()) {
+    if !applies(record.scope, actor) {
         return Ok(());
     }
-    let (keys, user) = (log.roster().keys(&log.origin()), meetings::user(log, actor));
-    let is_same_person = |at: Index| {
-        let (author, office) = (log.person_of(at).unwrap_or_default(), log.graph().author(at));
-        if keys.contains(&office) {
-            // A proxy can pass one person's name in several spellings, and each gets an account.
-            return actor.wrote(&author)
-                || actor.account().is_some_and(|account| account.resembles(&author));
-        }
-        user.as_ref().filter(|_| is_user_name(&author)).is_some_and(|user| {
-            let address = address::of_person(&author, &log.address_name_of(&office));
-            let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
-            all.any(|address| user.has_address(address))
-        })
-    };
-    if contributions(record, selected).into_iter().any(is_same_person) {
+    check_entries(record.scope, actor, contributions(record, selected))
+}
+
+/// Whether the rule is on, and the actor is a user.
+pub(crate) fn applies(Scope { log, calendars, .. }: Scope<'_>, actor: &Actor) -> bool {
+    !actor.is_node() && calendars.approvals().take_four_eyes(log.graph())
+}
+
+/// Refuses the author of any of these entries, whether or not the rule [applies].
+pub(super) fn check_entries(
+    scope: Scope<'_>,
+    actor: &Actor,
+    entries: BTreeSet<Index>,
+) -> Result<(), CommandError> {
+    if entries.into_iter().any(|at| is_author(scope, actor, at)) {
         return Err(only(Who::Others, "approve a change that you wrote or proposed"));
     }
     Ok(())
+}
+
+/// Whether the actor wrote an entry, here or under the same address at another office.
+fn is_author(Scope { log, calendars, .. }: Scope<'_>, actor: &Actor, at: Index) -> bool {
+    let author = log.person_of(at).unwrap_or_default();
+    let office = log.graph().author(at);
+    if log.roster().keys(&log.origin()).contains(&office) {
+        // A proxy can pass one person's name in several spellings, and each gets an account.
+        return actor.wrote(&author)
+            || actor.account().is_some_and(|account| account.resembles(&author));
+    }
+
+    if !is_user_name(&author) {
+        return false;
+    }
+    let Some(user) = meetings::user(log, actor) else { return false };
+    let address = address::of_person(&author, &log.address_name_of(&office));
+    let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
+    all.any(|address| user.has_address(address))
 }
 
 /// The edits and proposals that an approval would be the first to review.

@@ -18,13 +18,17 @@ use super::rooms::claims;
 use crate::model::Approve;
 use crate::query::views;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::subject::Subject;
 use crate::state::rules::conflicts::{
     self, ADD, Conflict, DROP, choosing, guests, outdated, schedules, splits,
 };
-use crate::state::rules::permissions;
+use crate::state::rules::{four_eyes, permissions};
 use crate::write::interpret::{Change, Target};
 use crate::write::open_conflicts::Resolution;
 use crate::write::transaction::Transaction;
+
+/// The length at which an error message cuts off an offered value.
+const NAME_CHARS_MAX: usize = 100;
 
 const MAKES_AUTHOR: &str = "this resolution counts as writing, so under the four-eyes rule another user must approve the result";
 
@@ -33,75 +37,97 @@ pub(crate) fn resolve(
     id: &str,
     choice: &Value,
 ) -> Result<Written, CommandError> {
-    tx.refresh_bookings();
-    let (log, calendars) = (tx.log(), tx.calendars());
-    let conflict = conflicts::open(log, calendars, tx.time())
-        .find(|conflict| views::conflicts::id(log, calendars, conflict) == id)
-        .ok_or_else(|| CommandError::UnknownConflict(id.to_owned()))?;
-    permissions::check_decision(log, calendars, tx.actor(), &conflict, choice)?;
-    let scope = Scope::now(log, calendars);
-    let is_choice = choosing::free_values(scope, &conflict).contains(choice);
+    let conflict = find(tx, id)?;
+    let scope = Scope::now(tx.log(), tx.calendars());
+    permissions::check_decision(scope.log, scope.calendars, tx.actor(), &conflict, choice)?;
+
+    let (keep, subject) = match offered(tx, &conflict, choice) {
+        Ok(keep) => (keep, Subject::of(scope, &conflict)),
+        Err(_) if accepts_other_value(scope, &conflict, choice) => (choice.clone(), None),
+        Err(error) => return Err(error),
+    };
+    let is_choice =
+        subject.as_ref().is_some_and(|subject| choosing::is_free(scope, &conflict, subject));
     let bars_approval =
-        !is_choice && choosing::edits_policy(scope, &conflict, choice) && is_under_four_eyes(tx);
-    tx.set_resolution(Resolution { conflict: conflict.clone(), is_choice });
-    let mut written = apply(tx, &conflict, choice)?;
-    if bars_approval && (written.pending || !tx.policy(&written.uid).lifecycle.was_adopted()) {
-        written.warnings.push(MAKES_AUTHOR.into());
+        !is_choice && choosing::edits_policy(scope, &conflict, &keep) && is_under_four_eyes(tx);
+
+    tx.set_resolution(Resolution { conflict: conflict.clone(), is_choice, offered: subject });
+    let mut written = apply(tx, &conflict, &keep)?;
+
+    if bars_approval {
+        let needs_approval = written.pending || !tx.policy(&written.uid).lifecycle.was_adopted();
+        written.warnings.extend(needs_approval.then(|| MAKES_AUTHOR.into()));
     }
     Ok(written)
 }
 
+/// The open conflict with an ID.
+pub(super) fn find(tx: &mut Transaction<'_>, id: &str) -> Result<Conflict, CommandError> {
+    tx.refresh_bookings();
+    conflicts::open(tx.log(), tx.calendars(), tx.time())
+        .find(|conflict| views::conflicts::id(tx.log(), tx.calendars(), conflict) == id)
+        .ok_or_else(|| CommandError::UnknownConflict(id.to_owned()))
+}
+
+/// The `keep` value of the offered choice that a user named.
+pub(super) fn offered(
+    tx: &Transaction<'_>,
+    conflict: &Conflict,
+    choice: &Value,
+) -> Result<Value, CommandError> {
+    let mut names = Vec::new();
+    if let Conflict::Time { uid, id } = conflict {
+        let all = schedules::choices(tx.log(), tx.calendars(), uid, id);
+        for time in &all {
+            let name = schedules::day_name(time, &all).unwrap_or_else(|| time.name.clone());
+            if *choice == name || *choice == time.name {
+                return Ok(json!(time.name));
+            }
+            names.push(json!(name));
+        }
+    } else if let Some(view) = views::conflicts::view(tx.context(), conflict) {
+        names.extend(view.choices.into_iter().map(|offer| offer.keep));
+        if names.contains(choice) {
+            return Ok(choice.clone());
+        }
+    }
+
+    let names =
+        Vec::from_iter(names.iter().map(|name| format!("{:.NAME_CHARS_MAX$}", name.to_string())));
+    Err(invalid("keep", format!("expected one of {}", names.join(", "))))
+}
+
+/// A field or a guest can get any value, and an orphan any occurrence.
+fn accepts_other_value(scope: Scope<'_>, conflict: &Conflict, choice: &Value) -> bool {
+    match conflict {
+        Conflict::Field { uid, path } => !outdated::is_listed(scope.calendars, uid, path),
+        Conflict::Guest { .. } => true,
+        Conflict::Orphan { .. } => choice.is_string(),
+        _ => false,
+    }
+}
+
 /// Whether the actor can approve only other users' changes.
 fn is_under_four_eyes(tx: &Transaction<'_>) -> bool {
-    !tx.actor().is_node()
-        && tx.calendars().approvals().take_four_eyes(tx.log().graph())
+    four_eyes::applies(Scope::now(tx.log(), tx.calendars()), tx.actor())
         && permissions::check_approver(tx.log(), tx.actor(), "").is_ok()
 }
 
-fn apply(
+/// Writes a value that the conflict accepts.
+pub(super) fn apply(
     tx: &mut Transaction<'_>,
     conflict: &Conflict,
-    choice: &Value,
+    keep: &Value,
 ) -> Result<Written, CommandError> {
-    if let Conflict::Field { uid, path } = conflict
-        && let Some(found) = outdated::listed(Scope::now(tx.log(), tx.calendars()), uid, path)
-    {
-        let value = found.result(check_offered(tx, conflict, choice)?);
-        return choose(tx, uid, path, value);
-    }
-    match (conflict, choice.as_str()) {
-        // A field can get any value, and an orphan any occurrence.
-        (Conflict::Field { uid, path }, _) => choose(tx, uid, path, choice.clone()),
-        (Conflict::Guest { uid, path }, _) => resolve_guest(tx, uid, path, choice),
-        (Conflict::Orphan { uid, id }, Some(choice)) => resolve_orphan(tx, uid, id, choice),
-        _ => {
-            let choice = check_offered(tx, conflict, choice)?;
-            resolve_as_offered(tx, conflict, choice)
-        }
-    }
-}
-
-fn check_offered<'a>(
-    tx: &Transaction<'_>,
-    conflict: &Conflict,
-    choice: &'a Value,
-) -> Result<&'a str, CommandError> {
-    let view = views::conflicts::view(tx.context(), conflict);
-    let offered: Vec<Value> =
-        view.into_iter().flat_map(|view| view.choices).map(|choice| choice.keep).collect();
-    choice.as_str().filter(|_| offered.contains(choice)).ok_or_else(|| {
-        let names: Vec<String> = offered.iter().map(Value::to_string).collect();
-        invalid("keep", format!("expected one of {}", names.join(", ")))
-    })
-}
-
-fn resolve_as_offered(
-    tx: &mut Transaction<'_>,
-    conflict: &Conflict,
-    choice: &str,
-) -> Result<Written, CommandError> {
+    let choice = keep.as_str().unwrap_or_default();
     let uid = match conflict {
-        Conflict::Field { uid, path } => return choose(tx, uid, path, json!(choice)),
+        Conflict::Field { uid, path } => {
+            let value = match outdated::listed(Scope::now(tx.log(), tx.calendars()), uid, path) {
+                Some(found) => found.result(choice),
+                None => keep.clone(),
+            };
+            return choose(tx, uid, path, value);
+        }
         Conflict::Orphan { uid, id } => return resolve_orphan(tx, uid, id, choice),
         Conflict::Time { uid, id } => {
             let mut times = schedules::choices(tx.log(), tx.calendars(), uid, id).into_iter();
@@ -110,7 +136,7 @@ fn resolve_as_offered(
         }
         Conflict::Dropped { uid, id } => return resolve_dropped(tx, uid, id, choice),
         Conflict::Split { uid } => return resolve_split(tx, uid, choice),
-        Conflict::Guest { uid, path } => return resolve_guest(tx, uid, path, &json!(choice)),
+        Conflict::Guest { uid, path } => return resolve_guest(tx, uid, path, keep),
         Conflict::Canceled { uid } => {
             let path = Status::field(tx.event(uid)?.event.kind());
             return choose(tx, uid, path, json!(choice));
@@ -136,6 +162,7 @@ fn resolve_as_offered(
             String::new()
         }
     };
+
     let entry = tx.log().last_local().unwrap_or(EntryHash([0; 32]));
     let etag = tx.event(&uid).map(|copy| copy.etag).unwrap_or_default();
     Ok(Written::new(&uid, entry, etag, false))
@@ -165,15 +192,17 @@ fn resolve_orphan(
             now: target.current().map(|copy| copy.etag.clone()),
         });
     }
+
     let fields = conflicts::orphan_fields(tx.log(), tx.calendars(), uid, id);
     let mut edits: FieldEdits = fields.keys().map(|path| (path.clone(), None)).collect();
     if choice != DROP {
-        let (from, to) =
-            (overrides::prefix(id), overrides::prefix(if choice == ADD { id } else { choice }));
+        let from = overrides::prefix(id);
+        let to = overrides::prefix(if choice == ADD { id } else { choice });
         edits.extend(
             fields.into_iter().map(|(path, leaf)| (path.replacen(&from, &to, 1), Some(leaf))),
         );
     }
+
     let additions = event::carried_over(target.fields(), &edits);
     edits.retain(|_, leaf| leaf.is_none());
     edits.extend(additions);
@@ -214,6 +243,7 @@ fn resolve_split(
     let outcome = outcomes.find(|outcome| outcome.time.name == choice);
     let outcome = outcome.ok_or_else(|| invalid("keep", "expected one of the listed choices"))?;
     Target::load(tx.log(), tx.calendars(), uid).after(&outcome.time.edits)?;
+
     for (part, mut edits) in outcome.kept {
         // Any edit makes an opposite decision at another office a conflict, not a silent deletion.
         if let Some(kind) = tx.calendars().visible_fields(tx.log().graph(), &part).remove("@type") {
@@ -240,6 +270,7 @@ fn resolve_guest(
     if !choice.is_null() && !choice.is_object() {
         return Err(invalid("keep", "expected null or a Participant object"));
     }
+
     let id = event::keys(path).next_back().unwrap_or_default();
     let wanted = Object::from_iter([("participants".to_owned(), json!({ id: choice }))]);
     let guest = guests::find(tx.log(), tx.calendars(), uid, path);
@@ -255,8 +286,12 @@ fn resolve_policy(tx: &mut Transaction<'_>, uid: &str, choice: &str) -> Result<(
     match choice {
         "withdraw" => approvals::withdraw(tx, uid),
         "approve" => {
-            let (policy, condition) = (uid.to_owned(), Condition::Always);
-            approvals::approve(tx, &Approve { policy, supersedes: Vec::new(), condition }, None)
+            let request = Approve {
+                policy: uid.to_owned(),
+                supersedes: Vec::new(),
+                condition: Condition::Always,
+            };
+            approvals::approve(tx, &request, None)
         }
         "restore" => {
             let content = record.protected().cloned().unwrap_or_default();
@@ -287,6 +322,7 @@ fn resolve_fork(
         }
         return tx.append(Remove { office: forked.author }).map(drop);
     }
+
     let graph = tx.log().graph();
     let histories = graph.histories_at(forked, seq).into_iter().map(|at| graph.node(at).hash);
     let unreviewed: BTreeSet<EntryHash> =

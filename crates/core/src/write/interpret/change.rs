@@ -26,6 +26,7 @@ use super::{import, publication, seen, terms, write_back};
 use crate::model::{ImportEdit, Observation};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
+use crate::state::rules::conflicts::nested;
 use crate::state::rules::record::PolicyRecord;
 
 /// A change to an event, in the form that its input provides.
@@ -121,6 +122,21 @@ impl Change<'_> {
         }
     }
 
+    /// Whether its author edited a copy outside Fasti, which has only one value for each field.
+    pub(super) fn is_from_copy(&self, target: &Target<'_>) -> bool {
+        match self {
+            Self::Upload { .. }
+            | Self::WriteBack(_)
+            | Self::PolicyRow { .. }
+            | Self::ReplaceFromFile(_) => true,
+            // A copy that Fasti cannot write could never get the result of a resolution, so it decides.
+            Self::Import { edit, observed, .. } => target
+                .current()
+                .is_some_and(|copy| observed.may_write(&edit.owner, copy.event.object())),
+            _ => false,
+        }
+    }
+
     pub(super) fn cause(&self) -> Cause {
         match self {
             Self::Revert(_) | Self::Undo(_) => Cause::Restored,
@@ -208,6 +224,9 @@ pub(super) fn resolve(
             return save(log, calendars, target, edits, effective.is_some());
         }
         Change::Remove => remove(log, calendars, target, condition),
+        Change::Choose { path, value } if nested::is_listed(calendars, uid, path) => {
+            terms::choose_whole(log, calendars, uid, path, &patch_for(path, value))
+        }
         Change::Choose { path, value } if path.starts_with(event::AMENDMENTS) => {
             terms::choose(log, calendars, target, path, &patch_for(path, value.clone()), &value)
         }

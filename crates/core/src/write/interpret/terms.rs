@@ -10,7 +10,7 @@ use fasti_policy::amendments::{self, AMENDMENTS_MAX};
 use fasti_policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Scope, Term};
 use fasti_policy::meeting::Meeting;
 use fasti_policy::parts::{DEADLINES_MAX, MOVES_MAX};
-use fasti_policy::{TIMELINES, dating, documents, marks};
+use fasti_policy::{TIMELINES, dating, documents, marks, selection};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 use jiff::civil::DateTime;
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::target::Target;
 use crate::state::CalendarState;
-use crate::state::rules::conflicts::{outdated, sides};
+use crate::state::rules::conflicts::{nested, outdated, sides};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{adoption, bookings, office_names};
 
@@ -138,6 +138,25 @@ pub(super) fn choose(
             .collect()),
         _ => Err(invalid("keep", "expected \"keep\" or \"remove\"")),
     }
+}
+
+/// The edits that settle a conflict between a plain value and an object. They replace every stored path of both.
+pub(super) fn choose_whole(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    path: &str,
+    patch: &Object,
+) -> Result<FieldEdits, CommandError> {
+    let found = nested::listed(adoption::Scope::now(log, calendars), uid, path);
+    let members = found.into_iter().flat_map(|found| found.members);
+    let mut edits: FieldEdits = members.chain([path.to_owned()]).map(|path| (path, None)).collect();
+
+    let mut chosen = event::flatten(patch)?;
+    chosen.retain(|other, _| selection::covers(path, other));
+    let empty = Flat::new();
+    edits.extend(resolve(log, calendars, &empty, event::replace(&empty, &chosen))?);
+    Ok(edits)
 }
 
 /// Makes the choice of an offered value await approval if the field does. It would otherwise publish a proposal.

@@ -243,7 +243,8 @@ fn an_edit_warns_exactly_if_it_ends_a_conflict() {
 #[test]
 fn a_file_import_warns_exactly_if_it_ends_a_conflict() {
     let mut network = Network::with_disputed_meals(5, text);
-    for (meals, dry_run, open) in [(70, false, 1), (80, true, 1), (80, false, 0)] {
+    // A file shows no conflict, so only the other value ends it.
+    for (meals, dry_run, open) in [(70, false, 1), (80, false, 1), (60, true, 1), (60, false, 0)] {
         let row = json!({"policy_id": "A", "start_date": "2023-11-01", "description": travel(meals, &[TYPO])});
         let item = Box::new(SourceItem::Policy(row.as_object().unwrap().clone()));
         let mut request = SourceImport {
@@ -254,7 +255,7 @@ fn a_file_import_warns_exactly_if_it_ends_a_conflict() {
         };
         request.context.overwrites = true;
         let warnings = network.world.ask(network.reno, request).unwrap().warnings.concat();
-        assert_eq!(warnings.contains("ends the open conflict"), meals == 80, "{warnings}");
+        assert_eq!(warnings.contains("ends the open conflict"), meals == 60, "{warnings}");
         assert_eq!(network.conflicts_at(network.reno).len(), open);
     }
 }

@@ -1,5 +1,6 @@
 //! `fasti conflicts`
 
+mod approve;
 mod card;
 mod versions;
 
@@ -21,14 +22,24 @@ use crate::cli::print::{
 };
 
 pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::Result<String> {
-    let ConflictsCall::Resolve { id, keep, side, dry_run, reason } = call;
-    let keep = match side {
-        Some(side) => value_of_side(client, &id, &side)?,
-        None => choice_on_day(client, &id, &keep)?.unwrap_or(keep),
-    };
-    let path = format!("/v1/conflicts/{}/resolve", path_segment(&id));
-    let written =
-        client.post(&write_path(&path, dry_run), &reason.added_to(json!({ "keep": keep })))?;
+    match call {
+        ConflictsCall::Approve(args) => approve::call(client, &args, json),
+        ConflictsCall::Resolve { id, keep, side, dry_run, reason } => {
+            let keep = chosen_value(client, &id, keep, side.as_deref())?;
+            resolve(client, &id, &reason.added_to(json!({ "keep": keep })), dry_run, json)
+        }
+    }
+}
+
+fn resolve(
+    client: &Client,
+    id: &str,
+    body: &Value,
+    dry_run: bool,
+    json: bool,
+) -> anyhow::Result<String> {
+    let path = format!("/v1/conflicts/{}/resolve", path_segment(id));
+    let written = client.post(&write_path(&path, dry_run), body)?;
     if json {
         return Ok(pretty(&written));
     }
@@ -39,13 +50,35 @@ pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::
     })
 }
 
+/// The `keep` value that the options `--keep` and `--side` name.
+fn chosen_value(
+    client: &Client,
+    id: &str,
+    keep: Value,
+    side: Option<&str>,
+) -> anyhow::Result<Value> {
+    match side {
+        Some(side) => value_of_side(client, id, side),
+        None => Ok(choice_on_day(client, id, &keep)?.unwrap_or(keep)),
+    }
+}
+
+/// The card of an open conflict.
+fn find_card(client: &Client, id: &str) -> anyhow::Result<Option<ConflictCard>> {
+    let all: Vec<Value> = client.all("/v1/conflicts?", "conflicts")?;
+    all.iter().find(|conflict| conflict["id"] == id).map(card_of).transpose()
+}
+
 /// The only choice that starts on a bare day. `None` if `keep` is no day, or means itself.
 fn choice_on_day(client: &Client, id: &str, keep: &Value) -> anyhow::Result<Option<Value>> {
     let day = keep.as_str().and_then(|text| Date::strptime("%F", text).ok());
     let Some(day) = day else { return Ok(None) };
-    let all: Vec<Value> = client.all("/v1/conflicts?", "conflicts")?;
-    let Some(listed) = all.iter().find(|conflict| conflict["id"] == id) else { return Ok(None) };
-    let (mut choices, zone) = (card_of(listed)?.choices, reader_zone());
+    let Some(ConflictCard { mut choices, .. }) = find_card(client, id)? else { return Ok(None) };
+    if choices.iter().any(|choice| choice.name.as_deref() == keep.as_str()) {
+        return Ok(None);
+    }
+
+    let zone = reader_zone();
     // A field that holds a day accepts any day.
     choices.retain(|choice| choice.value.is_none() || choice.time.is_some());
     choices.retain(|choice| card::first_day(choice, &zone) == Some(day));
@@ -61,7 +94,10 @@ fn value_of_side(client: &Client, id: &str, side: &str) -> anyhow::Result<Value>
     let conflict = conflict
         .with_context(|| format!("no open conflict has the ID {id:?}; see fasti conflicts"))?;
     if !offers_its_values(&conflict) {
-        let choices = Vec::from_iter(conflict.choices.iter().map(|choice| plain(&choice.keep)));
+        let choices = find_card(client, id)?.into_iter().flat_map(|card| card.choices);
+        let choices = Vec::from_iter(
+            choices.map(|choice| choice.name.unwrap_or_else(|| plain(&choice.keep))),
+        );
         bail!(
             "--side does not apply to this conflict; use --keep with one of: {}",
             clean(&choices.join(", "))
@@ -131,8 +167,10 @@ pub(super) fn of_policy(client: &Client, uid: &str) -> anyhow::Result<String> {
 
 /// `listed` is a conflict as the node sent it.
 fn describe(client: &Client, listed: &Value) -> anyhow::Result<String> {
-    let (conflict, card, zone): (ConflictView, _, _) =
-        (read(listed)?, card_of(listed)?, reader_zone());
+    let conflict: ConflictView = read(listed)?;
+    let card = card_of(listed)?;
+    let zone = reader_zone();
+
     let mut out = format!("{BOLD}{}: {}{BOLD:#}", clean(&conflict.title), clean(&card.label));
     if !conflict.uid.is_empty() {
         let _ = write!(out, "  (event {})", clean(&conflict.uid));
@@ -141,6 +179,25 @@ fn describe(client: &Client, listed: &Value) -> anyhow::Result<String> {
     let _ = writeln!(out, "\n{}{blocks}", clean(&card.problem));
     out += &background(&conflict, &zone);
     out += &author_times(&conflict, listed, &zone);
+    for other in &card.conflicts {
+        let _ = writeln!(
+            out,
+            "it has only one side of conflict {} ({})",
+            clean(&other.id),
+            clean(&other.label)
+        );
+    }
+
+    if card.may_approve
+        && let Some(etag) = &card.etag
+    {
+        let _ = writeln!(
+            out,
+            "approve: fasti conflicts approve {} --if-match {}, or only",
+            clean(&conflict.id),
+            clean(etag)
+        );
+    }
     let _ = writeln!(out, "resolve: fasti conflicts resolve {}, with one of", clean(&conflict.id));
     let terms = versions::terms(client, &conflict);
     Ok(out + &card::choices(&card, &terms, offers_its_values(&conflict), &zone))
@@ -188,7 +245,9 @@ fn background(conflict: &ConflictView, zone: &Zone) -> String {
     let row = |side: &ConflictValue| {
         let booking = booking(&side.value, zone).filter(|_| conflict.kind == ConflictKind::Booking);
         let author = signer(&side.name, side.person.as_deref());
-        [booking.unwrap_or_else(|| moment(side.time, zone)), author, side.what.clone()].map(cell)
+        // Programs keep the released word.
+        let act = if side.what == "withdrawn" { "revoked" } else { &side.what };
+        [booking.unwrap_or_else(|| moment(side.time, zone)), author, act.to_owned()].map(cell)
     };
     table([heading, "BY", ""], conflict.values.iter().map(row).collect())
 }

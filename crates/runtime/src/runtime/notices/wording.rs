@@ -32,6 +32,7 @@ impl Item {
             DutyKind::SignOff => "Sign-off due",
             DutyKind::Revise if duty.ended == Some(Ended::Retracted) => "Retracted",
             DutyKind::Revise if duty.ended.is_some() => "Discarded",
+            DutyKind::Revise if !duty.overruled.is_empty() => "Overruled",
             DutyKind::Revise => "Rejected",
             DutyKind::Repair if duty.expires.is_some() => "Replace API token",
             DutyKind::Repair => "Integration failing",

@@ -515,6 +515,7 @@ impl Run {
                 &mut self.findings,
             );
             read_back::nothing_in_force(&before, &after, &mut self.findings);
+            self.requests.add(&mut self.world, change.by, policy, &response.json["entry"]);
             let sides = [outputs, Outputs::read(&mut self.world, office, policy, &after)];
             Outputs::compare(sides, policy, &mut self.findings);
             return None;

@@ -1,10 +1,8 @@
 //! The results of choices between values.
 
-use std::cell::LazyCell;
-
 use fasti_events::event::{self, AMENDMENTS, Flat};
 use fasti_events::time_fields::{EXCLUDED_RULES, OF_OCCURRENCE, RULES};
-use fasti_policy::amendments::{self, locate, path_in};
+use fasti_policy::amendments::{self, ORIGINAL, locate, path_in};
 use fasti_policy::fields::Term;
 use fasti_policy::{carry, display, marks, text};
 use jiff::civil::Date;
@@ -14,7 +12,7 @@ use super::{author, of_times};
 use crate::model::{CardChoice, ConflictCard, ConflictKind, ConflictView};
 use crate::query::views::conflicts::of_schedules::rule_summary;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, EARLIER};
+use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, EARLIER, Outdated};
 use crate::state::rules::conflicts::{labels, rejected, sides};
 
 /// The limits on a list of edited fields.
@@ -23,37 +21,39 @@ const VALUE_CHARS_MAX: usize = 200;
 
 pub(super) fn field(scope: Scope<'_>, view: &ConflictView, card: &mut ConflictCard) {
     let ConflictView { uid, path, values, .. } = view;
-    // The stored event needs no merge, and most choices need no other field.
-    let fields = LazyCell::new(|| {
-        let copy = scope.calendars.event(scope.log, uid);
-        copy.and_then(|copy| event::flatten(copy.event.object()).ok()).unwrap_or_default()
-    });
     let outdated = outdated::listed(scope, uid, path);
+
     for choice in &mut card.choices {
-        let mut side = values.iter().find(|side| side.value == choice.keep);
+        let side = match (&outdated, choice.keep.as_str()) {
+            (None, _) => values.iter().find(|side| side.value == choice.keep),
+            (Some(_), Some(AS_WRITTEN)) => values.first(),
+            (Some(_), Some(EARLIER)) => values.get(1),
+            (Some(_), _) => None,
+        };
+        choice.by = author(side);
+        choice.from = match &outdated {
+            Some(found) if choice.keep == EARLIER => earlier_day(scope, uid, found),
+            _ => card.amendment.clone(),
+        };
+
         if let Some(day) = marks::removal(path) {
             amendment(uid, &merged(scope, uid), day, choice);
-        } else {
-            let value = if let Some(found) = &outdated {
-                let word = choice.keep.as_str().unwrap_or_default();
-                side = [AS_WRITTEN, EARLIER]
-                    .into_iter()
-                    .zip(values)
-                    .find_map(|(own, side)| (own == word).then_some(side));
-                found.result(word)
-            } else {
-                inherited(scope, view, &choice.keep).unwrap_or_else(|| choice.keep.clone())
-            };
-            choice.shown = side.is_some() && side == values.first();
-            choice.text = describe(path, &value);
-            of_times::field(|| Flat::clone(&fields), path, &value, choice);
-            choice.value = Some(value);
+            continue;
         }
-        choice.by = author(side);
+        let value = match &outdated {
+            Some(found) => found.result(choice.keep.as_str().unwrap_or_default()),
+            None => inherited(scope, view, &choice.keep).unwrap_or_else(|| choice.keep.clone()),
+        };
+        choice.shown = side.is_some() && side == values.first();
+        choice.text = describe(path, &value);
+        of_times::field(|| stored(scope, uid), path, &value, choice);
+        choice.value = Some(value);
     }
+
     card.blocks_approval = outdated.is_some();
     if let Some(found) = rejected::find(scope, uid).into_iter().find(|found| found.path == *path) {
-        (card.blocks_approval, card.problem) = (true, found.problem(uid));
+        card.blocks_approval = true;
+        card.problem = found.problem(uid);
         let revert = scope.log.graph().node(found.revert).hash;
         for choice in &mut card.choices {
             choice.rejection = choice.by.as_ref().is_some_and(|by| by.entry == revert);
@@ -64,9 +64,13 @@ pub(super) fn field(scope: Scope<'_>, view: &ConflictView, card: &mut ConflictCa
 /// A guest, an event or an occurrence that one office removed and another edited. The removal shows.
 pub(super) fn removed_or_edited(scope: Scope<'_>, view: &ConflictView, choices: &mut [CardChoice]) {
     let ([removed, edited], [removal, .., edit]) = (choices, &view.values[..]) else { return };
-    (removed.by, removed.shown) = (author(Some(removal)), true);
+    removed.by = author(Some(removal));
+    removed.shown = true;
     edited.by = author(Some(edit));
-    if let Some(changes) = edit.value.as_object().filter(|_| view.kind == ConflictKind::Cancelled) {
+
+    if view.kind == ConflictKind::Cancelled
+        && let Some(changes) = edit.value.as_object()
+    {
         let fields = scope.calendars.shared_fields(scope.log.graph(), &view.uid);
         let others = changes.iter().filter(|(path, _)| !OF_OCCURRENCE.contains(&path.as_str()));
         let others = listed(&view.uid, others.map(|(path, value)| (path, value.clone())));
@@ -80,13 +84,15 @@ pub(super) fn removed_or_edited(scope: Scope<'_>, view: &ConflictView, choices: 
 
 /// Keeping or removing an amendment. If it has a text, the value is the text from its day on.
 fn amendment(uid: &str, fields: &Flat, day: Date, choice: &mut CardChoice) {
-    let (prefix, texts) = (path_in(day, ""), carry::periods(fields, text::FIELD));
+    let prefix = path_in(day, "");
     choice.shown = choice.keep == "keep";
     if choice.shown {
         let others =
             marks::under(fields, &prefix).filter(|path| path[prefix.len()..] != *text::FIELD);
         choice.text += &listed(uid, others.map(|path| (path, fields[path].to_json())));
     }
+
+    let texts = carry::periods(fields, text::FIELD);
     choice.value = texts
         .get(&day)
         .map(|own| if choice.shown { own.to_json() } else { carry::preceding(&texts, day) });
@@ -94,11 +100,31 @@ fn amendment(uid: &str, fields: &Flat, day: Date, choice: &mut CardChoice) {
 
 /// The preceding period's value, if the choice takes the field out of its amendment.
 fn inherited(scope: Scope<'_>, view: &ConflictView, keep: &Value) -> Option<Value> {
-    let (day, name) =
-        locate(&view.path).filter(|_| keep.is_null() && view.path.starts_with(AMENDMENTS))?;
+    if !keep.is_null() || !view.path.starts_with(AMENDMENTS) {
+        return None;
+    }
+    let (day, name) = locate(&view.path)?;
     let has_removal =
         sides::of(scope, &view.uid, &view.path).iter().any(|(_, leaf)| leaf.is_none());
     has_removal.then(|| carry::preceding(&carry::periods(&merged(scope, &view.uid), name), day))
+}
+
+/// The day from which the concurrent change to an earlier period applies. `None` for the original terms.
+fn earlier_day(scope: Scope<'_>, uid: &str, found: &Outdated) -> Option<String> {
+    if found.is_stored() {
+        return None;
+    }
+    let path = found.path();
+    let (_, name) = locate(&path)?;
+    let fields = merged(scope, uid);
+    let day = carry::periods(&fields, name).into_keys().rfind(|day| *day < found.day)?;
+    (day != ORIGINAL).then(|| day.to_string())
+}
+
+/// The stored event's fields, which need no merge.
+fn stored(scope: Scope<'_>, uid: &str) -> Flat {
+    let copy = scope.calendars.event(scope.log, uid);
+    copy.and_then(|copy| event::flatten(copy.event.object()).ok()).unwrap_or_default()
 }
 
 fn merged(scope: Scope<'_>, uid: &str) -> Flat {
@@ -120,7 +146,8 @@ fn listed<'a>(uid: &str, fields: impl Iterator<Item = (&'a String, Value)>) -> S
     if first.is_empty() { String::new() } else { format!(" ({})", first.join("; ")) }
 }
 
-fn describe(path: &str, value: &Value) -> String {
+/// The value at a stored path, in English.
+pub(crate) fn describe(path: &str, value: &Value) -> String {
     let join = |items: &[Value], describe: fn(&Value) -> String| {
         Vec::from_iter(items.iter().map(describe)).join("; ")
     };
@@ -131,6 +158,12 @@ fn describe(path: &str, value: &Value) -> String {
         }
         (_, Value::Array(items)) if !items.is_empty() => {
             join(items, |item| display::describe("", item))
+        }
+        (_, Value::Object(members)) if !members.is_empty() => {
+            let lines = members
+                .iter()
+                .map(|(name, member)| format!("{name}: {}", display::describe("", member)));
+            Vec::from_iter(lines).join("; ")
         }
         _ => display::describe("", value),
     }

@@ -46,16 +46,20 @@ pub(super) fn schedules(
     choices: &mut [CardChoice],
 ) {
     let current = calendars.shared_fields(log.graph(), uid);
-    for whole in schedules::choices(log, calendars, uid, id) {
+    let all = schedules::choices(log, calendars, uid, id);
+    for whole in &all {
         let Some(choice) = choices.iter_mut().find(|choice| choice.keep == whole.name) else {
             continue;
         };
+        choice.name = schedules::day_name(whole, &all);
         choice.by = whole.writer.map(|at| signature(log, at));
         choice.shown = match id {
             "" => changes_nothing(&current, &whole.edits),
             _ => occurrence(&current, id, id) == whole.schedule,
         };
-        (choice.text, choice.days) = (summary(&whole.schedule), days(&whole.schedule));
+
+        choice.text = summary(&whole.schedule);
+        choice.days = days(&whole.schedule);
         let is_only_days =
             |time: &CardTime| choice.days.is_some() && time.all_day && time.note.is_empty();
         choice.time =
@@ -116,7 +120,7 @@ pub(super) fn reinstated(fields: &Flat, path: &str, edited: &Object) -> Option<C
     changes.retain(|name, _| OF_OCCURRENCE.contains(&name.as_str()));
     let mut schedule = (!changes.is_empty()).then(|| occurrence(fields, id, id))?;
     schedule.extend(changes);
-    time(&schedule, vec!["it takes place".into()])
+    time(&schedule, vec!["not canceled".into()])
 }
 
 /// A booking that did not follow its event. The first choice makes it follow.
@@ -187,7 +191,7 @@ fn time(event: &Object, mut notes: Vec<String>) -> Option<CardTime> {
     })
 }
 
-fn days(event: &Object) -> Option<CardDays> {
+pub(super) fn days(event: &Object) -> Option<CardDays> {
     let policy = Policy::of(event)?;
     Some(CardDays {
         first: policy.start()?.to_string(),

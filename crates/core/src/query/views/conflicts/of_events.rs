@@ -22,7 +22,7 @@ use crate::query::views::{event as presented, title};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved, sides};
+use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved, nested, sides};
 use crate::state::rules::history;
 
 pub(super) fn field(
@@ -31,22 +31,12 @@ pub(super) fn field(
     uid: &str,
     path: &str,
 ) -> ConflictView {
-    let (mut values, mut choices) = (Vec::new(), Vec::<ChoiceView>::new());
-    let writes = sides::of(Scope::now(log, calendars), uid, path);
-    let is_replaced = |old: Index| {
-        writes.iter().any(|(new, _)| *new != old && log.graph().is_ancestor(old, &[*new]))
-    };
-    let is_by_system = |at: Index| {
-        let mut fields = edit_of(log.graph(), at).into_iter().flat_map(|edit| edit.fields);
-        fields.any(|(other, _)| overwrite::is_mark(&other))
-    };
-    let problem = if writes.iter().any(|(at, _)| is_replaced(*at))
-        && writes.iter().any(|(at, _)| is_by_system(*at))
-    {
-        format!("a system changed {path} in a record that lacked another change to it")
-    } else {
-        format!("{path} was edited concurrently at different offices")
-    };
+    let scope = Scope::now(log, calendars);
+    let writes = sides::of(scope, uid, path);
+    let problem = field_problem(scope, uid, path, &writes);
+
+    let mut values = Vec::new();
+    let mut choices = Vec::<ChoiceView>::new();
     for (at, leaf) in writes {
         let value = leaf.map_or(Value::Null, |leaf| leaf.to_json());
         if choices.iter().all(|choice| choice.keep != value) {
@@ -60,6 +50,30 @@ pub(super) fn field(
         values,
         choices,
         ..base(log, calendars, uid, ConflictKind::Field, problem)
+    }
+}
+
+fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]) -> String {
+    if nested::is_listed(scope.calendars, uid, path) {
+        let shown = writes.first().and_then(|(_, leaf)| leaf.as_ref());
+        let form = match shown.is_some_and(|leaf| leaf.to_json().is_object()) {
+            true => "group",
+            false => "single value",
+        };
+        return format!(
+            "{path} was set both to a single value and to a group of fields; the {form} shows until this is resolved"
+        );
+    }
+
+    let has_replaced_value = writes
+        .iter()
+        .any(|(old, _)| writes.iter().any(|(new, _)| new != old && scope.precedes(*old, *new)));
+    let edits = writes.iter().filter_map(|(at, _)| edit_of(scope.log.graph(), *at));
+    let has_mark = edits.flat_map(|edit| edit.fields).any(|(other, _)| overwrite::is_mark(&other));
+    if has_replaced_value && has_mark {
+        format!("{path} was changed in a copy that lacked another change to it")
+    } else {
+        format!("{path} was edited concurrently at different offices")
     }
 }
 
@@ -112,7 +126,7 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
         choice(Status::CANCELED, "it stays canceled at every office"),
         choice(
             Status::reinstated(kind),
-            "it takes place as edited at every office; released resources must be booked again",
+            "it is restored as edited at every office; released resources must be booked again",
         ),
     ];
     let problem = "it was canceled and edited concurrently".into();

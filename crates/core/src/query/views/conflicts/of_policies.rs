@@ -126,11 +126,17 @@ pub(super) fn outdated_amendment(
                 ),
             ],
         ),
-        _ => (
-            "before the amendment",
-            found.merged().map(|_| choice(BOTH, both)).into_iter().chain([own]).collect(),
-        ),
+        Kind::Concurrent(_) | Kind::LostMove => {
+            let mut choices = Vec::from_iter(found.merged().map(|_| choice(BOTH, both)));
+            choices.push(own);
+            if found.offers_earlier() {
+                let effect = "let the earlier change continue, in place of the amendment's passages that clash with it";
+                choices.push(choice(EARLIER, effect));
+            }
+            ("before the amendment", choices)
+        }
     };
+
     let problem = found.problem();
     Some(ConflictView {
         path: path.to_owned(),

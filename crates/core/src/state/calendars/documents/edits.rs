@@ -96,9 +96,8 @@ impl Edits<'_> {
         path == DOCUMENTS.path() && self.ancestry().merge_with_removal(path).is_some()
     }
 
-    /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
-    /// with the values and removals that await a decision. Those are ordered by counter, so each precedes its ancestors.
-    pub(crate) fn overwritten(&self) -> BTreeMap<String, Vec<(Index, Option<Leaf>)>> {
+    /// The writes of each field that no edit has replaced without an overwrite mark, ancestors first.
+    pub(crate) fn open_writes(&self) -> BTreeMap<String, Vec<Side>> {
         let graph = self.rules.graph;
         let mut open: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
         for &at in &self.entries {
@@ -112,6 +111,14 @@ impl Edits<'_> {
                 writes.push((at, leaf));
             }
         }
+        open
+    }
+
+    /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
+    /// with the values and removals that await a decision. Those are ordered by counter, so each precedes its ancestors.
+    pub(crate) fn overwritten(&self) -> BTreeMap<String, Vec<(Index, Option<Leaf>)>> {
+        let graph = self.rules.graph;
+        let mut open = self.open_writes();
         open.retain(|path, writes| {
             let lost = self.lost_in_merge(path, writes);
             writes.extend(lost);
@@ -169,7 +176,7 @@ impl Edits<'_> {
         lost
     }
 
-    fn has_overwrite_mark(&self, at: Index, path: &str) -> bool {
+    pub(crate) fn has_overwrite_mark(&self, at: Index, path: &str) -> bool {
         let mark = overwrite::mark(path);
         (self.read)(at).is_some_and(|edit| edit.fields.iter().any(|(other, _)| *other == mark))
     }

@@ -1,57 +1,59 @@
 //! Tells choosing an offered value from writing one. Only writing makes a user an author under the four-eyes rule.
 
-use fasti_events::event::Leaf;
-use fasti_policy::{candidate_id, marks};
-use fasti_replication::log::graph::Index;
+use fasti_policy::candidate_id;
 use fasti_replication::statement::annotation::Cause;
 use serde_json::Value;
 
-use super::{outdated, sides};
+use super::outdated;
+use super::subject::Subject;
 use crate::model::Conflict;
 use crate::state::rules::adoption::{Scope, decisions_in};
 use crate::state::rules::policies;
 use crate::state::rules::record::PolicyRecord;
 
-/// The values that a user can keep without becoming their author.
-pub(crate) fn free_values(scope: Scope<'_>, conflict: &Conflict) -> Vec<Value> {
-    let Conflict::Field { uid, path } = conflict else { return Vec::new() };
-    let sides = sides::of(scope, uid, path);
-    if !is_free(scope, conflict, sides.iter().map(|(at, _)| *at)) {
-        return Vec::new();
-    }
-    sides.iter().map(|(_, leaf)| leaf.as_ref().map_or(Value::Null, Leaf::to_json)).collect()
+/// Whether the network's level lets an edit state that its user only chose its values.
+pub(crate) fn can_be_recorded(scope: Scope<'_>) -> bool {
+    scope.log.levels().active() >= Cause::Chosen.level()
 }
 
-/// Whether a conflict between these edits has [`free_values`].
+/// Whether a user can keep one of a conflict's offered values without becoming its author.
 ///
-/// After a decision or a discard, their writers no longer count as authors. A writer could then choose their own losing
-/// value, and approve it alone.
-pub(crate) fn is_free(
-    scope: Scope<'_>,
-    conflict: &Conflict,
-    mut edits: impl Iterator<Item = Index>,
-) -> bool {
-    let Conflict::Field { uid, path } = conflict else { return false };
-    let offers_values =
-        marks::removal(path).is_none() && !outdated::is_listed(scope.calendars, uid, path);
-    if !offers_values || scope.log.levels().active() < Cause::Chosen.level() {
+/// After a decision or a discard, the sides' writers no longer count as authors. A writer could then choose their own
+/// losing value, and approve it alone.
+pub(crate) fn is_free(scope: Scope<'_>, conflict: &Conflict, subject: &Subject) -> bool {
+    let uid = match conflict {
+        // The amendment may still have passages of a withdrawn change, whose writer is no longer an author.
+        Conflict::Field { uid, path }
+            if outdated::listed(scope, uid, path).is_some_and(|found| found.is_stored()) =>
+        {
+            return false;
+        }
+        Conflict::Field { uid, .. } | Conflict::Time { uid, .. } => uid,
+        _ => return false,
+    };
+    if subject.sides.is_empty() || !can_be_recorded(scope) {
         return false;
     }
+
     let record = PolicyRecord::now(scope.log, scope.calendars, uid);
-    !edits.any(|edit| {
-        decisions_in(&record.statements).any(|decision| scope.precedes(edit, decision))
-            || record.pending().discarded.contains(&edit)
+    subject.sides.iter().all(|side| {
+        let is_decided =
+            decisions_in(&record.statements).any(|decision| scope.precedes(*side, decision));
+        !is_decided && !record.pending().discarded.contains(side)
     })
 }
 
 /// Whether a resolution edits an event that approvers decide on.
 pub(crate) fn edits_policy(scope: Scope<'_>, conflict: &Conflict, keep: &Value) -> bool {
-    let edited = conflict.event().filter(|_| match conflict {
+    let writes_edit = match conflict {
         Conflict::Policy { .. } => false,
         Conflict::Moved { .. } => keep != "cancel",
         _ => true,
-    });
-    edited.is_some_and(|uid| {
-        candidate_id(uid).is_some() || policies::has_approvals(scope.calendars, uid)
-    })
+    };
+    writes_edit && conflict.event().is_some_and(|uid| can_need_approval(scope, uid))
+}
+
+/// Whether an event is a policy, or has been proposed like one.
+pub(crate) fn can_need_approval(scope: Scope<'_>, uid: &str) -> bool {
+    candidate_id(uid).is_some() || policies::has_approvals(scope.calendars, uid)
 }

@@ -22,7 +22,10 @@ pub(crate) struct TextEdit<'a> {
     uid: &'a str,
     path: &'a str,
     text: &'a str,
-    typist: Option<&'a str>,
+    /// Whether its author could not see the other value. Then it settles no passage.
+    pub(crate) is_from_copy: bool,
+    /// Whether its author's app saves each keystroke.
+    pub(crate) is_keystroke: bool,
 }
 
 /// A conflict that stays open.
@@ -43,33 +46,38 @@ impl<'a> TextEdit<'a> {
         path: &'a str,
         new: Option<&'a Leaf>,
     ) -> Option<Self> {
-        let applies = scope.log.levels().active() >= undecided::LEVEL && Shape::of(path).is_some();
-        Some(Self { scope, uid, path, text: new.filter(|_| applies)?.as_str()?, typist: None })
-    }
-
-    /// Names the user at this office whose keystrokes the edit has. Continuing their own words decides nothing.
-    pub(crate) fn typed_by(self, typist: Option<&'a str>) -> Self {
-        Self { typist, ..self }
+        if scope.log.levels().active() < undecided::LEVEL || Shape::of(path).is_none() {
+            return None;
+        }
+        let text = new?.as_str()?;
+        Some(Self { scope, uid, path, text, is_from_copy: false, is_keystroke: false })
     }
 
     /// The conflict between two values of the field, if it lasts. An edit on a branch has `parents`.
     pub(crate) fn between_values(self, parents: Option<&[Index]>) -> Option<Lasting> {
         let Self { scope, uid, path, .. } = self;
-        let mut all = self.may_have_rival().then(|| match parents {
+        if !self.may_have_rival() {
+            return None;
+        }
+
+        let mut all = match parents {
             Some(parents) => sides::under(scope, uid, path, parents),
             None => sides::of(scope, uid, path),
-        })?;
+        };
         let count = all.len();
         // Each keystroke that clashed has left a value.
-        if self.typist.is_some() && count > 2 {
+        if self.is_keystroke && count > 2 {
             all = sides::latest_by_author(scope, uid, path, &all);
         }
+
         let (first, shown) = all.first()?;
         let (second, other) = all.iter().find(|(_, leaf)| leaf != shown)?;
         if all.iter().any(|(_, leaf)| leaf != shown && leaf != other) {
             return None;
         }
-        let (shown, other) = (shown.as_ref()?.as_str()?, other.as_ref()?.as_str()?);
+
+        let shown = shown.as_ref()?.as_str()?;
+        let other = other.as_ref()?.as_str()?;
         let lasting = self.apply(vec![*first, *second], shown, other)?;
         Some(Lasting { is_narrowed: lasting.is_narrowed || all.len() < count, ..lasting })
     }
@@ -89,7 +97,8 @@ impl<'a> TextEdit<'a> {
     /// A quick test. Marks are as of the last step, so it also reads the document.
     fn may_have_rival(self) -> bool {
         let Self { scope, uid, path, .. } = self;
-        let (graph, calendars) = (scope.log.graph(), scope.calendars);
+        let graph = scope.log.graph();
+        let calendars = scope.calendars;
         let has_rival = |at| calendars.documents().rules(graph).authorship(at).has_rival;
         let is_possible = calendars.conflicts().has(uid, &Mark::Overwritten(path.to_owned()))
             || calendars.documents().contested(graph, uid).contains(path)
@@ -105,24 +114,18 @@ impl<'a> TextEdit<'a> {
             texts.each_ref().map(|text| BTreeSet::from_iter(merge::parts(level, self.path, text)));
         let is_elsewhere =
             old.symmetric_difference(&rival).all(|part| old.contains(part) == new.contains(part));
+
         let variants = carry::variants(level, Shape::Text, &texts[0], &texts[1], &texts[2]);
         let [other_wins, edit_wins] = variants.unwrap_or_else(|| [other.into(), self.text.into()]);
         // An edit of other passages decides nothing, even if the merge cannot apply it.
-        let keeps_all = is_elsewhere || origins.first().is_some_and(|at| self.continues(*at));
+        let keeps_all = is_elsewhere || self.is_from_copy;
         let rival = if keeps_all { &other_wins } else { &edit_wins }.as_str()?;
+
         let differs = rival.split_whitespace().ne(self.text.split_whitespace());
         (differs && !self.is_discard()).then(|| Lasting {
             origins,
             rival: Some(Leaf::Text(rival.to_owned())),
             is_narrowed: !keeps_all,
-        })
-    }
-
-    /// Whether the typist wrote this edit.
-    fn continues(self, at: Index) -> bool {
-        let log = self.scope.log;
-        self.typist.is_some_and(|name| {
-            log.origin_of(at) == log.origin() && log.person_of(at).unwrap_or_default() == name
         })
     }
 

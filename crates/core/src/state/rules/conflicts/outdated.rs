@@ -29,7 +29,7 @@ pub(crate) const BOTH: &str = "both";
 /// The decision that leaves the amendment as it is.
 pub(crate) const AS_WRITTEN: &str = "as-written";
 
-/// The decision that takes the preceding period's passages where the amendment clashes with a withdrawn change.
+/// The decision that takes the preceding period's passages where the amendment clashes with them.
 pub(crate) const EARLIER: &str = "earlier";
 
 /// The fields that level 3 checks.
@@ -115,7 +115,7 @@ impl Outdated {
     pub(crate) fn result(&self, decision: &str) -> Value {
         match decision {
             BOTH => self.merged().unwrap_or_else(|| self.value.clone()),
-            EARLIER => self.preceding.clone(),
+            EARLIER => self.with_earlier_passages(),
             _ => self.value.clone(),
         }
     }
@@ -132,6 +132,15 @@ impl Outdated {
         (!lasts && self.lacks_change()).then(|| {
             format!("this edit closes a conflict, so check the result: {}", self.problem())
         })
+    }
+
+    /// Whether a user can let the earlier period's passages win.
+    pub(crate) fn offers_earlier(&self) -> bool {
+        match self.kind {
+            Kind::Concurrent(_) => self.clashes() && self.with_earlier_passages() != self.value,
+            Kind::Withdrawn | Kind::Erased => true,
+            Kind::LostMove => false,
+        }
     }
 
     /// Whether some passages clash.
@@ -192,7 +201,7 @@ pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
 
 /// Like [`open`], with the amendments that wait for an earlier one.
 pub(crate) fn with_waiting(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
-    if is_marked(scope, uid) { search(scope, uid, usize::MAX) } else { Vec::new() }
+    if is_marked(scope, uid) { all(scope, uid) } else { Vec::new() }
 }
 
 /// Like [`open`], for readers without marks. It reads no history unless an amendment has a value with parts.
@@ -217,9 +226,14 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     search(scope, uid, 1)
 }
 
+/// Like [`find`], with the amendments that wait for an earlier one.
+pub(crate) fn all(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
+    search(scope, uid, usize::MAX)
+}
+
 /// The paths of all amendments' values that conflict with an earlier period, including those that wait.
 pub(crate) fn paths(scope: Scope<'_>, uid: &str) -> Vec<String> {
-    let all = search(scope, uid, usize::MAX).into_iter();
+    let all = all(scope, uid).into_iter();
     all.filter(|found| found.kind != Kind::LostMove).map(|found| found.path).collect()
 }
 

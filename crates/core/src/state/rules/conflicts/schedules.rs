@@ -4,6 +4,8 @@ use fasti_base::error::Object;
 use fasti_calendar::Rule;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::overrides;
+use fasti_events::policy_terms::Policy;
+use fasti_events::schedule::Schedule;
 use fasti_events::time_fields::{
     self, ALL_DAY, DUE, DURATION, EXCLUDED, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, RULES, START,
     TIME_ZONE,
@@ -11,6 +13,7 @@ use fasti_events::time_fields::{
 use fasti_policy::days::{self, Authority};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
+use jiff::civil::Date;
 use sha2::{Digest as _, Sha256};
 
 use super::writes;
@@ -37,18 +40,22 @@ pub(crate) fn choices(
     id: &str,
 ) -> Vec<WholeTime> {
     let latest = calendars.documents().schedule(log.graph(), uid);
-    let (clash, current) = (latest.clash(id), calendars.shared_fields(log.graph(), uid));
+    let clash = latest.clash(id);
+    let current = calendars.shared_fields(log.graph(), uid);
+
     let mut writers = Vec::from_iter(clash.writers.iter().copied());
     if id.is_empty() && days::disagree(uid, &event::unflatten(&current)) {
         writers.extend(latest.writers_of(id, &[FIRST_DAY, LAST_DAY]));
     }
     // The newest side also hides concurrent edits that conflict with nothing, so those must be offered too.
-    let (rules, combined) = (calendars.documents().rules(log.graph()), latest.combined());
+    let combined = latest.combined();
     if id.is_empty() {
         let hidden = event::replace(&combined, &current);
         let paths = hidden.keys().map(String::as_str);
         writers.extend(latest.writers_of(id, &paths.collect::<Vec<_>>()));
     }
+
+    let rules = calendars.documents().rules(log.graph());
     let mut heads = rules.heads(writers);
     let movers = latest.writers_of(id, &[START]);
     heads.sort_by_key(|head| !movers.contains(head));
@@ -59,6 +66,7 @@ pub(crate) fn choices(
         versions.extend(sides.chain((!clash.is_exclusive).then_some((None, combined))));
         return named(versions.iter().map(|(by, side)| of_occurrence(&current, id, *by, side)));
     }
+
     if heads.len() > 1 {
         let is_schedule =
             |path: &str| time_fields::is_of_series(path) || time_fields::is_exception(path);
@@ -77,12 +85,48 @@ pub(crate) fn choices(
             versions.extend(days::repair(uid, &current, authority).map(|fields| (writer, fields)));
         }
     }
+
     versions.extend(combine(uid, &combined, &clash).map(|fields| (None, fields)));
     if heads.iter().any(|head| rules.is_level_3(*head)) {
         // Users can always keep the schedule that shows.
         versions.extend(days::repair(uid, &current, Authority::Terms).map(|fields| (None, fields)));
     }
     named(versions.iter().map(|(writer, fields)| of_series(&current, *writer, fields)))
+}
+
+/// The name that people use for a choice of whole days: `2027-10-01`, or `2027-10-01..2027-12-31`. It is unique among `all`.
+pub(crate) fn day_name(choice: &WholeTime, all: &[WholeTime]) -> Option<String> {
+    let own = Days::of(&choice.schedule)?;
+    let others = all.iter().filter(|other| other.name != choice.name);
+    let others = Vec::from_iter(others.filter_map(|other| Days::of(&other.schedule)));
+
+    let shares_first_day = others.iter().any(|other| other.first == own.first);
+    let name = match own.last {
+        Some(last) if last == own.first && !shares_first_day => last.to_string(),
+        Some(last) => format!("{}..{last}", own.first),
+        None if shares_first_day => format!("{}..", own.first),
+        None => own.first.to_string(),
+    };
+    Some(if others.contains(&own) { format!("{name}/{}", digest(&choice.schedule)) } else { name })
+}
+
+/// The days of a policy or of an all-day event.
+#[derive(PartialEq)]
+struct Days {
+    first: Date,
+    last: Option<Date>,
+}
+
+impl Days {
+    fn of(event: &Object) -> Option<Self> {
+        if let Some(policy) = Policy::of(event) {
+            return Some(Self { first: policy.start()?, last: policy.end() });
+        }
+        let schedule = Schedule::of(event);
+        let (start, end) = schedule.local_span()?;
+        let last = end.date().yesterday().ok()?.max(start.date());
+        schedule.is_all_day().then_some(Self { first: start.date(), last: Some(last) })
+    }
 }
 
 /// The edit that dropped an occurrence, a concurrent one that changed it, and the override that it wrote.
@@ -93,7 +137,8 @@ pub(crate) fn dropped(
     id: &str,
 ) -> Option<([Index; 2], Flat)> {
     let [dropper, editor] = calendars.documents().schedule(log.graph(), uid).dropped(id)?;
-    let (mut fields, prefix) = (writes::side(log, calendars, uid, editor), overrides::prefix(id));
+    let mut fields = writes::side(log, calendars, uid, editor);
+    let prefix = overrides::prefix(id);
     fields.retain(|path, _| path.starts_with(&prefix) && path[prefix.len()..] != *EXCLUDED);
     Some(([dropper, editor], fields))
 }
@@ -116,7 +161,8 @@ pub(super) fn of_series(current: &Flat, writer: Option<Index>, fields: &Flat) ->
 }
 
 fn of_occurrence(current: &Flat, id: &str, writer: Option<Index>, fields: &Flat) -> WholeTime {
-    let (mut time, mut edits) = (Flat::new(), FieldEdits::new());
+    let mut time = Flat::new();
+    let mut edits = FieldEdits::new();
     for name in OF_OCCURRENCE {
         let path = time_fields::path(id, name);
         let inherited = match name {
@@ -167,11 +213,14 @@ fn named(all: impl Iterator<Item = WholeTime>) -> Vec<WholeTime> {
     let intervals: Vec<String> = choices.iter().map(|choice| choice.name.clone()).collect();
     for choice in &mut choices {
         if intervals.iter().filter(|name| **name == choice.name).count() > 1 {
-            let hash = Sha256::digest(event::canonical(&choice.schedule.clone().into()));
-            choice.name = format!("{}/{}", choice.name, hex::encode(&hash[..3]));
+            choice.name = format!("{}/{}", choice.name, digest(&choice.schedule));
         }
     }
     choices
+}
+
+fn digest(schedule: &Object) -> String {
+    hex::encode(&Sha256::digest(event::canonical(&schedule.clone().into()))[..3])
 }
 
 fn interval(schedule: &Object) -> String {

@@ -1,19 +1,30 @@
 //! The competing values of one field.
 
+use std::collections::BTreeMap;
+
+use fasti_base::actor::is_user_name;
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
 
+use super::nested;
 use crate::state::calendars::documents::edits::Edits;
 pub(crate) use crate::state::calendars::documents::edits::Side;
 use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
 
 /// A field's current values, starting with the one that shows. Reads the event's history.
-pub(crate) fn of(Scope { log, calendars, .. }: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
-    let (graph, documents) = (log.graph(), calendars.documents());
+pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
+    if let Some(found) = nested::listed(scope, uid, path) {
+        return found.sides(scope, uid);
+    }
+
+    let calendars = scope.calendars;
+    let graph = scope.log.graph();
+    let documents = calendars.documents();
     let live = documents.variants(graph, uid, path).into_iter().rev();
     let live = live.filter_map(|value| Some((graph.index_by_prefix(&value.by)?, Some(value.leaf))));
-    let mut sides = with_replaced(&documents.edits(graph, uid), path, live.collect());
+    let mut sides = with_replaced(scope, &documents.edits(graph, uid), path, live.collect());
+
     let has_removal = sides.iter().any(|(_, leaf)| leaf.is_none());
     if has_removal && !calendars.shared_fields(graph, uid).contains_key(path) {
         sides.sort_by_key(|(_, leaf)| leaf.is_some());
@@ -22,11 +33,11 @@ pub(crate) fn of(Scope { log, calendars, .. }: Scope<'_>, uid: &str, path: &str)
 }
 
 /// The values that an edit with these parents replaces.
-pub(super) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) -> Vec<Side> {
+pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) -> Vec<Side> {
     let graph = scope.log.graph();
     let known =
         scope.calendars.documents().edits(graph, uid).only(|at| graph.is_ancestor(at, parents));
-    with_replaced(&known, path, known.variants(path))
+    with_replaced(scope, &known, path, known.variants(path))
 }
 
 /// The sides that no later one of the same author follows.
@@ -59,9 +70,18 @@ pub(crate) fn writers(
 }
 
 /// Adds the removals and the replaced values that await a decision.
-fn with_replaced(edits: &Edits<'_>, path: &str, mut sides: Vec<Side>) -> Vec<Side> {
+fn with_replaced(
+    scope: Scope<'_>,
+    edits: &Edits<'_>,
+    path: &str,
+    mut sides: Vec<Side>,
+) -> Vec<Side> {
     let mut others = edits.overwritten().remove(path).unwrap_or_default();
+    if others.len() > 2 {
+        drop_intermediate(scope, edits, path, &mut others);
+    }
     others.retain(|(other, _)| sides.iter().all(|(at, _)| at != other));
+
     // A write-back that merged states what the value that it replaced has become.
     let stated = |(at, _): &Side| {
         let rival = Annotation::read(edits.rules.graph, *at).fields.remove(path)?.rival;
@@ -75,6 +95,34 @@ fn with_replaced(edits: &Edits<'_>, path: &str, mut sides: Vec<Side>) -> Vec<Sid
         });
         others.insert(0, (replaced, Some(rival)));
     }
+
     sides.extend(others);
     undecided::complete(edits, path, sides)
+}
+
+/// Leaves each user's last marked value. Someone who types into a conflicting title writes one with every few keys, which
+/// would otherwise push the other side off the list.
+fn drop_intermediate(scope: Scope<'_>, edits: &Edits<'_>, path: &str, listed: &mut Vec<Side>) {
+    let mut writes = edits.open_writes().remove(path).unwrap_or_default();
+    writes.sort_by_cached_key(|(at, _)| scope.rank(*at));
+
+    let mut last_by_user = BTreeMap::new();
+    let mut remaining = listed.clone();
+    for (at, leaf) in writes.into_iter().rev() {
+        let user = scope.log.person_of(at).filter(|name| is_user_name(name));
+        let last = match user {
+            Some(name) => *last_by_user.entry((scope.log.origin_of(at), name)).or_insert(at),
+            None => at,
+        };
+        let is_marked = edits.has_overwrite_mark(at, path);
+        if is_marked && last != at && scope.precedes(at, last) {
+            remaining.retain(|(other, _)| *other != at);
+        } else if remaining.iter().all(|(other, _)| *other != at) {
+            remaining.push((at, leaf));
+        }
+    }
+
+    if remaining.windows(2).any(|pair| pair[0].1 != pair[1].1) {
+        *listed = remaining;
+    }
 }

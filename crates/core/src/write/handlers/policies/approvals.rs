@@ -19,10 +19,12 @@ use crate::state::approvals::{
     content,
 };
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
-use crate::state::rules::conflicts::{outdated, rejected};
+use crate::state::rules::conflicts::outdated::{self, Outdated};
+use crate::state::rules::conflicts::rejected;
 use crate::state::rules::permissions::{
     check_admin, check_approver, check_public, check_withdrawal, withdraws_as_proposer,
 };
+use crate::state::rules::record::{PolicyRecord, pending};
 use crate::state::rules::{effective, four_eyes, policies};
 use crate::write::handlers::adoption::carry;
 use crate::write::handlers::adoption::submission::{ENTRY_OVERHEAD, predecessor, sign};
@@ -50,31 +52,62 @@ pub(crate) fn approve(
     let uid = find_public(tx, id, condition)?.uid;
     let record = tx.policy(&uid);
     let selected = only.map(|only| only.resolve(&record)).transpose()?;
-    four_eyes::check(&record, tx.actor(), selected.as_deref())?;
-    let keys = selected.as_deref().map(keys);
-    let is_decided = |path: &str| {
-        keys.as_ref()
-            .zip(key_of(path))
-            .is_none_or(|(keys, part)| keys.iter().any(|key| covers(&part, key)))
+    let selected = selected.as_deref();
+
+    four_eyes::check(&record, tx.actor(), selected)?;
+    check_unblocked(&record, &outdated::with_waiting(record.scope, &uid), selected)?;
+    check_order(&record, selected.unwrap_or_default())?;
+
+    let version = version_with(&record, selected)?;
+    sign_version(tx, &uid, version, supersedes)
+}
+
+/// Refuses to approve a value that undoes a concurrent change, or that may have rejected passages.
+pub(crate) fn check_unblocked(
+    record: &PolicyRecord<'_>,
+    outdated: &[Outdated],
+    selected: Option<&[&pending::Change]>,
+) -> Result<(), CommandError> {
+    let is_approved = |path: &str| match (selected, key_of(path)) {
+        (Some(changes), Some(part)) => changes.iter().any(|change| covers(&part, &change.key)),
+        _ => true,
     };
-    let outdated = outdated::with_waiting(record.scope, &uid)
-        .into_iter()
-        .map(|found| (found.problem(), found.path()));
-    let rejected = rejected::find(record.scope, &uid)
-        .into_iter()
-        .map(|found| (found.problem(&uid), found.path));
-    if let Some((problem, _)) = outdated.chain(rejected).find(|(_, path)| is_decided(path)) {
-        return Err(CommandError::NotAllowed(format!(
-            "{problem}; ask its author to resolve that conflict before you approve"
-        )));
+    let rejected = rejected::find(record.scope, &record.uid);
+
+    let problem = if let Some(found) = outdated.iter().find(|found| is_approved(&found.path())) {
+        found.problem()
+    } else if let Some(found) = rejected.iter().find(|found| is_approved(&found.path)) {
+        found.problem(&record.uid)
+    } else {
+        return Ok(());
+    };
+    Err(CommandError::NotAllowed(format!(
+        "{problem}; resolve that conflict before you approve, or approve one of its sides"
+    )))
+}
+
+/// The adopted version with the selected changes. Without a selection, the working copy.
+pub(crate) fn version_with(
+    record: &PolicyRecord<'_>,
+    selected: Option<&[&pending::Change]>,
+) -> Result<Object, CommandError> {
+    let working = record.working().event.object();
+    match (selected, record.protected()) {
+        (Some(changes), Some(adopted)) if changes.len() < record.pending().changes.len() => {
+            combine(adopted, working, &keys(changes))
+        }
+        _ => Ok(working.clone()),
     }
-    check_order(&record, selected.as_deref().unwrap_or_default())?;
-    let partial = keys.filter(|keys| keys.len() < record.pending().changes.len());
-    let approved = match partial.zip(record.protected()) {
-        Some((keys, adopted)) => combine(adopted, record.working().event.object(), &keys)?,
-        None => record.working().event.object().clone(),
-    };
-    let mut superseded = BTreeSet::from_iter(predecessor(tx, &uid, &approved)?);
+}
+
+/// Approves a version. It supersedes the policy that it names, and those with these IDs.
+pub(crate) fn sign_version(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    approved: Object,
+    supersedes: &[String],
+) -> Result<(), CommandError> {
+    let mut superseded = BTreeSet::from_iter(predecessor(tx, uid, &approved)?);
     for other in supersedes {
         let other = policies::find(tx.log(), tx.calendars(), other)?.uid;
         if other == uid {
@@ -86,8 +119,9 @@ pub(crate) fn approve(
         let problem = format!("an approval can supersede at most {SUPERSEDED_MAX} policies");
         return Err(invalid("supersedes", problem));
     }
-    let before = effective::scheduled(tx.log(), tx.calendars(), &uid);
-    sign(tx, &uid, approved, superseded, before)
+
+    let before = effective::scheduled(tx.log(), tx.calendars(), uid);
+    sign(tx, uid, approved, superseded, before)
 }
 
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {

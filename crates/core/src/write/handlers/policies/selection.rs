@@ -27,13 +27,8 @@ impl Selection<'_> {
         self,
         record: &'r PolicyRecord<'_>,
     ) -> Result<Vec<&'r Change>, CommandError> {
-        self.check_support(record.scope.log)?;
-        if !record.stage().is_adopted() || record.view().disputed {
-            return Err(CommandError::NotAllowed(format!(
-                "policy {:?} has no adopted version, or a disputed one; decide on it as a whole",
-                record.view().policy
-            )));
-        }
+        check_separable(record, self.gossip)?;
+
         let all = &record.pending().changes;
         let is_unknown = |name: &&String| !all.iter().any(|change| covers(name, &change.name));
         let problem = match self.names.iter().find(is_unknown) {
@@ -48,28 +43,41 @@ impl Selection<'_> {
         let names = Vec::from_iter(all.iter().take(LISTED_MAX).map(|change| &change.name));
         Err(invalid("only", format!("{problem}; the pending changes include {names:?}")))
     }
+}
 
-    /// Older nodes count every edit before a decision as reviewed, so an author could approve the rest there.
-    fn check_support(self, log: &Replica) -> Result<(), CommandError> {
-        let is_supported = |office| {
-            let notice = self.gossip.latest.about(office, Topic::Presence);
-            notice.and_then(SignedNotice::presence).is_some_and(|found| found.supports_selections())
-        };
-        let members = log.roster().members().iter();
-        let outdated = members.filter(|(office, member)| {
-            member.roles.contains(&Role::Approver)
-                && !log.is_own_key(office)
-                && !is_supported(office)
-        });
-        let names = BTreeSet::from_iter(outdated.map(|(_, member)| member.name.as_str()));
-        if names.is_empty() {
-            return Ok(());
-        }
-        Err(CommandError::NotAllowed(format!(
-            "changes can be decided separately only after these approver offices have upgraded: {}",
-            Vec::from_iter(names).join(", ")
-        )))
+/// Refuses a policy whose pending changes can only be decided together.
+pub(crate) fn check_separable(
+    record: &PolicyRecord<'_>,
+    gossip: &Gossip,
+) -> Result<(), CommandError> {
+    check_support(record.scope.log, gossip)?;
+    if !record.stage().is_adopted() || record.view().disputed {
+        return Err(CommandError::NotAllowed(format!(
+            "policy {:?} has no adopted version, or a disputed one; decide on it as a whole",
+            record.view().policy
+        )));
     }
+    Ok(())
+}
+
+/// Older nodes count every edit before a decision as reviewed, so an author could approve the rest there.
+fn check_support(log: &Replica, gossip: &Gossip) -> Result<(), CommandError> {
+    let is_supported = |office| {
+        let notice = gossip.latest.about(office, Topic::Presence);
+        notice.and_then(SignedNotice::presence).is_some_and(|found| found.supports_selections())
+    };
+    let members = log.roster().members().iter();
+    let outdated = members.filter(|(office, member)| {
+        member.roles.contains(&Role::Approver) && !log.is_own_key(office) && !is_supported(office)
+    });
+    let names = BTreeSet::from_iter(outdated.map(|(_, member)| member.name.as_str()));
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(CommandError::NotAllowed(format!(
+        "changes can be decided separately only after these approver offices have upgraded: {}",
+        Vec::from_iter(names).join(", ")
+    )))
 }
 
 /// Refuses to approve an amendment without an earlier pending change that it can repeat. Rejecting that change afterward

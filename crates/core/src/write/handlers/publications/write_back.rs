@@ -129,7 +129,10 @@ pub(super) fn apply(
 
     let graph = tx.log().graph();
     let new = (first_new..graph.len()).filter_map(|at| edit_of(graph, at));
-    if new.flat_map(|edit| edit.fields).any(|(path, _)| overwrite::is_mark(&path)) {
+    if new
+        .flat_map(|edit| edit.fields)
+        .any(|(path, _)| overwrite::is_mark(&path) && !tx.is_keeping_mark(&path))
+    {
         written.warnings.push(OVERWROTE.into());
     }
 

@@ -27,17 +27,26 @@ pub(super) fn choices(
 ) -> String {
     let mut out = String::new();
     for (nth, choice) in card.choices.iter().enumerate() {
+        let from = choice.from.as_ref().map(|day| format!("from {}", clean(day)));
         let flags = [
-            (choice.shown, "shown now"),
+            (from.is_some(), from.as_deref().unwrap_or_default()),
+            (choice.shown && !card.awaits_approval, "shown now"),
+            (choice.adopted && card.awaits_approval, "adopted"),
             (choice.rejection, "the rejection"),
-            (choice.makes_author, "counts as writing"),
+            (choice.makes_author && !card.may_approve, "counts as writing"),
             (!choice.may, "not yours to choose"),
         ];
-        let author = choice.by.as_ref().map(|by| clean(&signer(&by.name, by.person.as_deref())));
+        let authors = match choice.keep.as_str() {
+            Some("approve") if !card.authors.is_empty() => &card.authors[..],
+            _ => choice.by.as_slice(),
+        };
+        let authors =
+            Vec::from_iter(authors.iter().map(|by| clean(&signer(&by.name, by.person.as_deref()))));
         let flags = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag));
-        let facts = Vec::from_iter(author.as_deref().into_iter().chain(flags)).join(", ");
+        let facts = Vec::from_iter(authors.iter().map(String::as_str).chain(flags)).join(", ");
         let heading = format!("  {BOLD}{}{BOLD:#}  {facts}", clean(&argument(choice, has_sides)));
         let _ = writeln!(out, "{}", heading.trim_end());
+
         let terms = terms.get(nth).into_iter().flat_map(|terms| terms.lines());
         let start = meeting_start(card, choice, zone);
         for line in result(card, nth, zone).lines().chain(start.as_deref()).chain(terms) {
@@ -58,6 +67,10 @@ pub(super) fn first_day(choice: &CardChoice, zone: &Zone) -> Option<Date> {
 
 /// The option that selects a choice, quoted for a POSIX shell.
 pub(super) fn argument(choice: &CardChoice, has_sides: bool) -> String {
+    if let Some(name) = &choice.name {
+        return format!("--keep {name}");
+    }
+
     // `--keep` reads JSON if it can, so the text "3" needs its quotes.
     let text = choice.keep.as_str().filter(|text| serde_json::from_str::<Value>(text).is_err());
     let typed = text.map_or_else(|| choice.keep.to_string(), str::to_owned);

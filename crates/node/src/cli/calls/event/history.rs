@@ -41,7 +41,14 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
 fn details(entry: &HistoryEntry) -> Vec<String> {
     let changed = entry.changed.map(|at| format!("changed by its author at {}", time(at)));
     let reason = entry.reason.as_ref().map(|reason| format!("reason: {reason}"));
-    changed.into_iter().chain(reason).chain(entry.effects.lines()).collect()
+    let overruled = entry.overruled.iter().map(|lost| {
+        let author = signer(&lost.by.name, lost.by.person.as_deref());
+        format!(
+            "overruled {author} in {}: \"{}\" instead of \"{}\"",
+            lost.label, lost.kept, lost.value
+        )
+    });
+    changed.into_iter().chain(reason).chain(overruled).chain(entry.effects.lines()).collect()
 }
 
 pub(super) fn restore(

@@ -1,0 +1,107 @@
+//! The parts of a card that relate a policy's conflicts to its approval.
+
+use fasti_base::error::Object;
+use fasti_events::event;
+use fasti_events::status::Status;
+use fasti_policy::amendments::path_in;
+use fasti_policy::{carry, marks};
+use fasti_replication::log::graph::Index;
+
+use super::of_times;
+use crate::model::{CardChoice, CardConflict, ConflictCard};
+use crate::query::viewer::Context;
+use crate::query::views::conflicts::id;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::subject::Subject;
+use crate::state::rules::conflicts::{self, Conflict, choosing, labels, nested};
+use crate::state::rules::record::{PolicyRecord, approval};
+use crate::state::rules::side_approval;
+
+/// The limit on the conflicts that a pending change names.
+const CONFLICTS_MAX: usize = 20;
+
+/// Adds what each choice means for the approval, and who can approve one.
+pub(super) fn conflict(cx: Context<'_>, conflict: &Conflict, card: &mut ConflictCard) {
+    let scope = Scope::now(cx.log, cx.calendars);
+    let Some(uid) = conflict.event().filter(|uid| choosing::can_need_approval(scope, uid)) else {
+        return;
+    };
+    let record = PolicyRecord::now(cx.log, cx.calendars, uid);
+    let subject = Subject::of(scope, conflict);
+
+    let is_free =
+        subject.as_ref().is_some_and(|subject| choosing::is_free(scope, conflict, subject));
+    for choice in &mut card.choices {
+        choice.makes_author = !is_free && choosing::edits_policy(scope, conflict, &choice.keep);
+        choice.adopted = match record.protected() {
+            Some(adopted) => has_result(adopted, conflict, choice),
+            None => record.stage().is_adopted() && choice.shown,
+        };
+    }
+
+    if let Some(subject) = subject.filter(|subject| side_approval::is_awaited(&record, subject)) {
+        card.awaits_approval = true;
+        // As with `may`, a request without a user gets the same card at every office.
+        card.may_approve =
+            cx.actor.is_node() || side_approval::check(&record, cx.actor, &subject).is_ok();
+        card.etag = Some(record.working().etag.clone());
+    }
+}
+
+/// Adds the conflicts that a pending change hides, and credits its values only to their own authors.
+pub(super) fn pending_change(scope: Scope<'_>, uid: &str, card: &mut ConflictCard) {
+    let Scope { log, calendars, .. } = scope;
+    let record = PolicyRecord::now(log, calendars, uid);
+
+    let mut subjects = Vec::new();
+    for conflict in conflicts::of_event(log, calendars, uid).take(CONFLICTS_MAX) {
+        let Some(subject) = Subject::of(scope, &conflict) else { continue };
+        card.conflicts
+            .push(CardConflict { id: id(log, calendars, &conflict), label: labels::of(&conflict) });
+        subjects.push(subject);
+    }
+    if subjects.is_empty() {
+        card.authors.clone_from(&record.view().changed_by);
+        return;
+    }
+
+    let mut shown_edits = Vec::new();
+    card.only_conflicts = true;
+    for change in &record.pending().changes {
+        let subject = subjects.iter().find(|subject| subject.has_change(change));
+        card.only_conflicts &=
+            subject.is_some_and(|subject| side_approval::is_awaited(&record, subject));
+
+        let shown_side = subject.and_then(|subject| subject.sides.first());
+        let is_hidden = |at: &Index| {
+            let is_other_side =
+                subject.is_some_and(|subject| subject.sides.contains(at)) && Some(at) != shown_side;
+            is_other_side || shown_side.is_some_and(|shown| log.is_concurrent(*at, &[*shown]))
+        };
+        shown_edits.extend(change.edits.iter().copied().filter(|at| !is_hidden(at)));
+    }
+    card.authors = approval::authors(log, shown_edits.into_iter());
+}
+
+/// Whether a version already is as a choice would make it.
+fn has_result(version: &Object, conflict: &Conflict, choice: &CardChoice) -> bool {
+    let path = match conflict {
+        Conflict::Field { path, .. } => path,
+        Conflict::Time { .. } => {
+            return choice.days.is_some() && choice.days == of_times::days(version);
+        }
+        Conflict::Canceled { .. } => {
+            return choice.keep == Status::CANCELED && Status::has_cancellation(version);
+        }
+        _ => return false,
+    };
+
+    let fields = event::flatten(version).unwrap_or_default();
+    if let Some(day) = marks::removal(path) {
+        return choice.keep == "remove"
+            && marks::under(&fields, &path_in(day, "")).next().is_none();
+    }
+    let own = nested::whole_value(&fields, path);
+    let value = if own.is_null() { carry::value_at(&fields, path) } else { own };
+    choice.value.as_ref() == Some(&value)
+}

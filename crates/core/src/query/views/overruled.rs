@@ -1,0 +1,161 @@
+//! Words the values that an edit overruled, for their authors' notices and for a policy's history.
+
+use std::collections::BTreeMap;
+
+use fasti_base::actor::is_user_name;
+use fasti_events::{event, merge};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Annotation;
+use jiff::ToSpan as _;
+use serde_json::Value;
+
+use super::cards::describe_value;
+use crate::model::read_plan::EndedWork;
+use crate::model::{OverruledValue, Overruling, SignatureView};
+use crate::state::approvals::What;
+use crate::state::rules::adoption::{Scope, matching};
+use crate::state::rules::conflicts::overruled::{self, Candidate, Loser, is_same_user};
+use crate::state::rules::conflicts::{labels, nested};
+use crate::state::rules::history::signature;
+use crate::state::rules::record::{PolicyRecord, approval};
+
+/// The number of days for which a notice is listed.
+const LISTED_DAYS: i32 = 30;
+/// The limit on the edits that are searched for notices, and on those before a page of history.
+const EDITS_MAX: usize = 256;
+/// The limit on the edits that are examined for one policy's notices, or for one page.
+const EXAMINED_MAX: usize = 32;
+/// The limit on the values that are listed for one edit.
+const VALUES_MAX: usize = 50;
+/// The length at which a value is cut off.
+const VALUE_CHARS_MAX: usize = 200;
+
+/// The recent edits that overruled users who have not edited the policy since, newest first. It repeats no notice of
+/// a rejection, or of work that has `ended`.
+pub(crate) fn notices(record: &PolicyRecord<'_>, ended: &[EndedWork]) -> Vec<Overruling> {
+    let scope = record.scope;
+    let all = scope.edits(&record.uid);
+    let edits = &all[all.len().saturating_sub(EDITS_MAX)..];
+
+    let oldest = record.today.saturating_sub(LISTED_DAYS.days());
+    let is_recent = |at: Index| scope.day_of(at) >= oldest;
+    if edits.len() < 2 || !edits.iter().copied().any(is_recent) {
+        return Vec::new();
+    }
+    let mut candidates = overruled::candidates(scope, &record.uid, edits);
+    candidates.retain(|candidate| candidate.may_need_notice && is_recent(candidate.edit));
+
+    let mut notices = Vec::new();
+    for candidate in candidates.iter().rev().take(EXAMINED_MAX) {
+        let mut losers = overruled::by(scope, &record.uid, candidate);
+        losers.retain(|loser| {
+            let mut later = edits.iter().filter(|at| scope.precedes(candidate.edit, **at));
+            needs_notice(record, loser) && !later.any(|at| is_same_user(scope, *at, loser.edit))
+        });
+        let mut values = describe(scope, &record.uid, &losers);
+        if !values.is_empty() {
+            let told = already_told(record, candidate.edit, ended);
+            values.retain(|value| !told.iter().any(|author| is_same_signer(author, &value.by)));
+        }
+        if values.is_empty() {
+            continue;
+        }
+
+        let reason = Annotation::read(scope.log.graph(), candidate.edit).reason;
+        notices.push(Overruling {
+            by: signature(scope.log, candidate.edit),
+            reason: (!reason.is_empty()).then_some(reason),
+            values,
+        });
+    }
+    notices
+}
+
+/// The values that lost a conflict, for each entry of a page of history that ended one.
+pub(crate) fn in_history(
+    scope: Scope<'_>,
+    uid: &str,
+    page: &[Index],
+) -> BTreeMap<Index, Vec<OverruledValue>> {
+    let edits = scope.edits(uid);
+    let Some(first) = edits.iter().position(|at| page.contains(at)) else { return BTreeMap::new() };
+    let last = edits.iter().rposition(|at| page.contains(at)).unwrap_or(first);
+
+    let mut candidates =
+        overruled::candidates(scope, uid, &edits[first.saturating_sub(EDITS_MAX)..=last]);
+    candidates.retain(|candidate| candidate.may_end_conflict && page.contains(&candidate.edit));
+
+    let mut found = BTreeMap::new();
+    for candidate in candidates.into_iter().rev().take(EXAMINED_MAX) {
+        let only_conflicts = Candidate { may_need_notice: false, ..candidate };
+        let losers = overruled::by(scope, uid, &only_conflicts);
+        found.insert(candidate.edit, describe(scope, uid, &losers));
+    }
+    found
+}
+
+/// The authors who learn of an edit as a discard, or as part of a rejection.
+fn already_told(record: &PolicyRecord<'_>, edit: Index, ended: &[EndedWork]) -> Vec<SignatureView> {
+    let by = signature(record.scope.log, edit);
+    let discards = ended.iter().filter(|work| work.is_discarded && is_same_signer(&work.by, &by));
+    let mut authors = Vec::from_iter(discards.flat_map(|work| work.authors.clone()));
+
+    let mut rejections = matching(&record.statements, |what| matches!(what, What::Rejected { .. }));
+    if let Some(rejection) = rejections.find(|at| record.scope.is_written_with(edit, *at)) {
+        authors.extend(approval::refused(record, rejection).authors);
+    }
+    authors
+}
+
+fn is_same_signer(one: &SignatureView, other: &SignatureView) -> bool {
+    one.office == other.office && one.person == other.person
+}
+
+fn needs_notice(record: &PolicyRecord<'_>, loser: &Loser) -> bool {
+    // An undo, or the opposite choice at another office, can bring the value back.
+    let working = event::flatten(record.working().event.object()).unwrap_or_default();
+    if nested::whole_value(&working, &loser.path) == loser.value {
+        return false;
+    }
+
+    // A program whose value took effect at once learns of the next one from its deliveries.
+    let author = record.scope.log.person_of(loser.edit).unwrap_or_default();
+    is_user_name(&author) || !record.published_edits().contains(&loser.edit)
+}
+
+fn describe(scope: Scope<'_>, uid: &str, losers: &[Loser]) -> Vec<OverruledValue> {
+    let view = |loser: &Loser| {
+        let [value, kept] = excerpts(loser);
+        OverruledValue {
+            label: labels::of_field(uid, &loser.path),
+            by: signature(scope.log, loser.edit),
+            value,
+            kept,
+        }
+    };
+    losers.iter().take(VALUES_MAX).map(view).collect()
+}
+
+/// The lost value and the kept one. Of two texts, only the passages that differ.
+fn excerpts(Loser { path, value, kept, .. }: &Loser) -> [String; 2] {
+    let values = [value, kept];
+    let passages = if value.is_string() { merge::passages(path, &values) } else { Vec::new() };
+
+    [0, 1].map(|nth| {
+        if passages.is_empty() {
+            return shortened(&describe_value(path, values[nth]));
+        }
+        let own = passages.iter().filter_map(|passage| passage.values[nth].as_str());
+        match Vec::from_iter(own.filter(|text| !text.is_empty())).join(" … ") {
+            text if text.is_empty() => describe_value(path, &Value::Null),
+            text => shortened(&text),
+        }
+    })
+}
+
+fn shortened(text: &str) -> String {
+    match text.char_indices().nth(VALUE_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}

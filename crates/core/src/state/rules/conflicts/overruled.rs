@@ -1,0 +1,290 @@
+//! Finds the values of a policy that lost to another user's edit, so that their authors can be told.
+//!
+//! The log has no statement for that. So the conflicts among an edit's ancestors are compared with those that it left.
+
+mod candidates;
+
+use std::collections::BTreeSet;
+
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::merge;
+use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};
+use fasti_policy::amendments::{self, path_in};
+use fasti_policy::selection::{covers, key_of};
+use fasti_policy::{carry, marks, text};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Cause;
+use jiff::civil::Date;
+use serde_json::Value;
+
+pub(crate) use self::candidates::{Candidate, candidates};
+use super::nested;
+use super::outdated::{self, AS_WRITTEN, BOTH, EARLIER};
+use super::sides::{self, Side};
+use crate::state::calendars::documents::{edit_of, keeps_conflict};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::history;
+use crate::state::rules::record::PolicyRecord;
+
+/// A value that lost.
+pub(crate) struct Loser {
+    /// The edit that wrote it.
+    pub(crate) edit: Index,
+    pub(crate) path: String,
+    pub(crate) value: Value,
+    /// The value that took its place.
+    pub(crate) kept: Value,
+}
+
+/// The other users' values that an edit overruled.
+pub(crate) fn by(scope: Scope<'_>, uid: &str, candidate: &Candidate) -> Vec<Loser> {
+    let edit = candidate.edit;
+    let with_edit = |at| scope.precedes(at, edit);
+    let without_edit = |at| at != edit && scope.precedes(at, edit);
+    let after = Scope { includes: &with_edit, ..scope };
+    let step = Step {
+        uid,
+        edit,
+        before: Scope { includes: &without_edit, ..scope },
+        after,
+        result: after.fields(uid, |_| true).unwrap_or_default(),
+    };
+
+    let mut losers = Vec::new();
+    if candidate.may_end_conflict {
+        losers.extend(step.between_values());
+        losers.extend(step.between_periods());
+    }
+    let writes_values = matches!(step.cause(edit), Cause::Authored | Cause::Restored);
+    if candidate.may_need_notice && writes_values {
+        let mut replaced = step.of_pending_values();
+        replaced.retain(|value| !losers.iter().any(|side| covers(&side.path, &value.path)));
+        losers.extend(replaced);
+    }
+
+    let mut listed = BTreeSet::new();
+    losers.retain(|loser| {
+        step.cause(loser.edit) == Cause::Authored
+            && !is_same_user(scope, loser.edit, edit)
+            && listed.insert((loser.edit, loser.path.clone()))
+    });
+    losers
+}
+
+pub(crate) fn is_same_user(Scope { log, .. }: Scope<'_>, one: Index, other: Index) -> bool {
+    log.origin_of(one) == log.origin_of(other) && log.person_of(one) == log.person_of(other)
+}
+
+/// A policy as the author of an edit found it and left it.
+struct Step<'a> {
+    uid: &'a str,
+    edit: Index,
+    before: Scope<'a>,
+    after: Scope<'a>,
+    /// The visible fields after the edit.
+    result: Flat,
+}
+
+impl Step<'_> {
+    /// The losers of the conflicts within one field, the dates or one amendment.
+    fn between_values(&self) -> Vec<Loser> {
+        let mut ended = &self.contested(self.before) - &self.contested(self.after);
+        let mut losers = Vec::new();
+
+        for found in nested::find(self.before, self.uid) {
+            ended.retain(|path| !covers(&found.path, path));
+            if nested::find(self.after, self.uid).iter().all(|open| open.path != found.path) {
+                losers.extend(self.losers_among(&found.path, found.sides(self.before, self.uid)));
+            }
+        }
+
+        if ended.iter().any(|path| time_fields::is_of_series(path)) {
+            ended.extend([FIRST_DAY, LAST_DAY].map(str::to_owned));
+        }
+        for path in ended.iter().filter(|path| is_users_value(path)) {
+            match marks::removal(path) {
+                Some(day) => losers.extend(self.of_removal(day)),
+                None if self.keeps_overwritten(path) => {}
+                None => losers.extend(self.losers_among(path, self.sides(path))),
+            }
+        }
+        losers
+    }
+
+    /// The editors of an amendment that is now removed, or the removers of one that stays.
+    fn of_removal(&self, day: Date) -> Vec<Loser> {
+        let stays = marks::under(&self.result, &path_in(day, "")).next().is_some();
+        let [losing_mark, value, kept] = match stays {
+            true => [marks::REMOVED, "removed", "kept"],
+            false => [marks::EDITED, "kept", "removed"],
+        };
+
+        let mut writes = self.latest_writes(&path_in(day, losing_mark));
+        writes.retain(|(_, leaf)| leaf.is_some());
+        let loser = |(edit, _): Side| Loser {
+            edit,
+            path: path_in(day, marks::REMOVED),
+            value: value.into(),
+            kept: kept.into(),
+        };
+        writes.into_iter().map(loser).collect()
+    }
+
+    /// The losers of the conflicts between an amendment and an earlier period.
+    fn between_periods(&self) -> Vec<Loser> {
+        let written = self.fields_of(self.edit);
+        let mut ended = outdated::all(self.before, self.uid);
+        ended.retain(|found| written.contains_key(&found.path()));
+        if !ended.is_empty() {
+            let still_open = outdated::paths(self.after, self.uid);
+            ended.retain(|found| !still_open.contains(&found.path()));
+        }
+
+        let mut losers = Vec::new();
+        for found in ended {
+            let kept = carry::value_at(&self.result, &found.path());
+            let loser = |edit, value| Loser { edit, path: found.path(), value, kept: kept.clone() };
+            if [AS_WRITTEN, BOTH].iter().all(|choice| found.result(choice) != kept) {
+                let author = self.last_author(found.writer, &found.path());
+                losers.push(loser(author, found.value.clone()));
+            }
+            if found.rival != found.writer && found.result(EARLIER) != kept {
+                losers.push(loser(found.rival, found.result(EARLIER)));
+            }
+        }
+        losers
+    }
+
+    /// The pending values of which the edit left nothing, without a conflict. Editing a part of one continues it.
+    fn of_pending_values(&self) -> Vec<Loser> {
+        let record = PolicyRecord::at(self.before, self.uid, self.before.calendars.today());
+        let Some(adopted) = record.protected() else { return Vec::new() };
+        let adopted = event::flatten(adopted).unwrap_or_default();
+
+        let mut losers = Vec::new();
+        for path in self.fields_of(self.edit).into_keys() {
+            if !is_users_value(&path) || marks::is_mark(&path) || self.keeps_overwritten(&path) {
+                continue;
+            }
+            let mut changes = record.pending().changes.iter();
+            let Some(change) = changes.find(|change| key_of(&path).as_ref() == Some(&change.key))
+            else {
+                continue;
+            };
+            let base = carry::value_at(&adopted, &path);
+
+            let mut pending = self.latest_writes(&path);
+            pending.retain(|(at, _)| change.edits.contains(at));
+            let mut replaced = self.losers_among(&path, pending);
+            replaced.retain(|loser| loser.value != base && !self.continues(loser, &base));
+            losers.extend(replaced);
+        }
+        losers
+    }
+
+    /// Whether the kept text or list has one of the sentences or items that the loser added to `base`, or lacks one that it
+    /// only removed.
+    fn continues(&self, loser: &Loser, base: &Value) -> bool {
+        let level = self.before.log.levels().active();
+        let parts = |value| BTreeSet::from_iter(merge::parts(level, &loser.path, value));
+        let old = parts(base);
+        let own = parts(&loser.value);
+        let kept = parts(&loser.kept);
+
+        if own.is_subset(&old) {
+            return old.difference(&own).any(|removed| !kept.contains(removed));
+        }
+        own.difference(&old).any(|added| kept.contains(added))
+    }
+
+    /// The sides whose authors did not get their value.
+    fn losers_among(&self, path: &str, sides: Vec<Side>) -> Vec<Loser> {
+        let kept = nested::whole_value(&self.result, path);
+        let values = Vec::from_iter(
+            sides.iter().map(|(_, leaf)| leaf.as_ref().map_or(Value::Null, Leaf::to_json)),
+        );
+        let clashes = merge::passages(path, &Vec::from_iter(&values));
+
+        let mut winners = Vec::new();
+        let mut losers = Vec::new();
+        for (nth, ((edit, _), value)) in sides.into_iter().zip(values).enumerate() {
+            let has_its_passages = !clashes.is_empty()
+                && clashes.iter().all(|clash| has_passage(&kept, &clash.values[nth]));
+            if value == kept || has_its_passages {
+                winners.push(edit);
+            } else {
+                losers.push(Loser { edit, path: path.to_owned(), value, kept: kept.clone() });
+            }
+        }
+
+        losers.retain(|loser| !winners.iter().any(|at| is_same_user(self.before, *at, loser.edit)));
+        losers
+    }
+
+    /// A field's values before the edit, including the nulls and removals that no merge uses.
+    fn sides(&self, path: &str) -> Vec<Side> {
+        let parents = self.before.log.graph().node(self.edit).parents.to_vec();
+        let mut sides = sides::under(self.before, self.uid, path, &parents);
+        let mut empty = self.latest_writes(path);
+        empty.retain(|(_, leaf)| leaf.as_ref().is_none_or(|leaf| *leaf == amendments::null()));
+        sides.extend(empty);
+        sides
+    }
+
+    /// The writes of a field that no other ancestor of the edit replaced.
+    fn latest_writes(&self, path: &str) -> Vec<Side> {
+        let Scope { log, calendars, includes, .. } = self.before;
+        let edits = calendars.documents().edits(log.graph(), self.uid).only(includes);
+        let mut sides = Vec::new();
+        for write in edits.latest(|_, other| other == path).into_values().flatten() {
+            sides.extend(write.writers.iter().map(|at| (*at, write.leaf.clone())));
+        }
+        sides
+    }
+
+    /// The last edit up to `writer` in which a user wrote a field. Fasti may since have carried a rejection into it.
+    fn last_author(&self, writer: Index, path: &str) -> Index {
+        let is_authored = |at: &Index| {
+            self.before.precedes(*at, writer)
+                && self.cause(*at) == Cause::Authored
+                && self.fields_of(*at).contains_key(path)
+        };
+        self.before.edits(self.uid).into_iter().rfind(is_authored).unwrap_or(writer)
+    }
+
+    /// Whether the values that the edit replaced in a field stay listed as a conflict.
+    fn keeps_overwritten(&self, path: &str) -> bool {
+        candidates::keeps_conflict_in(path, &self.fields_of(self.edit).into_keys().collect())
+    }
+
+    fn contested(&self, scope: Scope<'_>) -> BTreeSet<String> {
+        history::contested_at(scope.log, scope.calendars, self.uid, scope.includes)
+    }
+
+    fn fields_of(&self, at: Index) -> FieldEdits {
+        edit_of(self.before.log.graph(), at).into_iter().flat_map(|edit| edit.fields).collect()
+    }
+
+    fn cause(&self, at: Index) -> Cause {
+        let Scope { log, calendars, .. } = self.before;
+        calendars.documents().rules(log.graph()).authorship(at).cause
+    }
+}
+
+/// Whether a user chose the value at a stored path. Fasti derives the others, such as the event's start from the first day.
+fn is_users_value(path: &str) -> bool {
+    if time_fields::is_of_series(path) {
+        return [FIRST_DAY, LAST_DAY].contains(&path);
+    }
+    let is_derived = path == text::COPY_PATH || marks::is_bookkeeping(path) || keeps_conflict(path);
+    !is_derived && key_of(path).is_some()
+}
+
+fn has_passage(text: &Value, passage: &Value) -> bool {
+    match (text, passage) {
+        (Value::String(text), Value::String(passage)) => {
+            !passage.is_empty() && text.contains(passage)
+        }
+        _ => false,
+    }
+}

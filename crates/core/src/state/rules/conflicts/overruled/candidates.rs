@@ -1,0 +1,91 @@
+//! Selects the edits that may have overruled a value, from their paths and authors alone. Examining one takes several merges.
+
+use std::collections::BTreeSet;
+
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::{overwrite, undecided};
+use fasti_replication::log::graph::Index;
+
+use super::is_users_value;
+use crate::state::calendars::documents::{edit_of, keeps_conflict};
+use crate::state::rules::adoption::Scope;
+
+/// An edit that is worth examining.
+pub(crate) struct Candidate {
+    pub(crate) edit: Index,
+    /// It is the first edit of a field after a concurrent or a marked one.
+    pub(crate) may_end_conflict: bool,
+    /// It may have replaced a value of another user, who has not edited the policy since.
+    pub(crate) may_need_notice: bool,
+}
+
+/// An edit without its values.
+struct Outline {
+    at: Index,
+    user: (OfficeIdentity, Option<String>),
+    paths: BTreeSet<String>,
+    /// Whether it has a mark or a rival that leaves some conflict open.
+    keeps_conflict: bool,
+}
+
+/// The candidates among a run of a policy's edits, which has ancestors first.
+pub(crate) fn candidates(scope: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Candidate> {
+    let outlines = outlines(scope, uid, edits);
+    let mut found = Vec::new();
+    for (position, edit) in outlines.iter().enumerate() {
+        let (earlier, later) = outlines.split_at(position);
+        let ancestors =
+            Vec::from_iter(earlier.iter().filter(|old| scope.precedes(old.at, edit.at)));
+
+        let mut may_end_conflict = false;
+        let mut users = BTreeSet::new();
+        for previous in replaced(edit, &ancestors) {
+            let rivals = Vec::from_iter(ancestors.iter().filter(|other| {
+                previous.keeps_conflict || scope.log.is_concurrent(other.at, &[previous.at])
+            }));
+            may_end_conflict |= !rivals.is_empty();
+            users.insert(&previous.user);
+            users.extend(rivals.into_iter().map(|rival| &rival.user));
+        }
+
+        let may_need_notice = users.into_iter().any(|user| {
+            !later.iter().any(|new| new.user == *user && scope.precedes(edit.at, new.at))
+        });
+        if may_end_conflict || may_need_notice {
+            found.push(Candidate { edit: edit.at, may_end_conflict, may_need_notice });
+        }
+    }
+    found
+}
+
+/// Whether an edit that wrote these paths has a mark that leaves a conflict in one field open.
+pub(super) fn keeps_conflict_in(path: &str, written: &BTreeSet<String>) -> bool {
+    written.contains(&overwrite::mark(path)) || undecided::origins::<2>(path, written).is_some()
+}
+
+/// The previous edit of each field that an edit replaces for good.
+fn replaced<'a>(edit: &Outline, ancestors: &[&'a Outline]) -> Vec<&'a Outline> {
+    let mut found = Vec::new();
+    for path in &edit.paths {
+        if is_users_value(path) && !keeps_conflict_in(path, &edit.paths) {
+            found.extend(ancestors.iter().copied().rfind(|old| old.paths.contains(path)));
+        }
+    }
+    found
+}
+
+fn outlines(Scope { log, calendars, .. }: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Outline> {
+    let rules = calendars.documents().rules(log.graph());
+    let outline = |&at: &Index| {
+        let edit = edit_of(log.graph(), at).filter(|edit| edit.uid == uid)?;
+        let paths = BTreeSet::from_iter(edit.fields.into_iter().map(|(path, _)| path));
+        let has_mark = paths.iter().any(|path| keeps_conflict(path));
+        Some(Outline {
+            at,
+            user: (log.origin_of(at), log.person_of(at)),
+            paths,
+            keeps_conflict: has_mark || rules.authorship(at).has_rival,
+        })
+    };
+    edits.iter().filter_map(outline).collect()
+}

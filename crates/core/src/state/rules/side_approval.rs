@@ -1,0 +1,76 @@
+//! Which conflicts an approver settles by approving one side, and which approver may do that.
+
+use std::collections::BTreeSet;
+
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_replication::log::graph::Index;
+
+use super::adoption::{Scope, decisions_in};
+use super::conflicts::choosing;
+use super::conflicts::subject::Subject;
+use super::record::PolicyRecord;
+use super::{four_eyes, permissions};
+use crate::model::command::PolicyStage;
+
+/// Whether a side of a conflict is a request to the approvers. It stays one if they approve the working copy without it.
+pub(crate) fn is_awaited(record: &PolicyRecord<'_>, subject: &Subject) -> bool {
+    if record.scope.calendars.private().contains(&record.uid) {
+        return false;
+    }
+    match record.stage() {
+        PolicyStage::Approved | PolicyStage::Proposed => true,
+        PolicyStage::Published => subject.has_proposed_side(record),
+        PolicyStage::Draft | PolicyStage::Rejected | PolicyStage::Revoked => {
+            !record.statements.proposals.is_empty()
+        }
+    }
+}
+
+/// Refuses a user who is no approver or, under the four-eyes rule, an author of any side. A merged text has edits of all.
+pub(crate) fn check(
+    record: &PolicyRecord<'_>,
+    actor: &Actor,
+    subject: &Subject,
+) -> Result<(), CommandError> {
+    let scope = record.scope;
+    permissions::check_approver(scope.log, actor, "approve policies")?;
+    if !four_eyes::applies(scope, actor) {
+        return Ok(());
+    }
+    if !choosing::can_be_recorded(scope) {
+        let problem = "below feature level 5, choosing a side counts as writing; ask another user to resolve the conflict, then approve the result";
+        return Err(CommandError::NotAllowed(problem.into()));
+    }
+
+    four_eyes::check_entries(scope, actor, contributions(record, subject))?;
+    let changes = record.stage().is_adopted().then(|| subject.changes(record));
+    four_eyes::check(record, actor, changes.as_deref())
+}
+
+/// The sides, and the edits that were pending in each when it was written.
+///
+/// Today's pending change can lack them. If Ana's sentence was rejected while Bo edited the same text, Bo's side still has it.
+fn contributions(record: &PolicyRecord<'_>, subject: &Subject) -> BTreeSet<Index> {
+    let scope = record.scope;
+    let rules = scope.calendars.documents().rules(scope.log.graph());
+
+    let mut found = BTreeSet::from_iter(subject.sides.iter().copied());
+    let pending = subject.changes(record).into_iter().flat_map(|change| change.edits.clone());
+    found.extend(rules.heads(pending));
+
+    for side in found.clone() {
+        let is_known = |at| scope.precedes(at, side);
+        let as_written = Scope { includes: &is_known, ..scope };
+        let earlier = PolicyRecord::at(as_written, &record.uid, record.today);
+        found.extend(subject.changes(&earlier).into_iter().flat_map(|change| &change.edits));
+    }
+
+    // The revert that comes with a rejection has no new content.
+    found.retain(|edit| {
+        let is_part_of_decision =
+            decisions_in(&record.statements).any(|decision| scope.is_written_with(*edit, decision));
+        !is_part_of_decision && !scope.has_no_author(&record.uid, *edit)
+    });
+    found
+}

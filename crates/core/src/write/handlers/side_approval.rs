@@ -1,0 +1,212 @@
+//! The command that settles a conflict by approving one side.
+//!
+//! It writes the choice and then the approval. Only the result of the first shows whether the second is allowed, and entries
+//! cannot be taken back, so the dispatcher first tries the command on a copy of the state.
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::{CommandError, Object};
+use fasti_events::event;
+use fasti_events::status::Status;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::log::graph::Index;
+use serde_json::Value;
+
+use super::conflicts;
+use super::policies::{approvals, selection};
+use crate::model::{ApproveSide, ApprovedSide, ChangedTerm, Conflict};
+use crate::query::views::terms;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN};
+use crate::state::rules::conflicts::subject::Subject;
+use crate::state::rules::conflicts::{choosing, sides};
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::pending::Change;
+use crate::state::rules::{four_eyes, permissions, side_approval};
+use crate::write::interpret::check_condition;
+use crate::write::open_conflicts::Resolution;
+use crate::write::transaction::Transaction;
+
+/// The limit on the labels in an error message.
+const LISTED_MAX: usize = 10;
+
+pub(crate) fn approve(
+    tx: &mut Transaction<'_>,
+    gossip: &Gossip,
+    request: &ApproveSide,
+) -> Result<ApprovedSide, CommandError> {
+    let choice = Choice::check(tx, request)?;
+    choice.write(tx)?;
+
+    let uid = choice.uid.clone();
+    let record = tx.policy(&uid);
+    let whole = !record.stage().is_adopted();
+    let Some(version) = choice.version_to_approve(tx, &record, gossip)? else {
+        return Ok(ApprovedSide { uid, approved: false, whole, others: Vec::new() });
+    };
+
+    let others = other_terms(&record, &choice.subject, &version)?;
+    if !others.is_empty() && !request.with_others {
+        return Err(approves_more(&others));
+    }
+
+    approvals::sign_version(tx, &uid, version, &[])?;
+    Ok(ApprovedSide { uid, approved: true, whole, others })
+}
+
+/// An offered choice that the actor may approve.
+struct Choice {
+    uid: String,
+    conflict: Conflict,
+    subject: Subject,
+    keep: Value,
+    /// The edits that the chosen value comes from. It repeats only the changes to earlier periods that they knew.
+    /// `None` if it takes in those periods as they are now.
+    sources: Option<Vec<Index>>,
+}
+
+impl Choice {
+    fn check(tx: &mut Transaction<'_>, request: &ApproveSide) -> Result<Self, CommandError> {
+        permissions::check_approver(tx.log(), tx.actor(), "approve policies")?;
+        let conflict = conflicts::find(tx, &request.conflict)?;
+        let scope = Scope::now(tx.log(), tx.calendars());
+        permissions::check_decision(
+            scope.log,
+            scope.calendars,
+            tx.actor(),
+            &conflict,
+            &request.keep,
+        )?;
+
+        let uid = conflict.event().ok_or_else(nothing_to_approve)?.to_owned();
+        let subject = Subject::of(scope, &conflict).ok_or_else(nothing_to_approve)?;
+        let record = tx.policy(&uid);
+        if !side_approval::is_awaited(&record, &subject) {
+            return Err(nothing_to_approve());
+        }
+        side_approval::check(&record, tx.actor(), &subject)?;
+        check_condition(&request.condition, Some(record.working()))?;
+
+        let keep = conflicts::offered(tx, &conflict, &request.keep)?;
+        let sources = sources(scope, &conflict, &subject, &keep);
+        Ok(Self { uid, conflict, subject, keep, sources })
+    }
+
+    fn write(&self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
+        // The authors of all sides were refused, so an earlier decision does not make this choice count as writing.
+        let is_choice = choosing::can_be_recorded(Scope::now(tx.log(), tx.calendars()));
+        let offered = Some(self.subject.clone());
+        tx.set_resolution(Resolution { conflict: self.conflict.clone(), is_choice, offered });
+
+        let mut written = conflicts::apply(tx, &self.conflict, &self.keep)?;
+        if written.pending {
+            // The last warning says that the choice awaits the approval that follows.
+            written.warnings.pop();
+        }
+        for warning in written.warnings {
+            tx.warn(warning);
+        }
+        Ok(())
+    }
+
+    /// The version with the written choice, and as few other changes as possible. `None` if it is already adopted.
+    fn version_to_approve(
+        &self,
+        tx: &Transaction<'_>,
+        record: &PolicyRecord<'_>,
+        gossip: &Gossip,
+    ) -> Result<Option<Object>, CommandError> {
+        let changes = self.needed_changes(record);
+        if record.stage().is_adopted() && changes.is_empty() {
+            return Ok(None);
+        }
+
+        let is_separable = selection::check_separable(record, gossip).is_ok();
+        let selected = is_separable.then_some(changes.as_slice());
+        four_eyes::check(record, tx.actor(), selected)?;
+
+        // The choice can itself outdate an amendment, which has no mark until this step ends.
+        let outdated = outdated::all(record.scope, &self.uid);
+        approvals::check_unblocked(record, &outdated, selected)?;
+
+        approvals::version_with(record, selected).map(Some)
+    }
+
+    /// The pending changes that the chosen side consists of, and those that it builds on.
+    fn needed_changes<'r>(&self, record: &'r PolicyRecord<'_>) -> Vec<&'r Change> {
+        let all = &record.pending().changes;
+        let mut names = BTreeSet::new();
+        let mut queue = Vec::from_iter(all.iter().filter(|change| self.consists_of(change)));
+
+        while let Some(change) = queue.pop() {
+            if !names.insert(&change.name) {
+                continue;
+            }
+            let is_chosen = self.subject.has_change(change);
+            let earlier = all.iter().filter(|other| change.after.contains(&other.name));
+            queue.extend(earlier.filter(|other| !is_chosen || self.repeats(record.scope, other)));
+        }
+
+        all.iter().filter(|change| names.contains(&change.name)).collect()
+    }
+
+    /// The side that opposes a cancellation consists of the concurrent edits.
+    fn consists_of(&self, change: &Change) -> bool {
+        if self.subject.has_change(change) {
+            return true;
+        }
+        let reinstates =
+            matches!(self.conflict, Conflict::Canceled { .. }) && self.keep != Status::CANCELED;
+        reinstates && self.subject.sides.iter().any(|side| change.edits.contains(side))
+    }
+
+    /// Whether the chosen value can have passages of a change to an earlier period.
+    fn repeats(&self, scope: Scope<'_>, earlier: &Change) -> bool {
+        let Some(sources) = &self.sources else { return true };
+        earlier.edits.iter().any(|edit| scope.log.graph().is_ancestor(*edit, sources))
+    }
+}
+
+/// See [`Choice::sources`].
+fn sources(
+    scope: Scope<'_>,
+    conflict: &Conflict,
+    subject: &Subject,
+    keep: &Value,
+) -> Option<Vec<Index>> {
+    let Conflict::Field { uid, path } = conflict else { return None };
+    let writers = sides::writers(scope, uid, path);
+    if outdated::is_listed(scope.calendars, uid, path) {
+        return (keep == AS_WRITTEN).then_some(writers);
+    }
+    Some([writers, subject.sides.clone()].concat())
+}
+
+/// The terms that approving a version adopts in addition to the subject.
+fn other_terms(
+    record: &PolicyRecord<'_>,
+    subject: &Subject,
+    version: &Object,
+) -> Result<Vec<ChangedTerm>, CommandError> {
+    let Some(adopted) = record.protected() else {
+        return Ok(terms::changes(record.scope, &Object::new(), version));
+    };
+
+    let mut only_subject = event::flatten(adopted)?;
+    only_subject.retain(|path, _| !subject.has_path(path));
+    only_subject
+        .extend(event::flatten(version)?.into_iter().filter(|(path, _)| subject.has_path(path)));
+    Ok(terms::changes(record.scope, &event::unflatten(&only_subject), version))
+}
+
+fn nothing_to_approve() -> CommandError {
+    let problem = "this is no conflict between values that await approval; resolve it instead";
+    CommandError::NotAllowed(problem.into())
+}
+
+fn approves_more(others: &[ChangedTerm]) -> CommandError {
+    let labels = Vec::from_iter(others.iter().take(LISTED_MAX).map(|term| &term.label));
+    CommandError::NotAllowed(format!(
+        "this side can be approved only together with other terms, including {labels:?}; review them in a dry run with \"with_others\""
+    ))
+}

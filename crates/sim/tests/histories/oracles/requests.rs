@@ -1,0 +1,166 @@
+//! Every request reaches an approver, and its author learns the result. No pending value is on nobody's list, and none ends
+//! without its author's act or a notice.
+//!
+//! It follows titles, limits and days, which are replaced whole. `merges` follows the passages of texts and lists.
+
+use serde_json::Value;
+
+use super::{Fault, Findings, Rule};
+use crate::histories::step::{Actor, Office, User, policy_uid};
+use crate::histories::world::{World, items, text};
+
+pub(crate) const UNLISTED: Fault = Fault(Rule::RolesHold, "a pending value is on nobody's list");
+pub(crate) const UNTOLD: Fault = Fault(Rule::RolesHold, "a pending value ends without a notice");
+
+const FOLLOWED: [&str; 4] = ["/title", "/limit", "policy/start", "policy/end"];
+
+/// The pending values whose result is not yet known.
+#[derive(Clone, Default)]
+pub(crate) struct Requests(pub(crate) Vec<Request>);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Request {
+    pub(crate) by: Actor,
+    policy: String,
+    /// The edit that wrote it.
+    entry: Value,
+    /// Its place in the policy's event.
+    pointer: String,
+    value: Value,
+}
+
+/// Where an office shows a requested value.
+enum Place {
+    Adopted,
+    WorkingCopy,
+    /// In the conflict with this ID.
+    Conflict(Value),
+    Nowhere,
+}
+
+impl Requests {
+    /// Notes the values of a user's edit that was just answered as pending.
+    pub(crate) fn add(&mut self, world: &mut World, by: Actor, policy: &str, entry: &Value) {
+        let view = world.find(by, &format!("/v1/policies/{policy}"));
+        if by.1 == User::Operator || view["changed"] != true {
+            return;
+        }
+        let history = history(world, by, policy, 3);
+        let own = history.iter().filter(|edit| edit["entry"] == *entry && is_by(edit, by));
+
+        for path in own.flat_map(|edit| items(&edit["fields"])) {
+            let pointer = format!("/{}", text(path));
+            if FOLLOWED.iter().any(|end| pointer.ends_with(end))
+                && let Some(value) = view["content"].pointer(&pointer).cloned()
+            {
+                self.0.push(Request {
+                    by,
+                    policy: policy.into(),
+                    entry: entry.clone(),
+                    pointer,
+                    value,
+                });
+            }
+        }
+    }
+
+    /// Looks at each value where its author does, and stops following those that have a result.
+    pub(crate) fn check_results(&mut self, world: &mut World, findings: &mut Findings) {
+        self.0.retain(|request| match request.place(world, request.by.0) {
+            Place::WorkingCopy | Place::Conflict(_) => true,
+            Place::Adopted => false,
+            Place::Nowhere => {
+                if !request.has_notice(world) && !request.is_explained_by_history(world) {
+                    findings.add(UNTOLD, format!("{request:?}"));
+                }
+                false
+            }
+        });
+    }
+
+    /// Needs connected offices. `approver` is a user who may approve.
+    pub(crate) fn check_lists(&self, world: &mut World, approver: Actor, findings: &mut Findings) {
+        for request in &self.0 {
+            let view = world.find(approver, &format!("/v1/policies/{}", request.policy));
+            // A revocation decides all requests.
+            if view["state"] == "withdrawn" || view["terms"]["standing"] == "revoked" {
+                continue;
+            }
+            let is_listed = match request.place(world, approver.0) {
+                Place::Adopted | Place::Nowhere => true,
+                // Four eyes may bar the one user, but never the office.
+                Place::WorkingCopy => duties(world, approver.0.operator()).iter().any(|duty| {
+                    let is_request = duty["kind"] == "approve" && duty["subject"] == request.policy;
+                    is_request || duty["conflict"]["uid"] == view["uid"]
+                }),
+                Place::Conflict(id) => duties(world, approver).iter().any(|duty| duty["id"] == id),
+            };
+            if !is_listed {
+                findings.add(UNLISTED, format!("{request:?}"));
+            }
+        }
+    }
+}
+
+impl Request {
+    fn place(&self, world: &mut World, office: Office) -> Place {
+        let view = world.find(office.operator(), &format!("/v1/policies/{}", self.policy));
+        let has_value =
+            |version: &Value| version["content"].pointer(&self.pointer) == Some(&self.value);
+        if items(&view["approved"]).iter().chain([&view["adopted"]]).any(has_value) {
+            return Place::Adopted;
+        }
+        if has_value(&view) {
+            return if view["changed"] == true { Place::WorkingCopy } else { Place::Adopted };
+        }
+
+        let path = format!("/v1/conflicts?uid={}", policy_uid(&self.policy));
+        let list = world.get(office.operator(), &path);
+        let conflict =
+            items(&list["conflicts"]).iter().find(|conflict| self.is_offered_in(conflict));
+        conflict.map_or(Place::Nowhere, |conflict| Place::Conflict(conflict["id"].clone()))
+    }
+
+    fn is_offered_in(&self, conflict: &Value) -> bool {
+        items(&conflict["card"]["choices"]).iter().any(|choice| {
+            let is_value = conflict["path"] == self.pointer[1..] && choice["value"] == self.value;
+            is_value || [&choice["days"]["first"], &choice["days"]["last"]].contains(&&self.value)
+        })
+    }
+
+    fn has_notice(&self, world: &mut World) -> bool {
+        let all = duties(world, self.by);
+        all.iter().any(|duty| duty["kind"] == "revise" && duty["subject"] == self.policy)
+    }
+
+    /// Whether the author has acted since, an erasure has destroyed the edit, or the value was approved in between.
+    fn is_explained_by_history(&self, world: &mut World) -> bool {
+        let history = history(world, self.by, &self.policy, 1000);
+        let Some(position) = history.iter().position(|edit| edit["entry"] == self.entry) else {
+            return true;
+        };
+        let value = self.value.as_str().map_or_else(|| self.value.to_string(), str::to_owned);
+        history[position + 1..].iter().any(|later| match later["decision"].as_str() {
+            Some("proposed") => false,
+            _ if is_by(later, self.by) => true,
+            Some("approved") => {
+                items(&later["effects"]).iter().any(|effect| effect["after"] == value)
+            }
+            _ => false,
+        })
+    }
+}
+
+fn is_by(edit: &Value, Actor(office, user): Actor) -> bool {
+    edit["person"] == user.name() && edit["name"] == format!("{office:?}")
+}
+
+/// The last entries, oldest first.
+fn history(world: &mut World, by: Actor, policy: &str, limit: usize) -> Vec<Value> {
+    let path = format!("/v1/events/{}/history?limit={limit}", policy_uid(policy));
+    items(&world.find(by.0.operator(), &path)["edits"]).to_vec()
+}
+
+fn duties(world: &mut World, by: Actor) -> Vec<Value> {
+    items(&world.get(by, "/v1/duties")["duties"]).to_vec()
+}
