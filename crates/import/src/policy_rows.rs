@@ -369,11 +369,10 @@ fn stated_status(cell: Cell<'_>, column: &Column) -> Option<Status> {
         column.question()
     };
     let status = match (question, cell.flag()) {
-        (Some(question), Ok(is_yes)) if is_yes == (question == Question::IsCurrent) => {
-            Some(Status::Current)
+        (Some(question), Ok(is_yes)) => Some(question.answer(is_yes)),
+        (None | Some(Question::IsCurrent | Question::IsAdopted | Question::IsDraft), _) => {
+            Status::of(cell.text)
         }
-        (Some(_), Ok(_)) => Some(Status::Ended),
-        (None | Some(Question::IsCurrent), _) => Status::of(cell.text),
         _ if cell.is_any(NO_END) => Some(Status::Current),
         (Some(Question::EndedBy), _) => Status::of(&format!("replaced by {}", cell.text)),
         _ => match (Status::of(cell.text), cell.text.contains(char::is_numeric)) {

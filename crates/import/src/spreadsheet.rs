@@ -183,6 +183,9 @@ pub(crate) fn read(
         let mut findings = table.omissions();
         findings.extend(table.doubts(layout));
         findings.extend(table.unread_ends());
+        if !is_export {
+            findings.extend(table.doubtful_statuses());
+        }
         findings.extend(table.lost_currencies());
         if options.subject == Subject::Events {
             reading.time_zone = Some(events.zone_of(table).name().to_owned());

@@ -45,12 +45,18 @@ const WORDS: [(Status, &str, &str); 3] = [
 /// Words that can turn the others around, as in "repealed in part".
 const QUALIFIERS: &str =
     "not no non part partly partial partially except pending be tbd nicht teilweise";
+/// A longer value is prose.
+const WHOLE_BYTES_MAX: usize = 80;
 
 /// What a column asks if its name is itself a status.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Question {
     /// Such as Active.
     IsCurrent,
+    /// Such as Approved.
+    IsAdopted,
+    /// Such as Draft.
+    IsDraft,
     /// Such as Archived or Superseded Date.
     HasEnded,
     /// Such as Superseded By.
@@ -69,11 +75,26 @@ impl Question {
         let ends_with = |end: &str| stem.strip_suffix(end).is_some_and(|word| has(ENDED, word));
         if has(CURRENT, stem) {
             Some(Self::IsCurrent)
+        } else if has("approved adopted enacted", stem) {
+            Some(Self::IsAdopted)
+        } else if stem == "draft" {
+            Some(Self::IsDraft)
         } else if ends_with("by") {
             Some(Self::EndedBy)
         } else {
             ["", "on", "date"].into_iter().any(ends_with).then_some(Self::HasEnded)
         }
+    }
+
+    /// The status that Yes or No states.
+    pub(crate) fn answer(self, is_yes: bool) -> Status {
+        let (yes, no) = match self {
+            Self::IsCurrent => (Status::Current, Status::Ended),
+            Self::IsAdopted => (Status::Current, Status::Draft),
+            Self::IsDraft => (Status::Draft, Status::Current),
+            Self::HasEnded | Self::EndedBy => (Status::Ended, Status::Current),
+        };
+        if is_yes { yes } else { no }
     }
 }
 
@@ -102,6 +123,21 @@ impl Status {
             _ => is_current.then_some(Self::Current),
         };
         whole.map(|(status, ..)| *status).or(decided)
+    }
+
+    /// Like [`Self::of`], but the value may say nothing else, except when or by what, as "Repealed by Act 12" does.
+    pub(crate) fn of_whole(value: &str) -> Option<Self> {
+        if value.len() > WHOLE_BYTES_MAX {
+            return None;
+        }
+        let lowercase = value.to_lowercase();
+        let words = lowercase.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
+        let before_details = words.take_while(|word| !["by", "on", "as", "since"].contains(word));
+        let phrase = Vec::from_iter(before_details).join(" ");
+
+        let mut known =
+            WORDS.iter().flat_map(|(_, words, phrases)| words.split(' ').chain(phrases.split('|')));
+        if known.any(|known| known == phrase) { Self::of(value) } else { None }
     }
 }
 

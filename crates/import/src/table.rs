@@ -5,6 +5,7 @@ pub(crate) mod delimited;
 mod doubts;
 pub(crate) mod header;
 pub(crate) mod sheet;
+mod status_columns;
 mod unread_dates;
 pub(crate) mod xlsx;
 
@@ -48,7 +49,8 @@ impl Table {
     pub(crate) fn new(mut sheet: Sheet, layout: &Layout, options: &Options) -> Option<Self> {
         sheet.rows.first()?;
         let (header, is_recognized) = header::take(&mut sheet, layout, options);
-        let columns = Columns::assign(&header, &sheet, layout, options);
+        let mut columns = Columns::assign(&header, &sheet, layout, options);
+        status_columns::recognize(&mut columns, &sheet);
         let fields: BTreeMap<_, _> =
             columns.list.iter().map(|column| (column.meaning, column.index)).collect();
         let names = Vec::from_iter(layout.names.iter().filter_map(|field| fields.get(field)));

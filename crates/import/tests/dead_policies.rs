@@ -1,6 +1,6 @@
 //! A file does not put a policy in force that has ended or was never adopted.
 
-use fasti_core::import::RowStatus::{Draft, Ended};
+use fasti_core::import::RowStatus::{self, Current, Draft, Ended};
 use fasti_import::{Options, Subject};
 
 use crate::read;
@@ -83,5 +83,72 @@ fn without_its_baseline_a_workbooks_marks_are_statuses() {
         let (items, messages) = read(file, &options()).unwrap();
         assert_eq!((items[0].status, messages.len()), (status, warnings), "{marks}");
         assert_eq!(Vec::from_iter(items[0].content.keys()), ["policy_id", "start_date"]);
+    }
+}
+
+/// Reads one row for each value, and returns their statuses and the warnings.
+fn statuses(header: &str, values: &[&str], options: &Options) -> (Vec<RowStatus>, Vec<String>) {
+    let mut file = format!("Policy ID,Start,{header}\n");
+    for (number, value) in values.iter().enumerate() {
+        file += &format!("P-{number},2020-01-01,{value}\n");
+    }
+    let (items, messages) = read(file, options).unwrap();
+    let statuses = items.iter().map(|item| item.status.unwrap_or(Current)).collect();
+    (statuses, messages.into_iter().map(|message| message.reason).collect())
+}
+
+#[test]
+fn a_status_column_is_recognized_by_its_values() {
+    let names = "Approval Status|Document Status|Legal status|Present status of rule|DocStatus|Stage|State|Remarks";
+    let vocabularies = [
+        ["Approved", "Draft", "Repealed"],
+        ["IN FORCE", "Awaiting approval", "Superseded by P-0"],
+        ["", "Entwurf", "Aufgehoben"],
+    ];
+    for name in names.split('|') {
+        for values in vocabularies {
+            let (found, warnings) = statuses(name, &values, &options());
+            assert_eq!(found, [Current, Draft, Ended], "{name}: {values:?}");
+            assert!(warnings[0].contains("is read as the policies' status"), "{warnings:?}");
+        }
+    }
+}
+
+#[test]
+fn a_status_counts_in_any_row_and_any_of_several_columns() {
+    let mut values = vec![","; 2000];
+    values.extend(["Draft,", "Approved,Repealed"]);
+    let (found, _) = statuses("Approval Status,Legal Status", &values, &options());
+    assert_eq!(found[1999..], [Current, Draft, Ended]);
+}
+
+#[test]
+fn a_row_that_is_not_approved_is_a_draft() {
+    assert_eq!(statuses("Approved?", &["Yes", "No"], &options()).0, [Current, Draft]);
+    assert_eq!(statuses("Is Draft", &["FALSE", "TRUE"], &options()).0, [Current, Draft]);
+}
+
+#[test]
+fn prose_with_the_word_of_a_status_is_text() {
+    let values = ["Draft beer is taxed", "Expired permits are void", "Retired staff"];
+    assert_eq!(statuses("Topic", &values, &options()), (vec![Current; 3], vec![]));
+}
+
+#[test]
+fn a_status_that_is_ignored_gets_a_warning_until_the_user_chooses() {
+    for (header, values) in [
+        ("Status,Other", ["Active,Approved", "Active,Approved", "Active,Repealed"]),
+        ("Other", ["See the annex", "Ask Finance", "Repealed"]),
+    ] {
+        let mut options = options();
+        let (found, warnings) = statuses(header, &values, &options);
+        assert_eq!(found, [Current; 3]);
+        assert!(warnings[0].contains("\"Repealed\", but is only text"), "{warnings:?}");
+
+        options.mapping.columns.insert("Other".into(), "text".into());
+        assert_eq!(statuses(header, &values, &options), (vec![Current; 3], vec![]));
+
+        options.mapping.columns.insert("Other".into(), "status".into());
+        assert_eq!(statuses(header, &values, &options).0, [Current, Current, Ended]);
     }
 }

@@ -10,7 +10,7 @@ use crate::item::FROM;
 use crate::mapping::{AUTO, REPEALED, SKIP, STATUS, TEXT, is_same_name};
 use crate::options::Options;
 use crate::reading::ColumnReading;
-use crate::status::{Question, Status};
+use crate::status::Question;
 
 /// The header may follow this many rows of titles and notes.
 pub(super) const TITLE_ROWS_MAX: usize = 50;
@@ -49,6 +49,8 @@ pub(crate) struct Column {
     pub(crate) meaning: &'static str,
     /// Whether the user chose the meaning.
     pub(crate) is_chosen: bool,
+    /// Whether the meaning follows from the values, and not from the name.
+    pub(crate) is_inferred: bool,
     pub(crate) is_hidden: bool,
 }
 
@@ -162,6 +164,7 @@ impl Columns {
                 name: name.into(),
                 meaning,
                 is_chosen: chosen.is_some(),
+                is_inferred: false,
                 is_hidden,
             });
         }
@@ -193,16 +196,6 @@ impl Columns {
             .find(|column| column.meaning == TEXT && !names.insert(field_name(&column.name)));
         let conflict = conflict
             .or(twice.map(|column| format!("there are two columns named {:?}, ignoring case and punctuation; rename or skip {}", column.name, letters(column.index))));
-        // A register can say in several columns that a row is out of force.
-        for column in list.iter_mut().filter(|column| column.meaning == TEXT && !column.is_chosen) {
-            let is_status = match column.question().filter(|_| ties.is_empty()) {
-                Some(Question::IsCurrent) => holds_answers(sheet, column.index),
-                question => question.is_some(),
-            };
-            if is_status {
-                column.meaning = STATUS;
-            }
-        }
         Self { list, is_export: export.is_some(), conflict, ties }
     }
 
@@ -287,13 +280,6 @@ fn choice(
     });
     let mark = is_mark(name).then_some((SKIP, Claim::Export));
     mark.or(found.filter(|(meaning, _)| *meaning != AUTO))
-}
-
-/// Whether most of a column's values are statuses or words such as Yes. A column named Current may hold amounts instead.
-fn holds_answers(sheet: &Sheet, column: usize) -> bool {
-    let cells = || sheet.rows.iter().take(SAMPLE_ROWS).filter_map(|row| row.get(column));
-    let answers = cells().filter(|cell| cell.flag().is_some() || Status::of(&cell.text).is_some());
-    answers.count() * 2 > cells().count()
 }
 
 fn holds_times(sheet: &Sheet, column: usize) -> bool {
