@@ -14,8 +14,14 @@ concurrency:
 
 jobs:
   checks:
+    name: ${{ matrix.command }}
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [.ci/run, .ci/compat api, cargo test --locked]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    # Twice the longest expected time on two cores.
+    timeout-minutes: 120
     container:
       # .ci/setup installs Debian packages, and the mail tests need root. The tag is the minimum supported Rust version.
       image: rust:1.95-bookworm
@@ -32,12 +38,12 @@ jobs:
           # The checkout belongs to the runner's user, and .ci/lint calls git as root.
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup component add clippy rustfmt
-      - run: .ci/run
+      - run: ${{ matrix.command }}
       - name: Keep test results and screenshots
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-results
+          name: test-results-${{ strategy.job-index }}
           path: |
             target/nextest/ci/junit.xml
             target/tmp/page/**/*.png
