@@ -131,6 +131,16 @@ impl<'a> Operation<'a> {
             is_required: true,
         })
     }
+
+    /// Like [`Self::body`], for a route that reads it with `body::read_object`.
+    pub(crate) fn large_body<T: JsonSchema>(
+        &mut self,
+        media_types: &[&'static str],
+    ) -> &mut RequestBody {
+        let body = self.body::<T>(media_types);
+        body.description = "At most 4 MiB.";
+        body
+    }
 }
 
 #[derive(Clone, Copy)]

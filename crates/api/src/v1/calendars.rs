@@ -123,7 +123,7 @@ impl<S: Sync> FromRequest<S> for CalendarPatch {
 impl Input for CalendarPatch {
     fn describe(operation: &mut Operation<'_>) {
         // With a second schema, openapi-python-client emits a module that lacks an import.
-        operation.body::<Self>(&[JSON]).content.push((MERGE_PATCH[0], None));
+        operation.large_body::<Self>(&[JSON]).content.push((MERGE_PATCH[0], None));
         operation.errors.insert(422);
     }
 }

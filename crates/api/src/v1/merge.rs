@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::http::body;
-use crate::http::json::{JSON, JsonObject};
+use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
 use crate::http::response::Rendered;
@@ -37,7 +37,8 @@ impl<S: Sync> FromRequest<S> for MergeBody {
 
 impl Input for MergeBody {
     fn describe(operation: &mut Operation<'_>) {
-        JsonObject::<Self>::describe(operation);
+        operation.large_body::<Self>(&[JSON]);
+        operation.errors.insert(422);
     }
 }
 

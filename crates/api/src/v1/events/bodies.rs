@@ -35,7 +35,7 @@ impl<S: Sync> FromRequest<S> for Event {
 
 impl Input for Event {
     fn describe(operation: &mut Operation<'_>) {
-        operation.body::<EventText>(WHOLE);
+        operation.large_body::<EventText>(WHOLE);
         operation.errors.insert(422);
     }
 }
@@ -87,7 +87,7 @@ impl<S: Sync> FromRequest<S> for EventPatch {
 
 impl Input for EventPatch {
     fn describe(operation: &mut Operation<'_>) {
-        operation.body::<Self>(MERGE_PATCH);
+        operation.large_body::<Self>(MERGE_PATCH);
         operation.errors.insert(422);
     }
 }
