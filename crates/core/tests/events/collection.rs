@@ -413,7 +413,7 @@ fn what_is_kept_after_a_deletion_is_back_in_every_calendar() {
 
     let conflicts = apps.world.conflicts(denver);
     let [conflict] = &conflicts[..] else { panic!("{conflicts:?}") };
-    let kept = conflict.choices.iter().find(|it| it.does.contains("takes place")).unwrap();
+    let kept = conflict.choices.iter().find(|it| it.does.contains("restored")).unwrap();
     let (conflict, keep) = (conflict.id.clone(), kept.keep.clone());
     let since = apps.last_number(boston);
     apps.world.ask(denver, Resolve { conflict, keep }).unwrap();
