@@ -169,6 +169,18 @@ fn conflicts_are_shown_and_forms_merged() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn an_approver_settles_conflicts() {
+    run_fast_tests("settling", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_that_settle_conflicts() {
+    tell("chromium", "settling", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_with_conflicts() {
     tell("chromium", "conflicts", &["Core", "Denver"]);
 }

@@ -87,7 +87,7 @@ test('each kind of value reads the same in every view, and each choice gives the
     for (const view of side === 0 ? ['today', `network/policy-${id}`, `policies/${id}`] : [`network/policy-${id}`]) {
       await core.go(view);
       for (const [label, , , texts] of cases) await expect(results(cardOf(label).getByRole('group', { name: id })), label).toContainText(texts[side]!);
-      await expect(core.conflict(`“${id}”`).getByRole('group', { name: 'Denver' }).getByText('Default')).toHaveCount(cases.length);
+      await expect(core.conflict(`“${id}”`).getByRole('group', { name: 'Denver' }).getByText('Current')).toHaveCount(cases.length);
       if (side === 0) await look(core.page, `conflict-values-${view}`, view.startsWith('network'));
     }
     for (const [label] of cases) {
@@ -100,7 +100,7 @@ test('each kind of value reads the same in every view, and each choice gives the
   }
 });
 
-test('an approver chooses a version, and can still approve @slow', async () => {
+test('an approver approves a side in the review, but not after an unseen edit @slow', async () => {
   await publish('CHOSEN');
   await core.approve('CHOSEN');
   const [dana, paul] = [await denver.user('Dana'), await core.user('Paul', 'approver')];
@@ -114,12 +114,12 @@ test('an approver chooses a version, and can still approve @slow', async () => {
   const card = paul.conflict('CHOSEN');
   await expect(card.locator('mark')).toHaveText(['70', '60']);
   await expect(card).not.toContainText('someone else must approve');
-  await expect(paul.button('Approve')).not.toHaveClass(/primary/);
+  await expect(paul.button('Approve')).toBeHidden();
   await expect(paul.page.getByText('Effects of an approval')).toBeHidden();
   await look(paul.page, 'conflict-review', true);
 
-  // Another passage changes after the click. The choice must not undo that.
-  await paul.page.route(/resolve\?dry_run/, async (route) => {
+  // Another passage changes after the click. The approval must neither undo nor adopt that.
+  await paul.page.route(/approve\?dry_run/, async (route) => {
     const response = await route.fetch();
     await update(core, 'CHOSEN', { description: rates(70, 65) });
     await route.fulfill({ response });
@@ -129,14 +129,14 @@ test('an approver chooses a version, and can still approve @slow', async () => {
   await expect(card).toContainText('65 cents');
   await paul.button('I’ve reviewed the update').click();
   await keep(card, 'Dana (Denver)');
-  await expect(card).toBeHidden();
-  await expect(paul.page.locator('ins').first()).toContainText('60');
-  await paul.approveShown();
+  await expect(paul.page.getByRole('dialog').locator('ins')).toHaveText(['60', '65']);
+  await paul.choose('Approve this version');
+  await expect(paul.page.getByRole('heading', { name: 'Approved' })).toBeFocused();
   expect((await core.get('/v1/policies/CHOSEN/terms')).payload.description).toBe(rates(60, 65));
   await Promise.all([dana.close(), paul.close()]);
 });
 
-test('a blocked review says what to decide first, and which choices count as writing @slow', async () => {
+test('a blocked review says what to decide first, and its card settles the block @slow', async () => {
   await publish('ORDER');
   await core.approve('ORDER');
   await amend(core, 'ORDER', FEBRUARY, rates(60));
@@ -153,12 +153,11 @@ test('a blocked review says what to decide first, and which choices count as wri
   const card = lee.conflict('rejected or removed');
   await expect(card.locator('mark')).toHaveText(['65', '50']);
   await expect(lee.page.getByRole('region', { name: 'Decision' })).toContainText('First resolve the conflict at the top of this page: Text · Amendment of Mar 1, 2080');
-  await expect(card.getByText('someone else must approve')).toHaveCount(2);
   await look(lee.page, 'review-blocked');
-  await lee.button('Use the wording without that change').click();
-  await expect(lee.page.getByRole('dialog')).toContainText('counts as writing');
-  await lee.choose('Cancel');
-  expect(await textOf('ORDER', MARCH)).toBe(rates(65, 70));
+  await card.getByRole('group').filter({ hasText: 'Use the wording without that change' }).getByRole('button').click();
+  await lee.choose('Approve this version');
+  await expect(lee.page.getByRole('heading', { name: 'Approved' })).toBeFocused();
+  expect((await core.get(`/v1/policies/ORDER/terms?on=${MARCH}`)).payload.description).toBe(rates(50, 70));
   await lee.close();
 });
 
@@ -175,15 +174,15 @@ test('an offline author’s amendments show the rejection, and the result of app
   });
   const kim = await core.user('Kim', 'approver');
   await kim.review('SAME');
-  await expect(kim.conflict('was rejected while someone else was editing it').first()).toContainText('Blocks approval');
+  await expect(kim.conflict('was rejected while someone else was editing it').first()).toContainText('Approve this version');
   await expect(kim.conflict('SAME').getByRole('group', { name: 'Core' })).toContainText(/Rejected by Core.*\$50/s);
   await expect(kim.button('Approve')).toBeHidden();
   await look(kim.page, 'review-rejected');
   await kim.go('policies/LATER');
-  await expect(kim.conflict('LATER').getByRole('group').filter({ hasText: 'Apply both changes' }).locator('mark')).toHaveText(['50']);
+  await expect(kim.conflict('LATER').getByRole('group').filter({ hasText: 'Apply both changes' })).toContainText(/\$50.*70 cents/s);
   await look(kim.page, 'conflict-both');
-  await kim.button('Apply both changes').click();
-  await kim.choose('Apply both changes');
+  await kim.conflict('LATER').getByRole('group').filter({ hasText: 'Apply both changes' }).getByRole('button').click();
+  await kim.acceptWarnings(kim.notice('You approved'));
   await expect.poll(() => textOf('LATER', MARCH)).toBe(rates(50, 70));
   await kim.close();
 });

@@ -59,7 +59,7 @@ export async function signOut(page: Page, name: string) {
 }
 
 /** The routes that can change a policy's terms or standing. */
-const POLICY_WRITE = /^\/v1\/(publish$|events\/(policy|fasti-part)-[^/]+(\/split|\/restore)?$|policies\/[^/]+\/(?!sign-off))/;
+const POLICY_WRITE = /^\/v1\/(publish$|conflicts\/[^/]+\/approve$|events\/(policy|fasti-part)-[^/]+(\/split|\/restore)?$|policies\/[^/]+\/(?!sign-off))/;
 
 /** Complains of each write to a policy that the page has not tried as a dry run. */
 function requireDryRuns(page: Page, complain: (text: string) => void) {
@@ -67,8 +67,8 @@ function requireDryRuns(page: Page, complain: (text: string) => void) {
   page.on('request', (request) => {
     const { pathname, searchParams } = new URL(request.url());
     if (request.method() === 'GET' || !POLICY_WRITE.test(pathname)) return;
-    // A dialog asks for the reason after the dry run.
-    const write = `${request.method()} ${pathname} ${JSON.stringify({ ...request.postDataJSON(), reason: undefined })}`;
+    // A dialog asks for the reason, and about other changes, after the dry run.
+    const write = `${request.method()} ${pathname} ${JSON.stringify({ ...request.postDataJSON(), reason: undefined, with_others: undefined })}`;
     if (searchParams.has('dry_run')) tried.add(write);
     else if (!tried.has(write) && !write.includes('"dry_run":true')) complain(`No dry run before ${write}`);
   });

@@ -82,7 +82,7 @@ test('a visitor publishes, disconnects an office, moves a date on both sides, re
   await look(page, 'network-demo', true);
 
   await core.button('Reconnect').click();
-  await expect(core.conflict('has conflicting dates').getByRole('group', { name: /Seattle|Core/ })).toHaveText([/Seattle.*Default.*Jul 1, 2024/s, /Core platform.*Jun 8, 2024/s], { timeout: 40_000 });
+  await expect(core.conflict('has conflicting dates').getByRole('group', { name: /Seattle|Core/ })).toHaveText([/Seattle.*Current.*Jul 1, 2024/s, /Core platform.*Jun 8, 2024/s], { timeout: 40_000 });
   await look(page, 'network-conflict');
   await expect.poll(() => policyAt(seattle)).toMatchObject({ start: '2024-07-01T00:00:00', description: 'Only clubs may apply. Grants cover equipment and coaching.' });
   await expect.poll(() => policyAt(core)).toEqual(await policyAt(seattle));

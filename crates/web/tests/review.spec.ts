@@ -399,10 +399,14 @@ test('conflicting texts show to their authors and the approver, and either versi
   const noor = await core.user('Noor', 'approver');
   await noor.review('SPLIT');
   const conflict = noor.conflict('has conflicting texts');
-  await expect(conflict.getByRole('group', { name: 'Denver' })).toContainText('Default', { timeout: 40_000 });
+  const denvers = conflict.getByRole('group', { name: 'Denver' });
+  await expect(denvers).toContainText('$70', { timeout: 40_000 });
   await picture(noor, 'policy-conflict');
-  await noor.button('Approve').click();
-  await expect(noor.page.locator('dialog[open]')).toContainText(/The edit by (Core|Denver).* is not included/);
+  await expect(noor.button('Approve')).toBeHidden();
+  // The card has only the clash, so the approver first sees the other edits to the text.
+  await denvers.getByRole('button', { name: 'Approve this version' }).click();
+  await expect(marks(noor.page.getByRole('dialog'))).toHaveText(['50', '70', 'cheapest', 'fastest', '190', '200']);
+  await picture(noor, 'policy-conflict-others');
   await noor.choose('Cancel');
 
   await denver.logIn();

@@ -12,6 +12,7 @@
   import { localAt } from '../lib/time';
   import type { Conflict, Policy } from '../lib/types';
   import { describeRequest } from '../policies/pending';
+  import { approveSide } from './approve';
   import { choicesOf, labelOf, type Choice } from './choices';
   import PendingChanges from './PendingChanges.svelte';
   import { resolve } from './resolve';
@@ -25,10 +26,12 @@
     policy?: Policy;
     /** Called after the user has resolved it. The card disappears, so this must move the focus. */
     resolved: () => unknown;
+    /** Runs an approval, for a review that shows its outcome. */
+    decide?: ((approve: () => Promise<boolean>) => Promise<boolean>) | undefined;
     /** Further buttons. */
     children?: Snippet;
   }
-  let { conflict, policy, resolved, children }: Props = $props();
+  let { conflict, policy, resolved, decide = (approve) => approve(), children }: Props = $props();
 
   const { card, kind, uid = '' } = $derived(conflict);
   const hasVersions = $derived(isOfVersions(conflict));
@@ -42,8 +45,11 @@
     return { choices: card && !hasVersions ? choicesOf(conflict, card) : [], notes: [] };
   });
   const review = $derived(href('policies', policy ? route.parts[1]! : uid, 'review'));
-  const hasDetails = ({ name, result, offer }: Choice) => name !== '' || result.excerpts.length > 0 || offer.makes_author;
-  const mayResolve = $derived(choices.some(({ offer }) => offer.may));
+  /** The version whose approval the node refused. The approver can then still choose a side, and approve it later. */
+  let refusedEtag = $state('');
+  const mayApprove = $derived(card?.may_approve === true && card.etag !== refusedEtag);
+  const hasDetails = ({ name, result, offer }: Choice) => mayApprove || name !== '' || result.excerpts.length > 0 || offer.makes_author;
+  const mayResolve = $derived(mayApprove || choices.some(({ offer }) => offer.may));
   const link = $derived(kind === 'fork' ? href('offices') : isOfPolicy(conflict) ? href('policies', uid) : eventHref(uid, {}));
   const isLinked = $derived(conflict.id === route.parts[1]);
   let reason = $state('');
@@ -53,13 +59,20 @@
     if (isBusy || isRepeated(click)) return;
     const done = resolved;
     isBusy = true;
-    if (await resolve(conflict, choice, reason.trim() || undefined)) await done();
+    const given = reason.trim() || undefined;
+    const options = { reason: given, refused: () => (refusedEtag = card?.etag ?? '') };
+    const isSettled = mayApprove ? await decide(() => approveSide(conflict, choice.offer, options)) : await resolve(conflict, choice, given);
+    if (isSettled) await done();
     isBusy = false;
   }
 </script>
 
 {#snippet button(choice: Choice, description?: string)}
-  {#if choice.offer.may}
+  {#if mayApprove}
+    <!-- Some choices, such as keeping a cancellation, are described only by their action. -->
+    {#if choice.button !== t.needs.keep}<p id="{description}-action">{choice.button}</p>{/if}
+    <button type="button" class="primary" aria-describedby="{description} {description}-action" aria-disabled={isBusy} onclick={(event) => choose(choice, event)}>{t.needs.approveSide}</button>
+  {:else if choice.offer.may}
     {#if choice.offer.makes_author}<p class="quiet">{t.needs.makesAuthor}</p>{/if}
     <button type="button" aria-describedby={description} aria-disabled={isBusy} onclick={(event) => choose(choice, event)}>{choice.button}</button>
   {:else if description && choice.result.excerpts.length === 0}
@@ -69,21 +82,23 @@
 
 <article class="need screen {kind === 'approval' ? 'pending-change' : 'conflict'}" class:linked={isLinked} aria-label={conflict.title} {@attach whenNear(() => (isNear = true))} {@attach (element) => void (isLinked && element.scrollIntoView({ block: 'center' }))}>
   <div class="subject">
-    <p>{policy && hasVersions ? describeRequest(policy) : summaryOf(conflict)} {#if !policy && !hasVersions}<a href={link}>{t.frame.show}</a>{/if}</p>
+    <p>{policy && hasVersions ? describeRequest(policy, card?.authors) : summaryOf(conflict)} {#if !policy && !hasVersions}<a href={link}>{t.frame.show}</a>{/if}</p>
     {#if hasVersions && route.parts[2] !== 'review'}<a class="button small" class:primary={policy && awaitsUser(conflict)} href={review}>{t.needs.read}</a>{/if}
   </div>
   {#if read.problem}<p class="problem">{read.problem}</p>{/if}
-  {#if kind === 'approval' && subject?.changed}<PendingChanges policy={subject} />{/if}
+  {#if card?.conflicts?.length}<p class="note">{t.needs.includesConflict}</p>{/if}
+  {#if kind === 'approval' && subject?.changed}<PendingChanges policy={subject} authors={card?.authors} />{/if}
   {#if card && choices.some(hasDetails)}
-    {#if !hasVersions}<p class="label">{labelOf(conflict, card)} {#if card.blocks_approval}<span class="badge warning">{t.needs.blocks}</span>{/if}</p>{/if}
+    {#if !hasVersions}<p class="label">{labelOf(conflict, card)} {#if card.blocks_approval && !mayApprove}<span class="badge warning">{t.needs.blocks}</span>{/if}</p>{/if}
     <div class="alternatives">
       {#each choices.filter(hasDetails) as choice, index (index)}
-        <Side name={choice.name} note={choice.note} badge={choice.badge} result={choice.result}>
+        <Side name={choice.name} day={choice.day} note={choice.note} badge={choice.badge} result={choice.result}>
           {#snippet children(description)}{@render button(choice, description)}{/snippet}
         </Side>
       {/each}
     </div>
   {/if}
+  {#if card?.value_and_object}<p class="quiet">{t.needs.valueAndObject}</p>{/if}
   {#each notes as note, index (index)}<p class="quiet">{note}</p>{/each}
   {#if mayResolve}
     <div class="buttons">

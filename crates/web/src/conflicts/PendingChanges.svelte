@@ -1,7 +1,7 @@
 <!-- The start of a request's changes, marked as in its review. Several authors' changes are each under their own author. -->
 <script lang="ts">
   import { isPolicy } from '../calendar/effective';
-  import type { Effect } from '../lib/answers';
+  import type { Effect, Signature } from '../lib/answers';
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
   import Changes from '../policies/Changes.svelte';
@@ -11,11 +11,13 @@
   import { listOf } from '../policies/schedule';
   import { signer } from '../views/said';
 
-  let { policy }: { policy: Policy } = $props();
+  /** `authors` are those whose values the request shows. The other side of a conflict is not among them. */
+  let { policy, authors }: { policy: Policy; authors: Signature[] | undefined } = $props();
 
   const PROPOSALS_MAX = 3;
   const proposals = $derived(proposalsOf(policy.pending_changes));
-  const authorsOf = ({ by }: Proposal): string => listOf(by.map(signer));
+  const isCredited = (name: string): boolean => authors?.map(signer).includes(name) ?? true;
+  const authorsOf = ({ by }: Proposal): string => listOf(by.map(signer).filter(isCredited));
   const hasSeveralAuthors = $derived(new Set(proposals.map(authorsOf)).size > 1);
   /** A cancellation changes no term, only the standing. */
   const shows = ({ kind }: Effect): boolean => (policy.content.status === 'cancelled' ? kind !== 'duty' : kind === 'term');

@@ -2,23 +2,27 @@
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { t } from '../lib/texts';
+  import Prose from '../policies/Prose.svelte';
   import type { Result } from './results';
 
   interface Props {
     name: string;
+    day?: string | undefined;
     note?: string | undefined;
     badge?: string | undefined;
     result: Result;
     /** Gets the ID of the element that describes the control. */
     children: Snippet<[string]>;
   }
-  let { name, note, badge, result, children }: Props = $props();
+  let { name, day, note, badge, result, children }: Props = $props();
   const id = $props.id();
+  let showsWhole = $state(false);
 </script>
 
 <div class="alternative" role="group" aria-label={name || undefined}>
   <div {id}>
     {#if name || badge}<p class="author"><strong>{name}</strong> {#if badge}<span class="badge">{badge}</span>{/if}</p>{/if}
+    {#if day}<p class="from-day">{day}</p>{/if}
     {#if note}<p class="quiet">{note}</p>{/if}
     {#each result.excerpts as { label, before, runs, after }, index (index)}
       {#if label}<p class="label">{label}</p>{/if}
@@ -29,6 +33,11 @@
       </p>
     {/each}
   </div>
-  {#if result.whole}<details><summary class="quiet">{t.needs.showWhole}</summary><p class="whole-text">{result.whole}</p></details>{/if}
+  {#if result.whole}
+    <details bind:open={showsWhole}>
+      <summary class="quiet">{t.needs.showWhole}</summary>
+      {#if showsWhole}<div class="whole-text"><Prose text={result.whole} level={3} /></div>{/if}
+    </details>
+  {/if}
   <div class="control">{@render children(id)}</div>
 </div>

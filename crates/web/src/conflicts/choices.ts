@@ -6,9 +6,9 @@ import type { Conflict } from '../lib/types';
 import { listOf } from '../policies/schedule';
 import { signer, timesOf } from '../views/said';
 import { compare, describeTerms, labelOfTerm, type Result } from './results';
-import { isOfPolicy, isOfRemoval, isOutdated, outlastedErasure } from './summary';
+import { hasRivalAmendment, isOfPolicy, isOfRemoval, isOutdated, outlastedErasure } from './summary';
 
-type Card = NonNullable<Conflict['card']>;
+export type Card = NonNullable<Conflict['card']>;
 export type Offer = Card['choices'][number];
 
 export interface Choice {
@@ -16,6 +16,8 @@ export interface Choice {
   /** Whose version it is. Empty if the choice has no author. */
   name: string;
   badge?: string | undefined;
+  /** From when its author meant it to apply. */
+  day?: string | undefined;
   note: string | undefined;
   result: Result;
   button: string;
@@ -42,7 +44,27 @@ export function choicesOf(conflict: Conflict, card: Card): Choice[] {
     return actionOf(conflict, offer) && conflict.kind !== 'time' && !isOutdated(conflict) ? undefined : offer.text;
   });
   const results = compare(texts, card.passages);
-  return offers.map((offer, index) => ({ offer, name: nameOf(conflict, offer), badge: offer.shown ? t.needs.shown : undefined, note: noteOf(conflict, offer), result: results[index]!, button: actionOf(conflict, offer) ?? t.needs.keep }));
+  return offers.map((offer, index) => ({
+    offer,
+    name: nameOf(conflict, offer),
+    badge: badgeOf(card, offer),
+    day: dayOf(card, offer),
+    note: noteOf(conflict, offer),
+    result: results[index]!,
+    button: actionOf(conflict, offer) ?? t.needs.keep,
+  }));
+}
+
+function badgeOf(card: Card, { adopted, shown }: Offer): string | undefined {
+  if (adopted) return t.needs.current;
+  // An approver chooses a side explicitly, so the one in the working copy has no head start.
+  return shown && !card.may_approve ? t.needs.shown : undefined;
+}
+
+function dayOf({ choices }: Card, { from, by }: Offer): string | undefined {
+  if (from) return t.timeline.from(atWall(from, true));
+  const opposesAmendment = choices.some((other) => other.from && other.by?.entry !== by?.entry);
+  return by && opposesAmendment ? t.needs.fromStart : undefined;
 }
 
 function nameOf({ kind, values }: Conflict, { by }: Offer): string {
@@ -75,6 +97,7 @@ function actionOf(conflict: Conflict, { keep, by }: Offer): string | undefined {
     case 'field':
       if (isOfRemoval(conflict)) return keep === 'keep' ? needs.asWritten : t.authoring.remove;
       if (!isOutdated(conflict)) return undefined;
+      if (hasRivalAmendment(conflict) && keep !== 'both') return undefined;
       if (keep === 'earlier') return outlastedErasure(conflict) ? needs.takePreceding : needs.takeEarlier;
       return keep === 'both' ? needs.bothChanges : needs.asWritten;
     case 'time':

@@ -29,6 +29,8 @@ export interface Result {
 
 /** Beyond this many differing words, a text is marked whole. */
 const maxEditLength = 1000;
+/** Of a longer text, a card shows only the differences. */
+export const LONG_TEXT_CHARS = 400;
 
 /** The label of a policy's field, or of a member of a custom field. */
 export const labelOfTerm = (field: string): string => (field.startsWith('fasti:') || !field.includes('/') ? termName(field) : field.split('/').map(spoken).join(' › '));
@@ -47,20 +49,32 @@ export function describeTerms(field: string, values: unknown[], first: string): 
 /** One result for each text. `passages` are the node's, in the same order. A list is shown whole. */
 export function compare(texts: (string | undefined)[], passages: Passage[] = []): Result[] {
   const hasPassages = passages.length > 0 && passages.every(({ values }) => values.every((value) => typeof value === 'string'));
+  if (!hasPassages && areLongAndDifferent(texts)) return compareSentences(texts);
+
   return texts.map((text, side) => {
     if (text === undefined) return { excerpts: [] };
     if (!hasPassages) return { excerpts: [{ before: '', runs: mark(text, texts), after: '' }] };
     const excerpts = passages.map(({ before, values, after }) => {
-      const wordings = values.map((value, index) => withColumnNames(String(value).trim(), texts[index] ?? ''));
-      // A heading gets a line of its own.
-      return { before: contextOf(before).replace(/^#+ (.*)$/, '$1\n'), runs: mark(wordings[side]!, wordings), after: contextOf(after).replace(/^#+ /, '\n') };
+      const wordings = values.map((value, index) => withColumnNames(String(value).trim(), texts[index] ?? '', '\n'));
+      // The passage's heading gets a line of its own. The next section's is left out.
+      return { before: contextOf(before).replace(/^#+ (.*)$/, '$1\n'), runs: mark(wordings[side]!, wordings), after: contextOf(after).replace(/^#+ .*/, '') };
     });
     return { excerpts, whole: text };
   });
 }
 
-/** Part of a neighboring table row would only confuse. */
-const contextOf = (text: string): string => (text.includes('|') ? '' : text.trim());
+function areLongAndDifferent(texts: (string | undefined)[]): texts is string[] {
+  return new Set(texts).size > 1 && texts.every((text) => text !== undefined && text.length > LONG_TEXT_CHARS);
+}
+
+/** For long texts in which the node has found no passages. */
+function compareSentences(texts: string[]): Result[] {
+  const excerpts = differingSentences(texts);
+  return excerpts.map((excerpt, side) => ({ excerpts: [{ before: '', runs: mark(excerpt, excerpts), after: '' }], whole: texts[side] }));
+}
+
+/** Part of a neighboring table row, or of a word, would only confuse. */
+const contextOf = (text: string): string => (text.includes('|') ? '' : text.trim().replace(/^…\S* /, '… ').replace(/ \S*…$/, ' …'));
 
 /** A meeting's rule is stated in its own zone. This is its start in the reader's, if that is another. */
 export function readersTime(content: CalendarEvent, first: string): string[] {
@@ -85,7 +99,27 @@ export function mark(text: string, others: (string | undefined)[]): Excerpt['run
 }
 
 /** Returns a test of whether any of the others lacks the item at an index. */
-export function lackingIn(others: string[][], items: string[]): (index: number) => boolean {
+function lackingIn(others: string[][], items: string[]): (index: number) => boolean {
   const comparisons = others.map((other) => diffArrays(other, items, { maxEditLength })?.flatMap(({ value, added, removed }) => (removed ? [] : value.map(() => added))));
   return (index) => comparisons.some((lacks) => !lacks || lacks[index]);
+}
+
+/** Each text's sentences that another lacks, under their headings. Texts stay whole if that would hide a difference, as of order. */
+export function differingSentences(texts: string[]): string[] {
+  const sentences = texts.map((text) => withColumnNames(text, text, ' · ').split(/(?<=\S{3}[.!?])\s+|\n/).filter((sentence) => sentence.trim() !== ''));
+  const excerpts = sentences.map((own) => {
+    const isLacking = lackingIn(sentences, own);
+    const lines: string[] = [];
+    let heading: string | undefined;
+    for (const [index, sentence] of own.entries()) {
+      const title = /^#+ (.*)/.exec(sentence)?.[1];
+      heading = title ?? heading;
+      if (!isLacking(index)) continue;
+      if (heading) lines.push(heading);
+      if (title === undefined) lines.push(sentence);
+      heading = undefined;
+    }
+    return lines.join('\n');
+  });
+  return new Set(excerpts).size === new Set(texts).size ? excerpts : texts;
 }

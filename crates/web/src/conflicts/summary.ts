@@ -3,6 +3,7 @@
 import { t } from '../lib/texts';
 import { atDay, atWall, atZoned } from '../lib/time';
 import type { Conflict } from '../lib/types';
+import { listOf } from '../policies/schedule';
 import { signer } from '../views/said';
 
 const { fields } = t.needs;
@@ -21,6 +22,19 @@ export const isOutdated = (conflict: Conflict): boolean => Boolean(conflict.card
 
 /** Whether an amendment's conflict outlasted an erasure. Its choice `earlier` then takes the preceding period's whole value. */
 export const outlastedErasure = (conflict: Conflict): boolean => offers(conflict, 'earlier') && conflict.values[1]?.what === 'before the amendment';
+
+/** Whether two authors changed one term from different days. After a rejection or an erasure, both choices are by one author instead. */
+export function hasRivalAmendment({ card }: Conflict): boolean {
+  const earlier = card?.choices.find(({ keep }) => keep === 'earlier');
+  const asWritten = card?.choices.find(({ keep }) => keep === 'as-written');
+  return earlier !== undefined && earlier.by?.entry !== asWritten?.by?.entry;
+}
+
+/** Whether a request consists only of conflicts that are listed too. Their cards then stand for it. */
+export function isCoveredBy({ card }: Conflict, listed: { id: string }[]): boolean {
+  if (!card?.only_conflicts) return false;
+  return (card.conflicts ?? []).every(({ id }) => listed.some((other) => other.id === id));
+}
 
 /** Whether an amendment was removed and edited concurrently. */
 export const isOfRemoval = ({ path = '' }: Conflict): boolean => path.endsWith('/fasti:removed');
@@ -43,8 +57,10 @@ export function summaryOf(conflict: Conflict): string {
     }
     case 'moved':
       return t.needs.moved(first, title, resource);
-    case 'approval':
-      return awaitsUser(conflict) ? t.needs.changed(first, title) : `${title}: ${t.review.changeBy(first)}`;
+    case 'approval': {
+      const authors = listOf([...new Set(conflict.card?.authors?.map(signer))]) || first;
+      return awaitsUser(conflict) ? t.needs.changed(authors, title) : `${title}: ${t.review.changeBy(authors)}`;
+    }
     case 'dispute':
       return t.needs.disputed(title);
     case 'fork':
@@ -56,6 +72,7 @@ function summaryOfField(conflict: Conflict): string {
   const { title, path = '', card } = conflict;
   if (card?.amendment) {
     const day = atWall(card.amendment, true);
+    if (hasRivalAmendment(conflict)) return t.needs.rivalAmendments(title, day);
     if (isOutdated(conflict)) return (outlastedErasure(conflict) ? t.needs.erasedConflict : offers(conflict, 'earlier') ? t.needs.clashes : t.needs.outdated)(title, day);
     if (isOfRemoval(conflict) && !card.blocks_approval) return t.needs.editedRemoved(title, day);
   }

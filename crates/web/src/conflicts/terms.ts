@@ -4,9 +4,8 @@ import { t } from '../lib/texts';
 import { atWall } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
 import { amendmentsOf, contentOn } from '../policies/amendments';
-import { withColumnNames } from '../policies/lines';
 import { partsOf, type Part } from '../policies/text';
-import { lackingIn, readersTime } from './results';
+import { differingSentences, readersTime } from './results';
 
 export interface Term {
   label: string;
@@ -45,24 +44,4 @@ function distinguish(parts: (Part | undefined)[]): string[] {
     if (alike.some((other) => other?.exact !== part.exact)) return `${part.value} (${part.exact ?? t.policies.unset})`;
     return alike[0]?.file?.href === part.file?.href ? part.value : t.documents.replaced(part.value);
   });
-}
-
-/** Each text's sentences that another lacks, under their headings. Texts stay whole if that would hide a difference, as of order. */
-function differingSentences(texts: string[]): string[] {
-  const sentences = texts.map((text) => withColumnNames(text, text).split(/(?<=\S{3}[.!?])\s+|\n/).filter((sentence) => sentence.trim() !== ''));
-  const excerpts = sentences.map((own) => {
-    const isLacking = lackingIn(sentences, own);
-    const lines: string[] = [];
-    let heading: string | undefined;
-    for (const [index, sentence] of own.entries()) {
-      const title = /^#+ (.*)/.exec(sentence)?.[1];
-      heading = title ?? heading;
-      if (!isLacking(index)) continue;
-      if (heading) lines.push(heading);
-      if (title === undefined) lines.push(sentence);
-      heading = undefined;
-    }
-    return lines.join('\n');
-  });
-  return new Set(excerpts).size === new Set(texts).size ? excerpts : texts;
 }

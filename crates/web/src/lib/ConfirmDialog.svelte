@@ -12,12 +12,13 @@
 <svelte:window onpopstate={cancel} />
 
 {#if confirmation.open}
-  {@const { title, text, warnings = [], action, isDanger, hasReason, answer } = confirmation.open}
-  <Dialog {title} close={cancel}>
+  {@const { title, text, terms, warnings = [], action, isDanger, hasReason, answer } = confirmation.open}
+  <Dialog {title} close={cancel} isWide={terms !== undefined}>
     <div {id}>
       {#if text}<p>{text}</p>{/if}
       {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
     </div>
+    {#if terms}<div class="unseen"><terms.View changes={terms.changes} text={terms.text ?? ''} /></div>{/if}
     {#if hasReason}<ReasonField bind:reason={confirmation.reason} />{/if}
     <div class="buttons">
       <!-- The second click of a double-click was aimed at the page underneath. -->

@@ -184,6 +184,19 @@ export interface components {
             /** @description The reason, in up to 2,000 bytes. All offices can read it. */
             reason?: string | null;
         };
+        ApproveSideBody: {
+            /** @description The `keep` value or the `name` of one of the conflict's choices. */
+            keep: unknown;
+            /** @description The `etag` of the conflict's card. The request fails if the policy has changed since. */
+            etag?: string | null;
+            /**
+             * @description Also approve the terms without which the side cannot be approved. Requires `etag`, except in a dry run.
+             * @default false
+             */
+            with_others: boolean;
+            /** @description The reason, in up to 2,000 bytes. All offices can read it, and the other side's author gets it. */
+            reason?: string | null;
+        };
         /** @description A policy after a decision, or before it in a dry run. */
         ApprovedPolicy: {
             /** @description The publisher's policy ID, or the event's UID. */
@@ -470,12 +483,18 @@ export interface components {
         CardChoice: {
             /** @description The value to send as `keep`. */
             keep: unknown;
+            /** @description For whole days: a readable name that is accepted in place of `keep`, such as `2027-10-01` or `2027-10-01..2027-12-31`. */
+            name?: string;
             /** @description Whether the caller may choose it. */
             may: boolean;
             /** @description The author of this version. Omitted if no one wrote it, as for a combination or a free time. */
             by?: components["schemas"]["Signature"];
             /** @description Whether the working copy has this result now. Among a policy's versions, whether it is the adopted one. At most one choice is shown. */
             shown: boolean;
+            /** @description Whether a policy's adopted version has this result. */
+            adopted?: boolean;
+            /** @description The first day of the amendment in which its author wrote it. Omitted for the original terms. */
+            from?: string;
             /** @description Whether its author rejected a change, which the other choices may contain. */
             rejection?: boolean;
             /** @description Whether choosing it counts as writing under the four-eyes rule. */
@@ -488,6 +507,13 @@ export interface components {
             time?: components["schemas"]["CardTime"];
             /** @description A policy's resulting days. */
             days?: components["schemas"]["CardDays"];
+        };
+        /** @description Another conflict of the same policy. */
+        CardConflict: {
+            /** @description Its ID. */
+            id: string;
+            /** @description Its subject in English. */
+            label: string;
         };
         /** @description The days on which a policy is in effect. */
         CardDays: {
@@ -758,6 +784,20 @@ export interface components {
             problem: string;
             /** @description Whether an approval that includes the subject is refused until the conflict is resolved. */
             blocks_approval: boolean;
+            /** @description Whether an approver can settle it by approving one side. */
+            awaits_approval?: boolean;
+            /** @description Whether the caller may do that. The four-eyes rule bars the authors of all sides. Like `may`, it is not checked for the node's token. */
+            may_approve?: boolean;
+            /** @description With `awaits_approval`: the ETag of the working copy that the card describes. */
+            etag?: string;
+            /** @description Whether one side is a plain value and another is an object. */
+            value_and_object?: boolean;
+            /** @description For a pending change: the policy's open conflicts, of which the working copy shows only one side. */
+            conflicts?: components["schemas"]["CardConflict"][];
+            /** @description For a pending change: whether all of its parts are in `conflicts`. */
+            only_conflicts?: boolean;
+            /** @description For a pending change: its authors, without those whose values the working copy does not show. */
+            authors?: components["schemas"]["Signature"][];
             /** @description The places where the choices' texts or lists differ. Their values are in the order of `choices`. */
             passages?: components["schemas"]["Passage"][];
             /** @description In the order of the conflict's choices. */
@@ -1193,7 +1233,7 @@ export interface components {
          * @description The action that a duty asks for.
          *
          *     - `approve`: Approve or reject a proposal or a pending change.
-         *     - `revise`: Revise rejected work, reinstate retracted or discarded work, or dismiss the duty.
+         *     - `revise`: Revise rejected or overruled work, reinstate retracted or discarded work, or dismiss the duty.
          *     - `sign_off`: Record that this office has implemented a policy.
          *     - `resolve`: Resolve a conflict.
          *     - `repair`: Fix a failing integration, or replace an API token that expires.
@@ -2052,6 +2092,8 @@ export interface components {
             changed?: number;
             /** @description The author's reason, if there is one. Of the entries that one request wrote, only one has it. */
             reason?: string;
+            /** @description For a policy: the other users' values that lost a conflict which this edit ended. Only editors get them. */
+            overruled?: components["schemas"]["OverruledValue"][];
         };
         /** @description Evidence that an office held a version of a policy. */
         Holder: {
@@ -3001,6 +3043,17 @@ export interface components {
          * @enum {string}
          */
         OutcomeKind: "applied" | "pending" | "conflict" | "not_applied";
+        /** @description A value that lost a conflict, or that another user replaced while it awaited approval. */
+        OverruledValue: {
+            /** @description The field in English, such as `Text from 2027-03-01`. */
+            label: string;
+            /** @description The value's author. */
+            by: components["schemas"]["Signature"];
+            /** @description The value as text, shortened if it is long. Of a policy's text, only the passages that differ. */
+            value: string;
+            /** @description The value that took its place, in the same form. */
+            kept: string;
+        };
         Overview: {
             /** @description The offices that this page's policies apply to. */
             offices: components["schemas"]["OverviewOffice"][];
@@ -4128,6 +4181,28 @@ export interface components {
          * @enum {string}
          */
         Side: "fasti" | "remote";
+        /** @description The result of approving one side of a conflict. */
+        SideApproval: {
+            /** @description The policy's event. */
+            uid: string;
+            /** @description False if the side was already adopted, so that only the conflict ended. */
+            approved: boolean;
+            /** @description Whether the policy had no adopted version, so that all of it is approved. */
+            whole: boolean;
+            /** @description The terms that are approved with the side, because it cannot be approved without them. */
+            others: components["schemas"]["ChangedTerm"][];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description Messages to show to the approver. */
+            warnings: string[];
+            /** @description Whether nothing was changed. */
+            dry_run?: boolean;
+        };
         /** @description A sign-off, and the requests that remain. */
         SignOff: {
             /** @description The publisher's policy ID, or the event's UID. */
@@ -4821,12 +4896,14 @@ export interface components {
             summary: string;
             /** @description The item's URL in the web UI, relative to the node's address. */
             link: string;
-            /** @description The user and office that proposed the policy, or rejected, retracted or discarded the work. */
+            /** @description The user and office that proposed the policy, or rejected, overruled, retracted or discarded the work. */
             by: string | null;
-            /** @description The reason for a rejection. Null if the work ended without a decision. */
+            /** @description The reason for a rejection, or for overruling a value. Null if there is none. */
             reason: string | null;
             /** @description How the work ended without a decision. `POST /v1/policies/{id}/reinstate` undoes that. */
             ended: components["schemas"]["Ended"] | null;
+            /** @description The user's values that lost a conflict, or that were replaced while they awaited approval. */
+            overruled?: components["schemas"]["OverruledValue"][];
             /** @description The sign-off request: `original`, or the day of an amendment. */
             request: string | null;
             /** @description The last day for a sign-off. */
@@ -4979,6 +5056,7 @@ export type Agenda = components['schemas']['Agenda'];
 export type Approval = components['schemas']['Approval'];
 export type ApprovalStatus = components['schemas']['ApprovalStatus'];
 export type ApprovePolicyBody = components['schemas']['ApprovePolicyBody'];
+export type ApproveSideBody = components['schemas']['ApproveSideBody'];
 export type ApprovedPolicy = components['schemas']['ApprovedPolicy'];
 export type AsOf = components['schemas']['AsOf'];
 export type AttemptList = components['schemas']['AttemptList'];
@@ -4998,6 +5076,7 @@ export type CalendarList = components['schemas']['CalendarList'];
 export type CalendarPatch = components['schemas']['CalendarPatch'];
 export type CalendarVisibility = components['schemas']['CalendarVisibility'];
 export type CardChoice = components['schemas']['CardChoice'];
+export type CardConflict = components['schemas']['CardConflict'];
 export type CardDays = components['schemas']['CardDays'];
 export type CardTime = components['schemas']['CardTime'];
 export type CatchUpSkipped = components['schemas']['CatchUpSkipped'];
@@ -5147,6 +5226,7 @@ export type OfficeList = components['schemas']['OfficeList'];
 export type OfficeReach = components['schemas']['OfficeReach'];
 export type OfficeShortfall = components['schemas']['OfficeShortfall'];
 export type OutcomeKind = components['schemas']['OutcomeKind'];
+export type OverruledValue = components['schemas']['OverruledValue'];
 export type Overview = components['schemas']['Overview'];
 export type OverviewOffice = components['schemas']['OverviewOffice'];
 export type OverviewPolicy = components['schemas']['OverviewPolicy'];
@@ -5227,6 +5307,7 @@ export type Session = components['schemas']['Session'];
 export type SetFaultsBody = components['schemas']['SetFaultsBody'];
 export type SetUp = components['schemas']['SetUp'];
 export type Side = components['schemas']['Side'];
+export type SideApproval = components['schemas']['SideApproval'];
 export type SignOff = components['schemas']['SignOff'];
 export type SignOffPolicyBody = components['schemas']['SignOffPolicyBody'];
 export type SignOffRecord = components['schemas']['SignOffRecord'];

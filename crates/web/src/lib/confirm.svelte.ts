@@ -1,10 +1,13 @@
 // Asks before an action that cannot be undone.
 
-import { tick } from 'svelte';
+import { tick, type Component } from 'svelte';
+import type { Unseen } from '../conflicts/unseen';
 
 export interface Question {
   title: string;
   text?: string | undefined;
+  /** Terms to read first. The caller brings their view, which is not in the first load. */
+  terms?: Unseen & { View: Component<Unseen> };
   /** The node's warnings about the action's effects. */
   warnings?: string[] | undefined;
   /** The label of the confirming button. */

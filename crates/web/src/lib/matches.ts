@@ -54,7 +54,7 @@ function patternsOf(words: string): string[] {
 
 const contains = (text: string, pattern: string): boolean => new RegExp(pattern, 'iu').test(text.normalize());
 
-function withoutMarkup(line: string): string {
+export function withoutMarkup(line: string): string {
   return line
     .trim()
     .replace(/^(#+|[-*>]) |^\||\|$|\*\*/g, '')

@@ -3,7 +3,7 @@
 import { ask, type Answer } from './api';
 import { confirm } from './confirm.svelte';
 import { t } from './texts';
-import { atWall, isDay } from './time';
+import { withReadableDays } from './time';
 
 /** `expected` matches the warnings that say nothing new about this write. */
 type Request = [method: string, path: string, body?: object, headers?: Record<string, string>, expected?: RegExp | undefined];
@@ -25,7 +25,7 @@ const PLAIN: Record<string, string> = { 'deadlines are never dated': 'a deadline
 /** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending, and that sign-offs stay. */
 export const readable = (warnings: string[]): string[] =>
   warnings
-    .map((text) => text.replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti )[^;]*$/g, '').replaceAll(' -> ', ' → ').replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => (isDay(day) ? atWall(day, true) : day)))
+    .map((text) => withReadableDays(text).replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti )[^;]*$/g, '').replaceAll(' -> ', ' → '))
     .map((text) => text.replace(JARGON, (phrase, article?: string) => (article ? `${article} suspension` : (PLAIN[phrase] ?? phrase))))
     .filter((text) => !/fasti:|^this change to .* is pending|^no new sign-off was requested/.test(text))
     .map((text) => text.charAt(0).toUpperCase() + text.slice(1));

@@ -102,6 +102,9 @@ export const atZoned = (moment: string): string =>
 export const atWall = (local: string, isDay = false): string =>
   format({ dateStyle: 'medium', ...(!isDay && local.length > 10 && { timeStyle: 'short' }) }).format(wall(local));
 
+/** Formats the ISO dates in a text from the node. */
+export const withReadableDays = (text: string): string => text.replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => (isDay(day) ? atWall(day, true) : day));
+
 /** How long ago, or in what time. */
 export function ago(at: number, now = Date.now()): string {
   const relative = new Intl.RelativeTimeFormat(readersLocale, { numeric: 'auto' });

@@ -16,8 +16,10 @@
     edit: (draft: Draft) => void;
     /** Called after the user has resolved one. */
     resolved: () => unknown;
+    /** Runs the approval of a side. */
+    decide?: (approve: () => Promise<boolean>) => Promise<boolean>;
   }
-  let { policy, conflicts, problem, edit, resolved }: Props = $props();
+  let { policy, conflicts, problem, edit, resolved, decide }: Props = $props();
 
   /** The adopted text is the base of the merge. With an amended text, the editor could correct another period. From level 4, the node has merged the texts. */
   const base = $derived(!directory.hasLevel4 && policy.changed && !amendmentsOf(policy.content).some(([, fields]) => 'description' in fields) ? adoptedOf(policy)?.content.description : undefined);
@@ -32,7 +34,7 @@
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 {#each conflicts as conflict (conflict.id)}
   {@const other = conflict.values.length === 2 && conflict.values[1]!.value}
-  <ConflictCard {conflict} {policy} {resolved}>
+  <ConflictCard {conflict} {policy} {resolved} {decide}>
     {#if forms.loaded && conflict.path === 'description' && base !== undefined && typeof other === 'string'}
       <button type="button" onclick={() => combine(other, base)}>{t.needs.combine}</button>
     {/if}

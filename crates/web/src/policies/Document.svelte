@@ -1,7 +1,7 @@
 <!-- A policy's own page: its status and text on a day, beside its details. The address can name the day, a search's words, or a sign-off request. -->
 <script lang="ts">
   import { readConflicts } from '../conflicts/list.svelte';
-  import { isOfVersions } from '../conflicts/summary';
+  import { isCoveredBy, isOfVersions } from '../conflicts/summary';
   import type { DutyList, Period } from '../lib/answers';
   import { directory } from '../lib/directory.svelte';
   import { reading, type Read } from '../lib/read.svelte';
@@ -59,13 +59,13 @@
   const current = $derived(versions.find(({ current }) => current));
 
   const conflicts = readConflicts(() => (login.mayEdit ? policy.uid : undefined));
+  const cards = $derived(conflicts.all.filter(({ kind }) => kind !== 'approval' || !signing).filter((conflict) => !isCoveredBy(conflict, conflicts.all)));
   /** A first proposal is no conflict, and a browser that is offline has no cards. */
-  const hasRequestCard = $derived(conflicts.isLoading ? policy.changed || policy.disputed : conflicts.all.some(isOfVersions));
-  const cards = $derived(conflicts.all.filter(({ kind }) => kind !== 'approval' || !signing));
+  const hasRequestCard = $derived(conflicts.isLoading ? policy.changed || policy.disputed : cards.some(isOfVersions));
   const isToReview = $derived(awaitsDecision(policy) && policy.may?.includes('approve'));
   const duties = reading(() => Boolean(policy.rejected?.length || policy.discarded?.length) && '/v1/duties', (list: DutyList) => list.duties);
   /** Other rejections are history. */
-  const needsRevision = $derived((policy.stage === 'rejected' && isUnadopted(policy)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === policy.policy));
+  const needsRevision = $derived((policy.stage === 'rejected' && isUnadopted(policy)) || duties.value?.some(({ kind, subject, overruled }) => kind === 'revise' && !overruled && subject === policy.policy));
 
   function periodOn(date: string): Period | undefined {
     return terms?.timeline.find(({ from, until }) => from <= date && date <= (until ?? date));

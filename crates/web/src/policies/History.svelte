@@ -2,6 +2,7 @@
 <script lang="ts">
   import { SvelteSet } from 'svelte/reactivity';
   import { isPolicy } from '../calendar/effective';
+  import Overruled from '../conflicts/Overruled.svelte';
   import type { EventHistory, HistoryEntry } from '../lib/answers';
   import { get, segment, withQuery } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
@@ -45,7 +46,13 @@
   const [from, to] = $derived([route.parts[3] ?? '', route.parts[4] ?? choices[0]?.value ?? 'working']);
   const compare = (from: string, to: string) => route.replace('policies', route.parts[1]!, 'history', ...(from ? [from, to] : []));
 
-  const actOf = (entry: HistoryEntry) => decisionWords(entry) ?? (entry.fields.includes('@type') ? t.reading.created : t.policies.wrote);
+  function actOf(entry: HistoryEntry): string {
+    const decision = decisionWords(entry);
+    if (decision) return decision;
+    if (entry.overruled?.length) return t.policies.settled;
+    return entry.fields.includes('@type') ? t.reading.created : t.policies.wrote;
+  }
+
   /** Only a policy has effects. */
   const namesOf = ({ effects = [], fields }: HistoryEntry) => (isPolicy(policy.content) ? effects.filter(({ kind }) => kind === 'term').map(effectName) : fields.flatMap((field) => t.policies.fields[field] ?? []));
   const termsOf = (entry: HistoryEntry) => [...new Set(namesOf(entry))].join(', ');
@@ -58,7 +65,7 @@
   <strong>{signer(entry)}</strong> {actOf(entry)}
   {#if number}<span class="badge">{t.reading.version(number)}</span>{/if}
   <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{timesOf(entry)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span
-  >{#if entry.reason}<span class="why">{entry.reason}</span>{/if}
+  ><Overruled values={entry.overruled} />{#if entry.reason}<span class="why">{entry.reason}</span>{/if}
 {/snippet}
 
 <div class="document">

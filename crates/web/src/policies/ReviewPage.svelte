@@ -94,7 +94,7 @@
 
   /** The user's own choice is no update to them, but an update that they had not read stays one. */
   const afterChoice = (wasRead: boolean) => async () => {
-    document.getElementById('title')?.focus();
+    if (!isDone) document.getElementById('title')?.focus();
     await refresh();
     if (wasRead) acknowledge(policy.version);
   };
@@ -125,7 +125,7 @@
           <div class="buttons"><button type="button" onclick={() => (acknowledge(policy.version), document.getElementById('title')?.focus())}>{t.policies.haveRead}</button></div>
         </section>
       {/if}
-      <Conflicts {policy} conflicts={conflicts.all.filter(({ kind }) => kind !== 'approval')} problem={conflicts.problem} {edit} resolved={afterChoice(isRead)} />
+      <Conflicts {policy} conflicts={conflicts.all.filter(({ kind }) => kind !== 'approval')} problem={conflicts.problem} {edit} resolved={afterChoice(isRead)} decide={(action) => decide(action, 'approved')} />
       <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {wrotePublished} {approve} reject={startRejecting} />
     {/if}
   </article>

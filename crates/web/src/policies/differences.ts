@@ -1,9 +1,10 @@
 // Formats the node's effects. The node decides what changed; this file only words it.
 
+import { readableLabel } from '../conflicts/labels';
 import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
 import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
-import { atWall, isDay } from '../lib/time';
+import { atWall, isDay, withReadableDays } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
 import { linesOf, type Line } from './lines';
 import { changedPassages, changedWords, replacedLines, type Passage, type Piece } from './passages';
@@ -35,9 +36,15 @@ export function differencesOf(effects: Effect[], policy: string, first: string):
   });
 }
 
-/** An approved event that is no policy has these instead of effects. */
-export const differencesOfTerms = (terms: ChangedTerm[]): Difference[] =>
-  terms.map(({ label, before, after }) => ({ key: label, name: termName(label), passages: [{ pieces: changedWords(before, after) }] }));
+/** Terms that the node has worded itself, as for an approved event that is no policy. */
+export function differencesOfTerms(terms: ChangedTerm[]): Difference[] {
+  return terms.map(({ label, before, after }) => {
+    // A label such as "Text from 2030-01-01" is more than a field's name.
+    const readable = readableLabel(label);
+    const pieces = changedWords(withReadableDays(before), withReadableDays(after));
+    return { key: label, name: readable === label ? termName(label) : readable, passages: [{ pieces }] };
+  });
+}
 
 /** The node compares only policies, so two versions of any other event are compared here. */
 export const differencesOfEvents = (before: CalendarEvent, after: CalendarEvent): Difference[] => markParts(partsOfEvent(before), partsOfEvent(after));

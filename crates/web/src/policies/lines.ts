@@ -37,8 +37,8 @@ export function cellsOf(row: string): string[] {
   return inner.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|'));
 }
 
-/** Words the table rows in an excerpt of a text, where a table has no room: `| London | £200 |` becomes "City: London · Hotel: £200". */
-export function withColumnNames(excerpt: string, markdown: string): string {
+/** Words the table rows in an excerpt of a text, where a table has no room: `| London | £200 |` becomes "City: London" and "Hotel: £200". */
+export function withColumnNames(excerpt: string, markdown: string, separator: string): string {
   const rows = linesOf(markdown).filter(({ columns }) => columns);
   const byText = new Map(rows.map((row) => [row.text.trim(), row]));
 
@@ -46,7 +46,7 @@ export function withColumnNames(excerpt: string, markdown: string): string {
     const row = byText.get(text.trim());
     if (!row) return text;
     if (row.isHeader) return isDelimiter(text) ? [] : cellsOf(text).join(' · ');
-    return cellsOf(text).map((cell, index) => (row.columns![index] ? `${row.columns![index]}: ${cell}` : cell)).join(' · ');
+    return cellsOf(text).map((cell, index) => (row.columns![index] ? `${row.columns![index]}: ${cell}` : cell)).join(separator);
   }).join('\n');
 }
 

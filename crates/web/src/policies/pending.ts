@@ -49,11 +49,11 @@ const isSettled = (policy: Policy) => (policy.state === 'superseded' && !awaitsD
 export const mayApprove = (policy: Policy): boolean => Boolean(policy.may?.includes('approve')) && !isSettled(policy);
 export const mayPropose = (policy: Policy): boolean => Boolean(policy.may?.includes('propose')) && !isSettled(policy) && policy.proposed.length === 0;
 
-/** What awaits a decision, and from whom. */
-export function describeRequest(policy: Policy): string {
+/** What awaits a decision, and from whom. `authors` leaves out those whose values a conflict hides. */
+export function describeRequest(policy: Policy, authors = policy.changed_by ?? []): string {
   const names = (all: Signature[]) => listOf([...new Set(all.map(signer))]) || t.needs.somebody;
   if (policy.disputed) return t.needs.disputed(policy.title);
-  if (policy.changed) return t.review.changeBy(names(policy.changed_by ?? []));
+  if (policy.changed) return t.review.changeBy(names(authors));
   return awaitsDecision(policy) ? t.review.requestBy(names(proposersOf(policy))) : t.review.unrequested;
 }
 
@@ -82,8 +82,17 @@ export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
 /** Names the conflicts that block the approval of a proposal, or else of the whole policy. Empty if there are none. */
 export function describeBlocks(conflicts: Conflict[], proposal?: Proposal): string {
   const isProposed = (key = '') => proposal?.names.some((name) => name.split('/')[0] === key.split('/')[0]) ?? true;
-  const blocking = conflicts.filter(({ card }) => card?.blocks_approval && isProposed(card.amendment ?? card.field));
+  // Approving the request would adopt one side and leave the conflict open, so an approver uses the card instead.
+  const comesFirst = ({ card }: Conflict) => card?.blocks_approval || card?.may_approve;
+  const blocking = conflicts.filter((conflict) => comesFirst(conflict) && isProposed(changeOf(conflict)));
   return blocking.length > 0 ? t.review.resolveFirst(listOf(blocking.map((conflict) => labelOf(conflict, conflict.card!)))) : '';
+}
+
+/** The node's name for the pending change that a conflict is in. */
+function changeOf({ kind, card }: Conflict): string | undefined {
+  if (kind === 'time') return 'fasti:dates';
+  if (kind === 'cancelled') return 'fasti:status';
+  return card?.amendment ?? card?.field;
 }
 
 /** What must be decided before a proposal can be approved by itself. Empty if nothing. */

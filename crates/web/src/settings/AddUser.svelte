@@ -9,6 +9,7 @@
   import { notices } from '../lib/notices.svelte';
   import { t } from '../lib/texts';
   import Credentials from './Credentials.svelte';
+  import RoleWarning from './RoleWarning.svelte';
 
   const id = $props.id();
   let name = $state('');
@@ -41,5 +42,6 @@
   <button class="primary">{t.users.add}</button>
 </form>
 <p class="quiet" id="{id}-hint">{t.users.roles[role]}</p>
+<RoleWarning {role} />
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 <Credentials user={added} />

@@ -8,6 +8,7 @@
   import { isSame } from '../lib/patch';
   import { t } from '../lib/texts';
   import { ROLES } from './AddUser.svelte';
+  import RoleWarning from './RoleWarning.svelte';
 
   let props: { user: User; isSelf: boolean; close: () => void } = $props();
   const { user, isSelf, close } = untrack(() => ({ ...props }));
@@ -36,6 +37,7 @@
     <label for="{id}-role">{t.start.may}</label>
     <select id="{id}-role" aria-describedby="{id}-rights" bind:value={form.role} disabled={isSelf}>{#each ROLES as role (role)}<option value={role}>{t.start.roles[role]}</option>{/each}</select>
     <p class="quiet" id="{id}-rights">{t.users.roles[form.role]}</p>
+    <RoleWarning role={form.role} />
     <label for="{id}-addresses">{t.users.addresses}</label>
     <input id="{id}-addresses" inputmode="email" aria-describedby="{id}-first" bind:value={form.addresses} autocomplete="off" autocapitalize="none" />
     <p class="quiet" id="{id}-first">{t.users.addressesHint}</p>

@@ -173,6 +173,15 @@ const en = {
     tokenExpires: (name: string, day: string) => `The API token ${name} expires on ${day}.`,
     tokenExpired: (name: string, day: string) => `The API token ${name} expired on ${day}. Its requests are refused.`,
     broken: (name: string) => `The integration ${name} is failing.`,
+    approveSide: 'Approve this version',
+    approvesOthers: 'This version can be approved only with all of these changes:',
+    approvesWhole: 'This is a first proposal, so you approve all its terms:',
+    fromStart: 'From the effective date',
+    rivalAmendments: (title: string, day: string) => `“${title}” has conflicting changes from different days. Which applies from ${day}?`,
+    includesConflict: 'Part of this change conflicts with another edit. Only one side is shown here.',
+    valueAndObject: 'One version is a single value, and the other has subfields. Those stay until the conflict is settled.',
+    overruled: (who: string, title: string) => `${who} chose another version over your change to “${title}”.`,
+    chosen: 'Chosen',
   },
   calendar: {
     title: 'Calendar',
@@ -578,6 +587,7 @@ const en = {
     unset: 'none',
     proposedChange: 'made a change that is pending approval',
     cancellationBy: (authors: string) => `Pending cancellation by ${authors}`,
+    settled: 'settled a conflict',
   },
   authoring: {
     struck: 'struck out',
@@ -978,6 +988,7 @@ const en = {
     responsible: 'Responsible for sign-offs',
     noneResponsible: 'No user is responsible for sign-offs, so all approvers and admins are reminded, or all editors if the office has neither. Edit a user to change that.',
     disabled: 'Account disabled',
+    cannotApprove: 'This office does not approve policies, so this user can’t either. An admin office can give it the Approver role, under Offices.',
   },
   rules: {
     about: 'These rules apply to all offices.',

@@ -7,6 +7,7 @@
   import { filter } from '../calendar/filter.svelte';
   import { readSchedule } from '../calendar/schedule.svelte';
   import LazyCard from '../conflicts/LazyCard.svelte';
+  import Overruled from '../conflicts/Overruled.svelte';
   import { directory } from '../lib/directory.svelte';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -54,6 +55,7 @@
   {@const isLinked = need.id === route.parts[1]}
   <article class="need" class:urgent={need.isUrgent} class:linked={isLinked} {@attach (card) => void (isLinked && card.scrollIntoView({ block: 'center' }))} aria-label={need.title}>
     <p>{need.text} {#if need.href}<a href={need.href}>{t.frame.show}</a>{/if}</p>
+    <Overruled values={need.overruled} />
     {#if need.quote}<blockquote>{need.quote}</blockquote>{/if}
     <div class="buttons">
       {#each need.choices as choice, place (place)}

@@ -22,6 +22,7 @@ export interface Need {
   text: string;
   title: string;
   choices: Choice[];
+  overruled?: UserDuty['overruled'];
   quote?: string | null;
   /** Its card replaces the text and the choices. */
   conflict?: Conflict;
@@ -47,7 +48,8 @@ export function needOfDuty(duty: UserDuty): Need {
       const reinstate = () => undoably(() => writeChecked('POST', `/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
       const wording = { retracted: t.needs.retracted, draft_discarded: t.needs.draftDiscarded, change_discarded: t.needs.discarded };
       const undo = duty.ended ? [{ label: t.frame.undo, run: reinstate }] : [];
-      return { id, title, text: (duty.ended ? wording[duty.ended] : t.needs.rejected)(by, title), quote: duty.reason, choices: [...undo, open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
+      const decided = duty.overruled?.length ? t.needs.overruled : t.needs.rejected;
+      return { id, title, text: (duty.ended ? wording[duty.ended] : decided)(by, title), overruled: duty.overruled, quote: duty.reason, choices: [...undo, open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
     }
     case 'repair': {
       if (duty.expires !== undefined) {

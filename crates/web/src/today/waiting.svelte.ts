@@ -3,6 +3,7 @@
 
 import { untrack } from 'svelte';
 import { readAllConflicts } from '../conflicts/list.svelte';
+import { isCoveredBy } from '../conflicts/summary';
 import type { ConflictPage, DutyList } from '../lib/answers';
 import { directory } from '../lib/directory.svelte';
 import { notices } from '../lib/notices.svelte';
@@ -46,12 +47,16 @@ export class Waiting {
 
   problem = $derived.by(() => this.#duties.problem ?? this.mine.agenda.problem);
 
-  #all: Need[] = $derived.by(() => [...(this.#duties.value?.duties ?? []).map(needOfDuty), ...this.mine.invitations]);
+  #all: Need[] = $derived.by(() => {
+    const duties = (this.#duties.value?.duties ?? []).map(needOfDuty);
+    return [...duties.filter(({ conflict }) => !conflict || !isCoveredBy(conflict, duties)), ...this.mine.invitations];
+  });
   needs = $derived(uniqueBy(this.#all, 'id'));
 
   /** For administrators, who can step in for a colleague. */
   others = $derived.by(() =>
     uniqueBy(this.#others.value?.conflicts ?? [], 'id')
+      .filter((conflict, _, all) => !isCoveredBy(conflict, all))
       .filter(({ id }) => this.#duties.value?.duties.every((duty) => duty.id !== id)),
   );
 

@@ -1,0 +1,20 @@
+<!-- The values that lost a conflict, each with the value that was kept. -->
+<script lang="ts">
+  import type { UserDuty } from '../lib/answers';
+  import { withoutMarkup } from '../lib/matches';
+  import { t } from '../lib/texts';
+  import { withReadableDays } from '../lib/time';
+  import { signer } from '../views/said';
+  import { readableLabel } from './labels';
+
+  let { values = [] }: { values: UserDuty['overruled'] } = $props();
+  const readable = (value: string): string => withReadableDays(withoutMarkup(value)) || t.needs.noPassage;
+</script>
+
+{#each values as { label, by, value, kept }, index (index)}
+  <span class="overruled">
+    <strong>{readableLabel(label)}</strong>
+    <span class="quiet">{signer(by)}</span> <del>{readable(value)}</del>
+    <span class="quiet">{t.needs.chosen}</span> <span>{readable(kept)}</span>
+  </span>
+{/each}
