@@ -33,7 +33,7 @@ test('the demo’s week', async ({ browser }) => {
   await core.go('today');
   for (const name of ['Budget review', 'Park Hours']) await core.page.getByRole('article', { name }).waitFor();
   await core.page.getByText('Hearing on park hours').waitFor();
-  await expect(core.page.getByRole('article', { name: 'Park Hours' }).locator('del, ins')).toContainText(['9', '11']);
+  await expect(core.page.getByRole('article', { name: 'Park Hours' }).locator('.of-text :is(del, ins)')).toHaveText(['9', '11']);
   if (folder) await core.page.screenshot({ path: `${folder}/today.png`, fullPage: true });
   await core.go('compliance');
   // Every office signed off on this one, and all but the core platform have a working integration.

@@ -160,11 +160,11 @@ test('a director signs off on the terms in effect, and a past text prints withou
   await expect(page.locator('.duty .badge')).toHaveText(['Signed off late', 'Signed off late']);
 
   await page.emulateMedia({ media: 'print' });
-  const todaysLabels = [/Version \d/, /approved it/, /In (effect|force)/, /Signed off/];
+  const todaysLabels = [/Version \d/, /approved it/, /In force/, /Signed off/];
   for (const label of todaysLabels) await expect(page.getByRole('main')).toContainText(label, { useInnerText: true });
   await core.go('policies/SIGN/2021-06-01');
   await expect(page.locator('.prose')).toContainText('£1,500');
-  await expect(page.locator('.days')).toContainText(/No longer in \w+\s+Jan 1, 2021 to Dec 31, 2021/);
+  await expect(page.locator('.days')).toContainText(/No longer in force\s+Jan 1, 2021 to Dec 31, 2021/);
   for (const label of todaysLabels) await expect(page.getByRole('main')).not.toContainText(label, { useInnerText: true });
   await page.emulateMedia({ media: 'screen' });
   await look(page, 'reading-past');

@@ -3,6 +3,7 @@
 import type { Standing } from '../lib/answers';
 import { readersLocale, t } from '../lib/texts';
 import type { Row } from './overview.svelte';
+import { statusWords } from './status';
 
 export const COLUMNS = { number: t.policies.number, title: t.policies.name, status: t.systems.state, start: t.policies.first, next: t.overview.nextDate };
 export type Column = keyof typeof COLUMNS;
@@ -62,7 +63,7 @@ function keyOf({ row, standing, next }: Listed): string {
   switch (order.column) {
     case 'number': return row.policy;
     case 'title': return row.title;
-    case 'status': return t.timeline.standings[standing];
+    case 'status': return statusWords(row, standing).join(' ');
     case 'start': return row.start ?? '';
     case 'next': return next?.date ?? '';
   }
