@@ -23,7 +23,7 @@ use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::person::UserRole;
 use fasti_events::parsed::Event;
 use fasti_replication::gossip::Gossip;
-use fasti_replication::log::graph::Index;
+use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::membership::roster::Member;
 use fasti_replication::notice::{Acknowledgement, Presence, SignedNotice, Topic};
 use fasti_replication::replica::Replica;
@@ -76,7 +76,7 @@ pub(crate) fn title(log: &Replica, calendars: &CalendarState, actor: &Actor, uid
         .unwrap_or_default()
 }
 
-/// An event's latest edits and policy decisions in the order of their times, and the `before` value for earlier ones.
+/// An event's latest edits and policy decisions in [`chronological`] order, and the `before` value for earlier ones.
 /// `None` if the event does not exist for the actor.
 pub(crate) fn history(
     Context { log, calendars, actor, .. }: Context<'_>,
@@ -93,13 +93,9 @@ pub(crate) fn history(
     all.retain(|at, _| before.is_none_or(|before| u64::from(*at) < before));
     let first = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
     let next = all.keys().nth(first).filter(|_| first > 0).map(|at| u64::from(*at));
-    let mut page = Vec::from_iter(all.into_iter().skip(first));
-    // Nodes receive entries in different orders. Depth orders those of one transaction, which have one time.
-    page.sort_by_cached_key(|(at, _)| {
-        let node = log.graph().node(*at);
-        (node.time, node.depth, node.hash)
-    });
-    let edits = page.into_iter().map(|(at, decision)| {
+    let page = chronological(log.graph(), all.keys().copied().skip(first));
+    let edits = page.into_iter().map(|at| {
+        let decision = all.remove(&at).flatten();
         let set = match log.statement(at) {
             Some(Statement::Edit(edit)) => edit.fields,
             _ => Vec::new(),
@@ -109,6 +105,21 @@ pub(crate) fn history(
         WrittenView { by: history::signature(log, at), fields, decision }
     });
     Some(Page { items: edits.collect(), next })
+}
+
+/// Sorts entries by time, but none before its ancestors, in the same order on every node. They must come ancestors first.
+///
+/// If Boston's clock is an hour slow, its answer to Denver's edit of 10:00 is dated 9:05. It sorts as if it were of 10:00.
+fn chronological(graph: &Graph, entries: impl Iterator<Item = Index>) -> Vec<Index> {
+    let mut sorted: BTreeMap<(i64, u32, EntryHash), Index> = BTreeMap::new();
+    for at in entries {
+        let node = graph.node(at);
+        let latest_ancestor =
+            sorted.iter().rfind(|(_, earlier)| graph.is_ancestor(**earlier, &[at]));
+        let time = latest_ancestor.map_or(node.time, |((time, ..), _)| node.time.max(*time));
+        sorted.insert((time, node.depth, node.hash), at);
+    }
+    sorted.into_values().collect()
 }
 
 /// Unix times in milliseconds, for the edits whose authors stated another time than their entry's.

@@ -256,3 +256,26 @@ fn edits_decisions_and_sign_offs_affect_only_their_own_policies() {
     assert_eq!(Vec::from_iter(affected(known).unwrap()), ["A", "B", "C"]);
     assert_eq!(affected(0), None, "a new member affects every policy");
 }
+
+#[test]
+fn history_lists_no_edit_before_one_that_its_author_had_seen() {
+    let (mut world, ids) = World::of(2);
+    let [punctual, slow] = ids[..] else { unreachable!() };
+    world.publish(punctual, "A", "2036-04-01");
+    world.settle();
+    world.pass(60_000);
+    world.clock_offsets.insert(slow, -20_000);
+    for (number, at) in [punctual, slow, punctual, slow].into_iter().enumerate() {
+        world.patch(at, "policy-A", json!({ "title": format!("Version {number}") }));
+        world.settle_for(1);
+        world.pass(1000);
+    }
+
+    for at in ids {
+        let plan = plan(&mut world, at, ReadScope::One("policy-A".into()));
+        let edits = plan.history_page(&disk(&world, at), None, 4).unwrap().items;
+        assert!(!edits.is_sorted_by_key(|edit| edit.by.time));
+        let authors = Vec::from_iter(edits.iter().map(|edit| edit.by.office));
+        assert_eq!(authors, [punctual, slow, punctual, slow]);
+    }
+}
