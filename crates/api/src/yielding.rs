@@ -1,7 +1,8 @@
 //! Makes long reads yield their processor to writes.
 //!
-//! A low priority is not enough. Linux often queues a waking thread behind a running reader until the next timer tick, about
-//! 4 ms later, even while another processor is idle.
+//! Linux often queues a waking thread behind a running reader until the next timer tick, about
+//! 4 ms later, even while another processor is idle. A low priority does not prevent that, and would starve readers on a
+//! machine that other programs keep busy.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

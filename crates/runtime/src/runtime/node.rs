@@ -91,8 +91,7 @@ fn run(
         .enable_all()
         .on_thread_start(lower_thread_priority)
         .build();
-    let threads =
-        runtime.and_then(|runtime| Ok((runtime, ReaderThreads::new(lower_thread_priority)?)));
+    let threads = runtime.and_then(|runtime| Ok((runtime, ReaderThreads::new(|| ())?)));
     let (runtime, readers) = match threads {
         Ok(threads) => threads,
         Err(error) => return drop(ready.send(Err(StartError::System(error)))),
@@ -380,11 +379,11 @@ fn spawn_document(
     Ok((handle.with_document(document), Some(thread)))
 }
 
-/// Blocking readers can occupy every core, so the engine and the network take priority over them.
+/// Backups and peers' fetches can occupy every core, so the engine, the network and users' reads take priority over them.
 fn lower_thread_priority() {
     // On other systems this call would affect the whole process.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::process::setpriority_process(None, 10) {
-        logging::debug!(%error, "cannot lower the priority of reader threads");
+        logging::debug!(%error, "cannot lower the priority of background threads");
     }
 }
