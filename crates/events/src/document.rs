@@ -33,6 +33,10 @@ pub type Author = [u8; 16];
 /// compaction leaves more changes than this, their count is the limit.
 const EDITS_MAX: u32 = 32;
 
+/// An edit counts once more for each so many bytes of its values. Otherwise every save of a long text would also write up
+/// to [`EDITS_MAX`] earlier versions of it.
+const BYTES_PER_EDIT: usize = 4096;
+
 /// The Automerge actor of an entry's operations.
 pub fn author(hash: &EntryHash) -> Author {
     let mut half = [0; 16];
@@ -239,7 +243,7 @@ impl Document {
 
         let first = u64::from(edit.counter) + 1 - operations.len() as u64;
         let change = change(&edit.by, 1, first, None, operations);
-        self.left = self.left.saturating_sub(1);
+        self.left = self.left.saturating_sub(weight(edit));
         caught(|| {
             let fails = is(Mutation::PanicOnDescription)
                 && edit.fields.iter().any(|(path, _)| path == "description");
@@ -318,6 +322,16 @@ pub fn written_by(edit: &Edit<'_>) -> BTreeMap<String, Written> {
         (path.clone(), Written { leaf: leaf.clone(), counter, by: edit.by })
     });
     values.collect()
+}
+
+/// How far an edit advances the next compaction.
+fn weight(edit: &Edit<'_>) -> u32 {
+    let sizes = edit.fields.iter().map(|(_, leaf)| match leaf {
+        Some(Leaf::Text(text)) => text.len(),
+        Some(Leaf::Json(bytes)) => bytes.len(),
+        _ => 0,
+    });
+    1 + (sizes.sum::<usize>() / BYTES_PER_EDIT) as u32
 }
 
 fn change(

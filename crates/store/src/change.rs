@@ -1,12 +1,12 @@
 //! The changes that a transaction makes.
 
-use fasti_core::Write;
+use fasti_core::{Table, Write};
 use redb::WriteTransaction;
 
 use crate::error::CommitError;
-use crate::packed;
 use crate::sealed::seal;
 use crate::tables::{SETTINGS, rows_of};
+use crate::{packed, young};
 
 /// A change as it is written down, to be made again elsewhere.
 #[derive(Clone, Debug)]
@@ -44,6 +44,7 @@ pub(crate) fn apply(txn: &WriteTransaction, writes: &[Write]) -> Result<(), Comm
         for Write { key, value, .. } in of_table {
             match value {
                 _ if table.is_compressed() => packed::put(&mut rows, key, value.as_deref()),
+                _ if table == Table::Young => young::put(&mut rows, key, value.as_deref()),
                 Some(value) => rows.insert(&key[..], &seal(key, value)[..]).map(drop),
                 None => rows.remove(&key[..]).map(drop),
             }

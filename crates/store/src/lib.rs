@@ -16,7 +16,7 @@
 //! | `store`, `snapshot` | Commits and consistent reads |
 //! | `reopenable`, `tables`, `change` | The open database, its tables and a transaction's changes |
 //! | `journal`, `flush` | Small commits, and the thread that copies their rows into the tables |
-//! | `sealed`, `packed` | Row checksums and compression |
+//! | `sealed`, `packed`, `young` | Row checksums and compression |
 //! | `renewal` | Rewrites the database to reclaim space and purge deleted data |
 //! | `backup`, `bundle`, `blocks` | Backups, bundles and their shared block format |
 //! | `condition`, `integrity` | Detected failures, and the check of all pages |
@@ -92,6 +92,7 @@ mod sealed;
 mod snapshot;
 mod store;
 mod tables;
+mod young;
 
 pub use backup::{
     BACKUP_FORMAT, BackupError, Contents, Head, RestoreError, check, read_attachments, seal,

@@ -20,7 +20,7 @@ const ROW_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Four pieces fill a page of 4 kB, each with its key and its checksum.
 const PIECE_BYTES: usize = 996;
 
-type Rows<'txn> = Table<'txn, &'static [u8], &'static [u8]>;
+pub(crate) type Rows<'txn> = Table<'txn, &'static [u8], &'static [u8]>;
 
 thread_local! {
     /// Making one costs more than using it.
@@ -38,7 +38,7 @@ fn pack(row: &[u8]) -> Vec<u8> {
     }
 }
 
-fn unpack(packed: &[u8]) -> Result<Vec<u8>, ReadError> {
+pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<u8>, ReadError> {
     let row = match packed {
         [0, row @ ..] => Some(row.to_vec()),
         [1, a, b, c, d, packed @ ..] => {

@@ -118,7 +118,11 @@ fn copy_table(
     let (mut batch, mut bytes, mut previous) = (Vec::new(), 0, Vec::new());
     let (mut has_all_rows, mut result) = (true, Ok(()));
     let has_all_pages = file.walk(root, &mut |key, sealed| {
-        let is_orphan = table.is_compressed() && !crate::packed::may_follow(&previous, key);
+        let is_piece = match table {
+            Table::Young => crate::young::as_piece(key).is_some(),
+            _ => table.is_compressed(),
+        };
+        let is_orphan = is_piece && !crate::packed::may_follow(&previous, key);
         if is_orphan || unseal(key, sealed).is_err() {
             has_all_rows = false;
             return true;

@@ -13,9 +13,9 @@ use redb::{
 use crate::condition::Condition;
 use crate::error::ReadError;
 use crate::journal::JournaledRows;
-use crate::packed;
 use crate::sealed::unseal;
 use crate::tables::rows_of;
+use crate::{packed, young};
 
 type Rows = ReadOnlyTable<&'static [u8], &'static [u8]>;
 
@@ -98,6 +98,9 @@ impl Snapshot {
         if table.is_compressed() {
             return packed::get(rows, key);
         }
+        if table == Table::Young {
+            return young::get(rows, key);
+        }
         let row = rows.get(key).map_err(ReadError::storage)?;
         row.map(|row| Ok(unseal(key, row.value())?.to_vec())).transpose()
     }
@@ -129,6 +132,9 @@ impl Snapshot {
     ) -> Result<(), ReadError> {
         if table.is_compressed() {
             return packed::range(self.rows(table)?, from, each);
+        }
+        if table == Table::Young {
+            return young::range(self.rows(table)?, from, each);
         }
         for row in self.rows(table)?.range::<&[u8]>(from..).map_err(ReadError::storage)? {
             let (key, value) = row.map_err(ReadError::storage)?;

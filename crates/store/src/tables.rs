@@ -11,7 +11,7 @@ use crate::sealed::{seal, unseal};
 
 /// The version of the store format that this release writes. It increases whenever an older release would misread the
 /// rows or leave them inconsistent.
-pub const FORMAT: u32 = 10;
+pub const FORMAT: u32 = 11;
 
 /// The format of Fasti 0.1 and 0.2. All formats since have the same tables, and the first write raises them to [`FORMAT`].
 pub(crate) const OLDEST_FORMAT: u32 = 7;

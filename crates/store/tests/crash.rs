@@ -23,7 +23,7 @@ fn day() -> Vec<Act> {
         Act::Bootstrap(b"boston"),
         Act::Commit(events(2..30, 600)),
         Act::Commit(Table::ALL.map(|table| row(table, "monday", 40)).to_vec()),
-        Act::Commit(Table::ALL.map(|table| row(table, "monday", 4000)).to_vec()),
+        Act::Commit(Table::ALL.map(|table| row(table, "monday", 4001)).to_vec()),
         Act::Commit([event(30, 120_000), event(31, 10)].concat()),
         Act::Bootstrap(b"boston and lima"),
         Act::Commit(Table::ALL.map(|table| gone(table, "monday")).to_vec()),

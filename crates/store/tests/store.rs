@@ -414,3 +414,53 @@ fn a_process_that_is_killed_while_its_store_is_renewed_loses_nothing() {
     }
     assert!(committed > 2000, "{committed}");
 }
+
+#[test]
+fn long_bodies_are_compressed_beside_those_of_format_10() {
+    const YOUNG: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("young");
+    let folder = tempfile::tempdir().unwrap();
+    drop(denver(folder.path()));
+    let old = ["0001", "0002", "0003"].map(|key| row(Table::Young, key, 40_000));
+    tamper(folder.path(), |txn| {
+        txn.open_table(META).unwrap().insert("format", &10_u32.to_be_bytes()[..]).unwrap();
+        for Write { key, value, .. } in &old {
+            let value = value.as_deref().unwrap();
+            let checksum = crc32fast::hash(&[key, value].concat()).to_be_bytes();
+            txn.open_table(YOUNG)
+                .unwrap()
+                .insert(&key[..], &[value, &checksum].concat()[..])
+                .unwrap();
+        }
+    });
+    let mut model = Model::default();
+    model.play(&Act::Commit(old.to_vec()));
+
+    // Each row changes between the plain and the compressed form, or disappears.
+    let commits = [
+        vec![
+            row(Table::Young, "0001", 30_000),
+            row(Table::Young, "0004", 50_000),
+            row(Table::Young, "0005", 10),
+        ],
+        vec![
+            row(Table::Young, "0001", 10),
+            gone(Table::Young, "0002"),
+            row(Table::Young, "0005", 50_000),
+        ],
+        vec![row(Table::Young, "0003", 50_000), gone(Table::Young, "0004")],
+    ];
+    for writes in commits {
+        open(folder.path()).unwrap().commit(&writes).unwrap();
+        let store = open(folder.path()).unwrap();
+        for write in &writes {
+            assert_eq!(store.get(Table::Young, &write.key).unwrap(), write.value);
+        }
+        model.play(&Act::Commit(writes));
+        assert!(Model::of(&store).unwrap() == model);
+        store.check().unwrap();
+    }
+    tamper(folder.path(), |txn| {
+        let stats = redb::ReadableTableMetadata::stats(&txn.open_table(YOUNG).unwrap()).unwrap();
+        assert!(stats.stored_bytes() < 2000, "{stats:?}");
+    });
+}

@@ -301,6 +301,15 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
     does(denver, &format!("system add Hall {calendar}/hall/ --room Hall --option zone=UTC"));
     does(denver, "system pause Hall");
     boston.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
+    // Long bodies are stored compressed, and a policy with several edits has an index of them.
+    for fee in 1..=5 {
+        let text =
+            format!("The fee is {fee} dollars. {}", "Coaches attend every game. ".repeat(700));
+        boston
+            .api()
+            .send("PATCH", "/v1/events/policy-YSP", &json!({ "description": text }))
+            .unwrap();
+    }
     for (uid, privacy) in [("round", "public"), ("doctor", "private"), ("erased", "public")] {
         let event = json!({
             "title": uid, "start": "2090-05-01T09:00:00", "timeZone": "America/Denver", "privacy": privacy,

@@ -1,6 +1,7 @@
 //! Publishing policies, and their timelines, documents and reports.
 
 mod adopted;
+mod age;
 mod cloud_events;
 mod compliance;
 pub(crate) mod documents;

@@ -113,6 +113,8 @@ pub struct Graph {
     open: BTreeSet<u32>,
     /// The most recently read blocks of bodies.
     bodies: RefCell<LruCache<u32, Arc<[Said]>>>,
+    /// See [`Self::revision`].
+    revision: u64,
 }
 
 impl Default for Graph {
@@ -154,6 +156,7 @@ impl Graph {
             grown: BTreeSet::new(),
             open: BTreeSet::new(),
             bodies: row_cache(bodies::CACHED_BLOCKS),
+            revision: 0,
         }
     }
 
@@ -238,6 +241,12 @@ impl Graph {
     #[expect(clippy::len_without_is_empty, reason = "the result is an index")]
     pub fn len(&self) -> Index {
         self.length
+    }
+
+    /// A number that changes whenever a stored entry gets another verdict, or loses or regains its body. Until then, any
+    /// result that was computed from stored entries is still valid.
+    pub fn revision(&self) -> u64 {
+        self.revision
     }
 
     // ---- Blocks ----
@@ -516,6 +525,7 @@ impl Graph {
 
     /// Changes an entry's verdict.
     pub fn set_verdict(&mut self, index: Index, verdict: Verdict) {
+        self.revision += 1;
         let before = self.node(index).verdict;
         let number = index / BLOCK;
         if number == self.last_block() {

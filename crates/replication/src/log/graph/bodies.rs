@@ -1,5 +1,5 @@
 //! Stores bodies separately from headers. Each entry of the last block has its own row. Each earlier block has one
-//! columnar row, which compresses well.
+//! columnar row, which compresses well, unless its bodies are large.
 //!
 //! A signature covers all earlier entries of its log, so a block needs only the last one of each log. The others are
 //! dropped as long as the entries between two possible cuts still fit into a chunk (see `chunks`).
@@ -19,6 +19,12 @@ const STRETCH_BYTES_MAX: usize = 64 * 1024;
 
 /// The largest row of bodies that fits into a backup.
 const ROW_BYTES_MAX: usize = 1024 * 1024;
+
+/// A longer body compresses well enough by itself.
+const SMALL_BODY_BYTES_MAX: usize = 16 * 1024;
+
+/// The limit on the longer bodies in one row, because reading any entry decodes its whole row.
+const LARGE_BODIES_BYTES_MAX: usize = 128 * 1024;
 
 /// The number of cached blocks. One event's entries are usually in a few of them.
 pub(super) const CACHED_BLOCKS: usize = 8;
@@ -141,6 +147,7 @@ impl Graph {
         at: Index,
         change: impl FnOnce(&mut Result<Body, Erased>),
     ) {
+        self.revision += 1;
         let replaced: u64 = self.pages.read_as(Table::Meta, REPLACED).unwrap_or_default();
         self.pages.put_as(Table::Meta, REPLACED, &replaced.wrapping_add(1));
         let key = at.to_be_bytes();
@@ -165,7 +172,9 @@ impl Graph {
         let Some(mut all) = all.collect::<Option<Vec<Said>>>() else { return };
         let branches: Vec<u32> = entries().map(|at| self.node(at).branch).collect();
         let bytes = thin_out(&mut all, &branches, &mut self.open);
-        if bytes > ROW_BYTES_MAX {
+        let sizes = all.iter().flat_map(|entry| &entry.body).map(Body::size);
+        let large_bytes: usize = sizes.filter(|size| *size > SMALL_BODY_BYTES_MAX).sum();
+        if bytes > ROW_BYTES_MAX || large_bytes > LARGE_BODIES_BYTES_MAX {
             return;
         }
         entries().for_each(|at| self.pages.remove(Table::Young, &at.to_be_bytes()));
