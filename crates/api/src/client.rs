@@ -116,14 +116,25 @@ impl Client {
         Ok(Page { items, next })
     }
 
-    /// Outlines of these policies and their predecessors, regardless of the viewer.
+    /// Brief outlines of these policies and their predecessors, regardless of the viewer.
     pub(crate) async fn policy_outlines(
         &self,
         ids: Vec<String>,
     ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
         let plan = self.ask(PlanPolicyCalendar { ids }).await?;
         let storage = Arc::clone(&self.services().storage);
-        self.aside(move || plan.outlines(&snapshot(&*storage)?)).await?
+        self.aside(move || plan.brief_outlines(&snapshot(&*storage)?)).await?
+    }
+
+    /// A policy's full outline, regardless of the viewer.
+    pub(crate) async fn policy_outline(
+        &self,
+        id: &str,
+    ) -> Result<Option<PolicyOutline>, CommandError> {
+        let plan = self.ask(PlanPolicyCalendar { ids: vec![id.to_owned()] }).await?;
+        let storage = Arc::clone(&self.services().storage);
+        let outlines = self.aside(move || plan.outlines(&snapshot(&*storage)?)).await?;
+        Ok(outlines?.into_iter().find(|(found, _)| found == id).and_then(|(_, outline)| outline))
     }
 
     /// The workbook's rows for each of these policies.

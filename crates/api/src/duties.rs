@@ -18,7 +18,7 @@ use fasti_core::{CommandError, OfficeId};
 use tokio::sync::{Mutex, MutexGuard};
 
 pub use self::item::{Duty, DutyKind, Ended};
-use self::policies::PolicyIndex;
+use self::policies::{Indexed, PolicyIndex};
 use crate::token_expiry::Expiring;
 use crate::{Client, Handle};
 
@@ -118,7 +118,11 @@ impl Duties {
         let edits_policies = role >= UserRole::Editor && own.roles != [Role::Auditor];
         let approves = role >= UserRole::Approver && own.roles.contains(&Role::Approver);
         if edits_policies && page.resume(REVISIONS).is_some() {
-            add_indexed(&*self.index(handle).await?, assignee, &own_keys, &mut page);
+            let index = self.index(handle).await?;
+            add_sign_offs(&index, assignee, &mut page);
+            let policies = with_own_work(&index, assignee, &own_keys);
+            drop(index);
+            add_notices(handle, &policies, assignee, &own_keys, &mut page).await?;
         }
         if role == UserRole::Operator {
             for subscription in client.ask(Subscriptions {}).await? {
@@ -173,12 +177,7 @@ impl Duties {
     }
 }
 
-fn add_indexed(
-    index: &PolicyIndex,
-    assignee: &Assignee,
-    own_keys: &BTreeSet<OfficeId>,
-    page: &mut Collector<'_>,
-) {
+fn add_sign_offs(index: &PolicyIndex, assignee: &Assignee, page: &mut Collector<'_>) {
     if assignee.signs_off {
         let mut all = Vec::from_iter(index.policies.values().flat_map(|policy| &policy.sign_offs));
         all.sort_by_key(|&duty| (&duty.due, &duty.id));
@@ -189,6 +188,31 @@ fn add_indexed(
             }
         }
     }
+}
+
+/// The policies in which work that the assignee answers for may have been rejected, ended or overruled, by ID.
+fn with_own_work(
+    index: &PolicyIndex,
+    assignee: &Assignee,
+    own_keys: &BTreeSet<OfficeId>,
+) -> BTreeMap<String, Arc<Indexed>> {
+    let is_own = |(office, person): &(OfficeId, Option<String>)| {
+        own_keys.contains(office)
+            && assignee.answers_for(std::slice::from_ref(person), UserRole::Editor)
+    };
+    let own =
+        index.policies.iter().filter(|(_, policy)| policy.outline.contributors.iter().any(is_own));
+    own.map(|(id, policy)| (id.clone(), Arc::clone(policy))).collect()
+}
+
+async fn add_notices(
+    handle: &Handle,
+    policies: &BTreeMap<String, Arc<Indexed>>,
+    assignee: &Assignee,
+    own_keys: &BTreeSet<OfficeId>,
+    page: &mut Collector<'_>,
+) -> Result<(), CommandError> {
+    let office = Client::new(handle, Viewer::Office);
     let local_name = |by: &SignatureView| own_keys.contains(&by.office).then(|| by.person.clone());
     let mut add_revision = |duty: Duty, authors: &[SignatureView]| {
         let authors = Vec::from_iter(authors.iter().filter_map(local_name));
@@ -199,17 +223,18 @@ fn add_indexed(
             page.add(REVISIONS, &duty.id.clone(), duty);
         }
     };
-    for (id, policy) in &index.policies {
-        for (duty, authors) in &policy.revisions {
+    for (id, policy) in policies {
+        let notices = policy.notices(&office, id).await?;
+        for (duty, authors) in &notices.revisions {
             add_revision(duty.clone(), authors);
         }
-        for work in &policy.outline.ended {
+        for work in &notices.ended {
             // An operator may have ended a program's work, and a renamed user their own.
             if local_name(&work.by).flatten().is_none_or(|name| !assignee.authors.contains(&name)) {
                 add_revision(Duty::ended(id, &policy.outline.title, work), &work.authors);
             }
         }
-        for edit in &policy.outline.overruled {
+        for edit in &notices.overruled {
             let values = assignee.overruled_values(edit, own_keys);
             let authors = Vec::from_iter(values.iter().map(|value| value.by.clone()));
             if let Some(duty) = Duty::overruled(id, &policy.outline.title, edit, values) {
@@ -217,6 +242,7 @@ fn add_indexed(
             }
         }
     }
+    Ok(())
 }
 
 /// Whether a side of the conflict is a request to the approvers, even one that the working copy does not show.

@@ -13,6 +13,7 @@ mod collisions;
 pub(crate) mod command;
 mod conflicts;
 mod copies;
+pub(crate) mod decisions;
 mod deliveries;
 mod events;
 pub(crate) mod evidence;

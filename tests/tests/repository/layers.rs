@@ -83,7 +83,13 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
     (
         "core/state",
-        &["approvals retention settings", "present", "calendars", "rules", "derive snapshot"],
+        &[
+            "approvals caching retention settings",
+            "present",
+            "calendars",
+            "rules",
+            "derive snapshot",
+        ],
     ),
     (
         "core/write",
@@ -96,7 +102,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "sealed condition",
             "pages",
             "tables packed",
-            "journal flush",
+            "journal flush young",
             "change snapshot",
             "reopenable",
             "renewal integrity",

@@ -1,13 +1,18 @@
 //! An index of each policy's days in force, open sign-offs, rejections and ended work. It rereads only the policies that change.
+//!
+//! All requests share the index, so its update reads only current states. A policy's history is read later, without the
+//! index's lock, and only for the users whom it may concern.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use fasti_core::CommandError;
 use fasti_core::command::{
-    Decision, DutyView, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings, ReadScope,
-    SeparateRejection, SignatureView, WrittenView,
+    Decision, DutyView, EndedWork, Overruling, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings,
+    ReadScope, SeparateRejection, SignatureView, WrittenView,
 };
 use fasti_core::policy::DutyState;
+use tokio::sync::OnceCell;
 
 use super::item::{Duty, POLICY_PREFIX};
 use crate::Client;
@@ -23,7 +28,7 @@ type Revision = (Duty, Vec<SignatureView>);
 #[derive(Default)]
 pub(crate) struct PolicyIndex {
     /// By policy ID.
-    pub(crate) policies: BTreeMap<String, Indexed>,
+    pub(crate) policies: BTreeMap<String, Arc<Indexed>>,
     /// The IDs that remain to be read. A canceled request leaves them to the next one.
     stale: BTreeSet<String>,
     /// The network's day and the last change that the index reflects.
@@ -34,7 +39,33 @@ pub(crate) struct PolicyIndex {
 pub(crate) struct Indexed {
     pub(crate) outline: PolicyOutline,
     pub(super) sign_offs: Vec<Duty>,
+    notices: OnceCell<Notices>,
+}
+
+/// The results of their work that a policy's authors must learn.
+#[derive(Default)]
+pub(super) struct Notices {
     pub(super) revisions: Vec<Revision>,
+    pub(super) ended: Vec<EndedWork>,
+    pub(super) overruled: Vec<Overruling>,
+}
+
+impl Indexed {
+    /// Reads the policy's history on first use. Concurrent requests share that read.
+    pub(super) async fn notices(
+        &self,
+        client: &Client,
+        id: &str,
+    ) -> Result<&Notices, CommandError> {
+        let read = || async {
+            let Some(outline) = client.policy_outline(id).await? else {
+                return Ok(Notices::default());
+            };
+            let revisions = revisions(client, id, &outline).await?;
+            Ok(Notices { revisions, ended: outline.ended, overruled: outline.overruled })
+        };
+        self.notices.get_or_try_init(read).await
+    }
 }
 
 impl PolicyIndex {
@@ -49,8 +80,8 @@ impl PolicyIndex {
                 };
                 let duty = |view| sign_off(&id, &outline.title, view, &self.day);
                 let sign_offs = outline.duties.iter().filter_map(duty).collect();
-                let revisions = revisions(client, &id, &outline).await?;
-                self.policies.insert(id, Indexed { outline, sign_offs, revisions });
+                let indexed = Indexed { outline, sign_offs, notices: OnceCell::new() };
+                self.policies.insert(id, Arc::new(indexed));
             }
             for id in &batch {
                 self.stale.remove(id);

@@ -166,4 +166,6 @@ pub mod time {
 #[cfg(feature = "mutations")]
 pub mod mutation {
     pub use fasti_base::mutation::{Mutation, make};
+
+    pub use crate::state::caching::{is_caching, set_caching};
 }

@@ -7,6 +7,7 @@ use fasti_replication::log::writer::INCARNATION;
 use fasti_replication::replica::EARLIER_KEYS;
 
 use crate::model::systems::{Backlog, PROGRESS_ROWS, Subscription};
+use crate::state::calendars::documents::footprints;
 use crate::state::calendars::rows::NUMBERING;
 
 /// In [`Table::Meta`]: the log that the node writes, which may have gone on elsewhere since, so that its next entry would
@@ -32,6 +33,8 @@ pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, Di
         Table::Meta if OF_ONE_NODE.iter().any(|name| name.as_bytes() == key) => None,
         Table::Meta if key == CATCHING_UP => None,
         Table::Meta if key.starts_with(PROGRESS_ROWS) => None,
+        // A cache, whose rows can exceed the size that a backup allows.
+        Table::Meta if key.starts_with(footprints::ROWS) => None,
         Table::Owed | Table::Confirmed | Table::Agreed | Table::Watched | Table::Held => None,
         Table::Subscriptions => {
             let it = Subscription::decode(value).map_err(|_| DiskError::damaged(table))?;

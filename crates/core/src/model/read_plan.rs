@@ -1,6 +1,6 @@
 //! What the core knows from memory about a long read, so that another thread can do the reading.
 //!
-//! A plan names entries and holds none of their content. Making one reads no rows. `report::planned` executes it.
+//! A plan names entries, and copies none of their content. Making one reads no rows. `report::planned` executes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +10,7 @@ use fasti_replication::log::graph::{Index, RecentHashes};
 use fasti_replication::replica::Limits;
 use jiff::civil::Date;
 
+use super::decisions::Policy;
 use super::{DutyView, SignatureView};
 
 requests! {
@@ -76,9 +77,20 @@ pub struct ReadPlan {
     pub(crate) hashes: RecentHashes,
     /// Membership, settings, and the proposals and decisions about `uids`.
     pub(crate) statements: BTreeSet<Index>,
+    pub(crate) folded: FoldedDecisions,
     pub(crate) erasures: Vec<Index>,
     /// The events in scope that have proposals or decisions. For a range, up to one more than its limit.
     pub(crate) uids: Vec<String>,
+}
+
+/// The engine's state of the policies with many statements. Each statement quotes a whole version, which a reader would
+/// otherwise read and hash again.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FoldedDecisions {
+    /// By UID.
+    pub(crate) policies: BTreeMap<String, Policy>,
+    /// The statements that a reader does not need besides.
+    pub(crate) entries: Vec<Index>,
 }
 
 /// The response to [`PlanPolicyCalendar`]. Execute it on a snapshot that was taken afterward.
@@ -127,6 +139,8 @@ pub struct PolicyOutline {
     pub overruled: Vec<super::Overruling>,
     /// The earlier rejections that left other changes pending. A decision on those does not concern their authors.
     pub separate_rejections: Vec<SeparateRejection>,
+    /// The offices and users whose work may have been rejected, ended or overruled. The lists above name no other authors.
+    pub contributors: BTreeSet<(OfficeId, Option<String>)>,
 }
 
 /// A draft, a proposal or a pending change that another user retracted or discarded.

@@ -17,7 +17,7 @@ use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::approvals_in;
-use crate::state::rules::history::{self, only_sets_type};
+use crate::state::rules::history::only_sets_type;
 use crate::state::rules::record::PolicyRecord;
 
 /// One change of a policy.
@@ -47,14 +47,17 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
         [Policy::KIND_PATH, Status::field(Kind::Event), Policy::END_PATH]
             .map(|path| FieldHistory { path, ..FieldHistory::default() });
     let mut transitions = Vec::new();
-    for at in history::edits(log, calendars, uid) {
-        let Some(edit) = edit_of(log.graph(), at) else { continue };
+    let footprints = calendars.documents().footprints(log.graph(), uid);
+    let with_bodies = footprints.matching(|entry| entry.is_edit);
+    let relevant = footprints.matching(|edit| {
+        [types.path, statuses.path, ends.path].iter().any(|path| edit.writes(path))
+    });
+    for at in with_bodies.into_iter().filter(|at| log.is_accepted(*at)) {
+        let edit = relevant.binary_search(&at).ok().and_then(|_| edit_of(log.graph(), at));
+        let fields = edit.map(|edit| edit.fields).unwrap_or_default();
         let (node, office) = (log.graph().node(at), log.graph().author(at));
-        let mut written = written_by(&Edit {
-            by: author(&node.hash),
-            counter: node.counter,
-            fields: &edit.fields,
-        });
+        let mut written =
+            written_by(&Edit { by: author(&node.hash), counter: node.counter, fields: &fields });
         let sets_type = types.add(log, at, written.remove(types.path));
         statuses.add(log, at, written.remove(statuses.path));
         ends.add(log, at, written.remove(ends.path));

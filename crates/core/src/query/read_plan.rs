@@ -7,11 +7,16 @@ use fasti_policy as policy;
 use super::viewer::Context;
 use super::views::{conflict_values, terms};
 use crate::model::read_plan::{
-    PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
+    FoldedDecisions, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope,
+    full_batch,
 };
-use crate::state::approvals::Policy;
+use crate::state::approvals::{Approvals, Policy};
+use crate::state::caching::is_caching;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts;
+
+/// A reader folds fewer statements about a policy itself, which spares the engine a copy.
+const FOLDED_STATEMENTS_MIN: usize = 3;
 
 impl PolicyRange {
     pub(crate) fn is_filtered(&self) -> bool {
@@ -89,8 +94,23 @@ impl ReadPlan {
             time,
             hashes: log.graph().recent_hashes(),
             statements,
+            folded: folded_decisions(approvals, &uids),
             erasures: log.erasures().all().iter().copied().collect(),
             uids,
         }
     }
+}
+
+fn folded_decisions(approvals: &Approvals, uids: &[String]) -> FoldedDecisions {
+    let mut folded = FoldedDecisions::default();
+    for uid in uids {
+        if let Some(policy) = approvals.policy(uid)
+            && policy.said.len() >= FOLDED_STATEMENTS_MIN
+            && is_caching()
+        {
+            folded.policies.insert(uid.clone(), policy.clone());
+            folded.entries.extend(approvals.entries_only_for(uid));
+        }
+    }
+    folded
 }

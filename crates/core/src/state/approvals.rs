@@ -1,7 +1,5 @@
 //! What members say of policies, and what of it stands: a fold over their entries, each judged by what lies under it.
 
-mod quoted;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
@@ -16,7 +14,7 @@ pub(crate) use fasti_replication::bodies::approval::*;
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Verdict;
 
-pub(crate) use self::quoted::Quoted;
+pub(crate) use crate::model::decisions::{Policy, Quoted, Said, What};
 pub(crate) use crate::model::report_rules::Ignoring;
 
 /// Whether two contents are the same version.
@@ -41,23 +39,6 @@ pub(crate) fn substance(event: &Object, ignoring: Ignoring) -> Option<Flat> {
     Some(fields)
 }
 
-/// Something that was said.
-#[derive(Clone, Debug)]
-pub(crate) struct Said {
-    pub(crate) by: OfficeId,
-    pub(crate) what: What,
-    /// The first key of the author's office.
-    office: OfficeIdentity,
-    spans_keys: bool,
-}
-
-impl Said {
-    /// Whether, as a retraction, it applies to the author of a proposal.
-    pub(crate) fn acts_for(&self, proposal: &Self) -> bool {
-        self.by == proposal.by || self.spans_keys && self.office == proposal.office
-    }
-}
-
 /// The author of a proposal or a decision.
 #[derive(Clone, Copy)]
 pub(crate) struct Author {
@@ -67,35 +48,6 @@ pub(crate) struct Author {
     pub(crate) approves: bool,
     /// Whether the entry's feature level lets it retract the proposals of the office's other keys.
     pub(crate) spans_keys: bool,
-}
-
-#[derive(Clone, Debug)]
-pub(crate) enum What {
-    Proposed(Quoted),
-    Approved(Quoted),
-    Withdrawn,
-    /// Ends only its author's proposals.
-    TakenBack,
-    Rejected {
-        content: Quoted,
-        reason: String,
-    },
-    /// By the approval of this policy.
-    Superseded(String),
-}
-
-/// What was said of a policy.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Policy {
-    /// All of it, whether it counts or not.
-    pub(crate) all: BTreeMap<Index, Said>,
-    /// What counts.
-    pub(crate) said: BTreeMap<Index, Said>,
-    /// What nothing was said over; proposals and decisions apart, as a proposal ends no approval.
-    pub(crate) proposals: BTreeSet<Index>,
-    pub(crate) decisions: BTreeSet<Index>,
-    /// The rejections that no decision or rejection descends from.
-    pub(crate) rejections: BTreeSet<Index>,
 }
 
 /// What was said of all policies.
@@ -164,6 +116,23 @@ impl Approvals {
             }
         }
         entries
+    }
+
+    /// A policy's statements that concern no other policy.
+    pub(crate) fn entries_only_for(&self, uid: &str) -> impl Iterator<Item = Index> {
+        let supersedes = move |at: &Index| {
+            self.predecessors(uid)
+                .filter_map(|old| self.policy(old))
+                .any(|old| old.all.contains_key(at))
+        };
+        let all = self.policy(uid).into_iter().flat_map(|policy| &policy.all);
+        let own = all.filter(|(_, statement)| !matches!(statement.what, What::Superseded(_)));
+        own.map(|(at, _)| *at).filter(move |at| !supersedes(at))
+    }
+
+    /// Takes a policy's statements from another state with the same entries.
+    pub(crate) fn replace(&mut self, uid: &str, policy: &Policy) {
+        self.policies.insert(uid.to_owned(), policy.clone());
     }
 
     pub(crate) fn set_four_eyes(&mut self, at: Index, setting: FourEyes) {
@@ -275,43 +244,5 @@ impl Approvals {
         for (at, said) in all {
             self.add(graph, uid, said, at);
         }
-    }
-}
-
-impl Policy {
-    /// The size of the content that its statements quote.
-    pub(crate) fn quoted_bytes(&self) -> usize {
-        let size = |statement: &Said| match &statement.what {
-            What::Proposed(content) | What::Approved(content) | What::Rejected { content, .. } => {
-                content.size()
-            }
-            What::Withdrawn | What::TakenBack | What::Superseded(_) => 0,
-        };
-        self.all.values().map(size).sum()
-    }
-
-    /// The approvals that nothing was said over.
-    pub(crate) fn approvals(&self) -> impl Iterator<Item = Index> {
-        self.decisions.iter().copied().filter(|at| matches!(self.said[at].what, What::Approved(_)))
-    }
-
-    pub(crate) fn add(&mut self, graph: &Graph, said: Said, at: Index) {
-        let Self { said: all, proposals, decisions, rejections, .. } = self;
-        let node = graph.node(at);
-        let is_over = |old: &Index| graph.is_ancestor(*old, &node.parents);
-        let is_own = |old: &Index| all.get(old).is_some_and(|it| said.acts_for(it));
-        let takes_back = matches!(said.what, What::TakenBack);
-        proposals.retain(|old| !is_over(old) || takes_back && !is_own(old));
-        if matches!(said.what, What::Proposed(_)) {
-            proposals.insert(at);
-        } else if matches!(said.what, What::Rejected { .. }) {
-            rejections.retain(|old| !is_over(old));
-            rejections.insert(at);
-        } else if !takes_back {
-            rejections.retain(|old| !is_over(old));
-            decisions.retain(|old| !is_over(old));
-            decisions.insert(at);
-        }
-        all.insert(at, said);
     }
 }

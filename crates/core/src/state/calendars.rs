@@ -154,11 +154,8 @@ impl CalendarState {
         }
     }
 
-    pub(crate) fn approvals(&self) -> &Approvals {
-        &self.approvals
-    }
-
     components! {
+        approvals, approvals_mut: Approvals;
         documents, documents_mut: Documents;
         document_index, document_index_mut: DocumentIndex;
         private, private_mut: PrivateDetails;

@@ -74,6 +74,9 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     let mut edited = calendars.documents_mut().save();
     // Parts come from their policies, whatever another office writes under their UIDs.
     edited.retain(|(uid, _)| !parts::is_part(uid));
+    for (uid, _) in &edited {
+        calendars.documents_mut().store_footprints(log.graph(), uid);
+    }
     note_booking_changes(log, calendars);
     note_private_changes(log, calendars, &mut edited);
     let rebooked = calendars.conflicts_mut().take_stale_bookings();

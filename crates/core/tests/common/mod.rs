@@ -11,6 +11,7 @@ pub mod systems;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use fasti_core::command::{
     ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Patch, Put, Request, Status,
@@ -94,9 +95,43 @@ impl Disk {
     }
 }
 
+/// Counts the bytes of entries' bodies that are read from a disk.
+pub struct BodyMeter {
+    disk: Arc<Memory>,
+    bytes: AtomicUsize,
+}
+
+impl BodyMeter {
+    /// The bytes since the last call.
+    pub fn take(&self) -> usize {
+        self.bytes.swap(0, Ordering::Relaxed)
+    }
+}
+
+impl fasti_core::Disk for BodyMeter {
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
+        let row = self.disk.get(table, key)?;
+        if let (Table::Young | Table::Bodies, Some(row)) = (table, &row) {
+            self.bytes.fetch_add(row.len(), Ordering::Relaxed);
+        }
+        Ok(row)
+    }
+
+    fn range(
+        &self,
+        table: Table,
+        from: &[u8],
+        each: &mut fasti_core::disk::Each<'_>,
+    ) -> Result<(), DiskError> {
+        self.disk.range(table, from, each)
+    }
+}
+
 pub struct Office {
     pub core: Core,
     pub disk: Disk,
+    /// The core reads `disk` through it.
+    pub meter: Arc<BodyMeter>,
     pub signer: Signer,
     /// Whom it lets connect.
     pub admits: BTreeSet<OfficeId>,
@@ -215,12 +250,22 @@ impl World {
         config.level = self.level;
         // Nothing stays in memory that need not.
         config.room = 0;
-        let core = Core::open(config, disk.0.clone(), self.now).unwrap();
+        let meter = Arc::new(BodyMeter { disk: disk.0.clone(), bytes: AtomicUsize::new(0) });
+        let core = Core::open(config, meter.clone(), self.now).unwrap();
         let id = core.office();
         let admits = BTreeSet::new();
         self.offices.insert(
             id,
-            Office { core, disk, signer, admits, seed, alarms: Vec::new(), audits: Vec::new() },
+            Office {
+                core,
+                disk,
+                meter,
+                signer,
+                admits,
+                seed,
+                alarms: Vec::new(),
+                audits: Vec::new(),
+            },
         );
         self.step(id);
         id

@@ -1,5 +1,6 @@
 //! Publishing and approving policies, and their timelines.
 
+mod age;
 mod approval;
 pub(crate) mod effective;
 mod effects;

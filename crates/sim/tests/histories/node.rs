@@ -75,7 +75,11 @@ impl Node {
         };
         let (keeper, document) =
             DocumentKeeper::simulated(&handle, storage.documents.clone(), clock);
-        std::thread::spawn(|| keeper.run());
+        let is_caching = fasti_core::mutation::is_caching();
+        std::thread::spawn(move || {
+            fasti_core::mutation::set_caching(is_caching);
+            keeper.run();
+        });
         let handle = handle.with_document(document);
         Self { core, storage, handle, api, deliverer, reports, callers: BTreeMap::new() }
     }

@@ -84,6 +84,18 @@ fn a_transcript_is_repeatable_and_has_reports_and_deliveries() {
     }
 }
 
+#[test]
+fn the_caches_change_no_output() {
+    let [plain, cached] = [false, true].map(|is_caching| {
+        fasti_core::mutation::set_caching(is_caching);
+        record(&history(CURRENT_SEEDS))
+    });
+
+    let difference = plain.lines().zip(cached.lines()).find(|(one, other)| one != other);
+    assert_eq!(difference, None);
+    assert_eq!(plain.len(), cached.len());
+}
+
 pub(crate) fn add_response(by: Actor, line: &str, response: &Response) {
     if !is_recording() || UNREPEATABLE_REQUESTS.iter().any(|start| line.starts_with(start)) {
         return;

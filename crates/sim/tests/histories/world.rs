@@ -57,8 +57,13 @@ pub(crate) struct Response {
 
 impl World {
     pub(crate) fn new() -> Self {
-        let runtime =
-            Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+        let is_caching = fasti_core::mutation::is_caching();
+        let runtime = Builder::new_current_thread()
+            .on_thread_start(move || fasti_core::mutation::set_caching(is_caching))
+            .enable_time()
+            .start_paused(true)
+            .build()
+            .unwrap();
         let (brake, released) = mpsc::channel();
         runtime.spawn_blocking(move || released.recv());
         let systems = Rc::<RefCell<Systems>>::default();

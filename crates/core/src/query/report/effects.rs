@@ -32,6 +32,8 @@ use crate::state::snapshot::Snapshot;
 
 /// Each entry's state is merged from the policy's edits, so a long history has shorter pages.
 const EDIT_READS_MAX: usize = 20_000;
+/// The number of entries that a page may have with any length of history.
+const SHORTEST_PAGE: usize = 20;
 /// The number of rejections whose effects a report lists.
 const REFUSALS_MAX: usize = 100;
 
@@ -54,7 +56,7 @@ impl ReadPlan {
                 (!calendars.private().contains(uid), calendars.approvals().policy(uid));
             let has_effects = policy::candidate_id(uid).is_some() && is_public;
             let edits = if has_effects { history::edits(log, calendars, uid).len() } else { 0 };
-            let limit = limit.min(EDIT_READS_MAX / edits.max(1));
+            let limit = limit.min(SHORTEST_PAGE.max(EDIT_READS_MAX / edits.max(1)));
             let cx = Context { log, calendars, actor: &self.actor, now: self.time };
             let Page { items, next } = views::history(cx, uid, before, limit)
                 .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))?;
@@ -267,15 +269,13 @@ fn snapshot(scope: Scope<'_>, uid: &str, content: Object, day: Date) -> Option<S
 struct Past<'a> {
     scope: Scope<'a>,
     uid: &'a str,
-    edits: Vec<Index>,
-    /// The last merge and its edits. One entry's result is usually the next one's starting point.
-    merged: (Vec<Index>, Option<Object>),
+    /// The edits that the last merge left out, and its result. One entry's result is usually the next one's starting point.
+    merged: (Option<Vec<Index>>, Option<Object>),
 }
 
 impl<'a> Past<'a> {
     fn new(scope: Scope<'a>, uid: &'a str) -> Self {
-        let edits = history::edits(scope.log, scope.calendars, uid);
-        Self { scope, uid, edits, merged: (Vec::new(), None) }
+        Self { scope, uid, merged: (None, None) }
     }
 
     fn effects_of(&mut self, entry: Index, sees_drafts: bool, detail: Detail) -> Effects {
@@ -305,14 +305,15 @@ impl<'a> Past<'a> {
     }
 
     fn working_copy(&mut self, entries: &[Index], is_after: bool) -> Option<Object> {
-        let edits = self.at(entries, is_after, |scope| {
-            Vec::from_iter(self.edits.iter().copied().filter(|at| (scope.includes)(*at)))
+        let all = Scope::now(self.scope.log, self.scope.calendars);
+        let left_out = self.at(entries, is_after, |scope| {
+            Some(all.late_edits(self.uid, |at| !(scope.includes)(at)))
         });
-        if edits != self.merged.0 {
+        if left_out != self.merged.0 {
             let fields = self.at(entries, is_after, |scope| {
                 history::fields_at(scope.log, scope.calendars, self.uid, scope.includes)
             });
-            self.merged = (edits, fields.map(|fields| event::unflatten(&fields)));
+            self.merged = (left_out, fields.map(|fields| event::unflatten(&fields)));
         }
         self.merged.1.clone()
     }

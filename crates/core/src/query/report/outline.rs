@@ -1,9 +1,11 @@
 //! Reads policies' days and duties at this office, for an index that follows the change feed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_policy::duties::Request;
 use fasti_policy::timeline::Period;
 use fasti_policy::{self as policy, Standing};
@@ -21,6 +23,12 @@ use crate::state::rules::{history, policies};
 /// The number of earlier rejections that an outline examines.
 const REJECTIONS_MAX: usize = 20;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Current,
+    History,
+}
+
 impl PolicyCalendarPlan {
     /// The requested policies and their predecessors, by ID. `None` stands for a missing or private event, or one that is no policy.
     ///
@@ -30,15 +38,35 @@ impl PolicyCalendarPlan {
         &self,
         disk: &Arc<dyn Disk>,
     ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
+        self.read_outlines(disk, Depth::History)
+    }
+
+    /// Like [`Self::outlines`], without the lists that need earlier states of a policy: `rejected_authors`, `ended`,
+    /// `overruled` and `separate_rejections`.
+    ///
+    /// # Errors
+    /// If the disk cannot be read.
+    pub fn brief_outlines(
+        &self,
+        disk: &Arc<dyn Disk>,
+    ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
+        self.read_outlines(disk, Depth::Current)
+    }
+
+    fn read_outlines(
+        &self,
+        disk: &Arc<dyn Disk>,
+        depth: Depth,
+    ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
         self.plan.open(disk, false, None)?.finish(|log, calendars| {
             let scope = Scope::now(log, calendars);
             let ids = self.plan.uids.iter().filter_map(|uid| policy::candidate_id(uid));
-            Ok(ids.map(|id| (id.to_owned(), outline(scope, &policy::uid(id)))).collect())
+            Ok(ids.map(|id| (id.to_owned(), outline(scope, &policy::uid(id), depth))).collect())
         })
     }
 }
 
-fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
+fn outline(scope: Scope<'_>, uid: &str, depth: Depth) -> Option<PolicyOutline> {
     let Scope { log, calendars, .. } = scope;
     let id = policies::id_of(log, calendars, uid).filter(|_| !calendars.private().contains(uid))?;
     let record = PolicyRecord::now(log, calendars, uid).existing()?;
@@ -48,22 +76,49 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         .filter(|view| !timeline.is_draft || view.proposed.is_empty())
         .and_then(|view| view.rejected.last());
     let entry = rejection.and_then(|rejection| log.graph().index(&rejection.by.entry));
-    let ended = ended_work(&record);
-    Some(PolicyOutline {
+    let mut outline = PolicyOutline {
         title: record.title_in(stated(&record), today).unwrap_or(id).to_owned(),
         disputed: view.is_some_and(|view| view.disputed),
         spans: spans(&timeline.periods(&log.origin())),
         duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
         changed: view.is_some_and(|view| view.changed),
         discarded: !approval::discarded(&record).is_empty(),
-        overruled: overruled::notices(&record, &ended),
-        ended,
+        ended: Vec::new(),
+        overruled: Vec::new(),
         rejection: rejection.map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
-        rejected_authors: entry
-            .map(|at| approval::refused(&record, at).authors)
-            .unwrap_or_default(),
-        separate_rejections: separate_rejections(&record, entry),
-    })
+        rejected_authors: Vec::new(),
+        separate_rejections: Vec::new(),
+        contributors: contributors(&record),
+    };
+
+    if depth == Depth::History {
+        outline.ended = ended_work(&record);
+        outline.overruled = overruled::notices(&record, &outline.ended);
+        outline.rejected_authors =
+            entry.map(|at| approval::refused(&record, at).authors).unwrap_or_default();
+        outline.separate_rejections = separate_rejections(&record, entry);
+    }
+    Some(outline)
+}
+
+/// Everyone who edited, proposed or refused the policy. Empty if none of them can have lost work to another.
+fn contributors(record: &PolicyRecord<'_>) -> BTreeSet<(OfficeId, Option<String>)> {
+    let graph = record.scope.log.graph();
+    let statements = &record.statements.said;
+    let has_rejection = statements.values().any(|said| matches!(said.what, What::Rejected { .. }));
+    if !has_rejection && !endings::has_recent_entries(record) {
+        return BTreeSet::new();
+    }
+
+    let proposes_or_refuses =
+        |at: &Index| statements.get(at).is_some_and(|said| !matches!(said.what, What::Approved(_)));
+    let mut users = BTreeSet::new();
+    for (footprint, entries) in record.scope.footprints(&record.uid).groups() {
+        if footprint.is_edit || entries.iter().any(proposes_or_refuses) {
+            users.insert((graph.author(entries[0]), footprint.person.clone()));
+        }
+    }
+    if has_rejection || users.len() > 1 { users } else { BTreeSet::new() }
 }
 
 fn ended_work(record: &PolicyRecord<'_>) -> Vec<EndedWork> {

@@ -315,9 +315,20 @@ impl ReadPlan {
             Some(Statement::Erase(_)) => with_erasures,
             other => other.is_some_and(|statement| statement.is_of_roster()),
         };
-        statements.extend(log.replayed_from(hashes.length()).into_iter().filter(is_needed));
+        let newer = log.replayed_from(hashes.length());
+        let is_plan_current = newer.is_empty();
+        statements.extend(newer.into_iter().filter(is_needed));
         match as_of {
             Some(inside) => log.apply_as_of(&mut calendars, inside, &statements),
+            None if is_plan_current => {
+                for at in &self.folded.entries {
+                    statements.remove(at);
+                }
+                log.apply_stored(&mut calendars, &statements);
+                for (uid, policy) in &self.folded.policies {
+                    calendars.approvals_mut().replace(uid, policy);
+                }
+            }
             None => log.apply_stored(&mut calendars, &statements),
         }
         calendars.set_time(log.graph(), self.time);

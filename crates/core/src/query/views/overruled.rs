@@ -14,7 +14,7 @@ use crate::model::read_plan::EndedWork;
 use crate::model::{OverruledValue, Overruling, SignatureView};
 use crate::state::approvals::What;
 use crate::state::rules::adoption::{Scope, matching};
-use crate::state::rules::conflicts::overruled::{self, Candidate, Loser, is_same_user};
+use crate::state::rules::conflicts::overruled::{self, Candidate, Loser, Purpose, is_same_user};
 use crate::state::rules::conflicts::{labels, nested};
 use crate::state::rules::history::signature;
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -42,7 +42,7 @@ pub(crate) fn notices(record: &PolicyRecord<'_>, ended: &[EndedWork]) -> Vec<Ove
     if edits.len() < 2 || !edits.iter().copied().any(is_recent) {
         return Vec::new();
     }
-    let mut candidates = overruled::candidates(scope, &record.uid, edits);
+    let mut candidates = overruled::candidates(scope, &record.uid, edits, Purpose::Notices);
     candidates.retain(|candidate| candidate.may_need_notice && is_recent(candidate.edit));
 
     let mut notices = Vec::new();
@@ -81,9 +81,13 @@ pub(crate) fn in_history(
     let Some(first) = edits.iter().position(|at| page.contains(at)) else { return BTreeMap::new() };
     let last = edits.iter().rposition(|at| page.contains(at)).unwrap_or(first);
 
-    let mut candidates =
-        overruled::candidates(scope, uid, &edits[first.saturating_sub(EDITS_MAX)..=last]);
-    candidates.retain(|candidate| candidate.may_end_conflict && page.contains(&candidate.edit));
+    let mut candidates = overruled::candidates(
+        scope,
+        uid,
+        &edits[first.saturating_sub(EDITS_MAX)..=last],
+        Purpose::Page(page),
+    );
+    candidates.retain(|candidate| candidate.may_end_conflict);
 
     let mut found = BTreeMap::new();
     for candidate in candidates.into_iter().rev().take(EXAMINED_MAX) {

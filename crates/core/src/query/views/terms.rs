@@ -15,7 +15,6 @@ use crate::model::{
     PolicySettingsView, TermsView,
 };
 use crate::state::approvals;
-use crate::state::calendars::documents::edit_of;
 use crate::state::present::Audience;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
@@ -131,12 +130,10 @@ pub(crate) fn view(
 
 /// Deadlines have one value for all days, so a past day shows later ones, and lacks those that were removed since.
 fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
-    let Scope { log, calendars, .. } = record.scope;
+    let calendars = record.scope.calendars;
     let had_deadlines = || {
-        let edits = record.scope.edits(&record.uid).into_iter();
-        let mut fields =
-            edits.filter_map(|at| edit_of(log.graph(), at)).flat_map(|edit| edit.fields);
-        fields.any(|(path, _)| DEADLINES.rest_of(&path).is_some())
+        let is_deadline = |path: &str| DEADLINES.rest_of(path).is_some();
+        !record.scope.edits_after(&record.uid, &[], |edit| edit.paths().any(is_deadline)).is_empty()
     };
     (day < record.today && (DEADLINES.value(stated(record)).is_some() || had_deadlines())).then(|| {
         let known = match record.today == calendars.today() {

@@ -3,7 +3,10 @@
 //! anew, which is done where earlier ones cease to count, or begin to. `replica` decides which entries count.
 
 mod ancestry;
+mod edit_set;
 pub(crate) mod edits;
+pub(crate) mod footprints;
+pub(crate) mod listings;
 mod newest;
 mod past;
 pub(crate) mod ranking;
@@ -16,6 +19,7 @@ pub(crate) mod undecided;
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::ids::NetworkId;
@@ -31,15 +35,22 @@ use fasti_replication::log::row::Verdict;
 use fasti_replication::statement::{EventEdit, Statement};
 use serde::{Deserialize, Serialize};
 
+use self::edit_set::EditSet;
 use self::edits::Edits;
+use self::footprints::Footprints;
+use self::listings::{Listing, Listings};
 use self::newest::Newest;
 use self::past::{Noted, Past};
 use self::ranking::{AuthorshipCache, Rules};
 use self::reconcile::{Merged, RemovedGuest, Source, Variants};
 use self::times::ScheduleWrites;
+use crate::state::caching::is_caching;
 
 /// Events that are kept at hand after a step, as what was edited just now is often edited again.
 const OPEN_MAX: usize = 64;
+
+/// From this number of entries on, a policy has stored [`Footprints`].
+const INDEXED_ENTRIES_MIN: usize = 4;
 
 /// In [`Table::Meta`], followed by an [`About`]: present while [`Open::may_clash`] is true.
 const MAY_CLASH: &[u8] = b"concurrent schedule/";
@@ -118,6 +129,7 @@ pub(crate) struct Documents {
     rows: BTreeMap<About, (Row, bool)>,
     activations: BTreeMap<Index, Level>,
     authorships: AuthorshipCache,
+    listings: Listings,
 }
 
 impl Documents {
@@ -129,6 +141,7 @@ impl Documents {
             rows: BTreeMap::new(),
             activations: BTreeMap::new(),
             authorships: AuthorshipCache::default(),
+            listings: Listings::default(),
         }
     }
 
@@ -224,6 +237,7 @@ impl Documents {
     /// Takes the next entry about an event; `counts` says whether it changes it.
     pub(crate) fn take(&mut self, graph: &Graph, taken: &Taken<'_>, counts: bool) {
         let about = self.about(&taken.edit.uid);
+        self.listings.add(&about, taken.at);
         let (open, pages) = self.open(graph, &taken.edit.uid);
         open.row.past.add(pages, graph, &about, (taken.at, taken.counter));
         open.row.folded += 1;
@@ -236,6 +250,7 @@ impl Documents {
     /// Notes the next entry about an event, and leaves it for later what comes of it. Says whether nothing was left before.
     pub(crate) fn note(&mut self, graph: &Graph, uid: &str, entry: (Index, u32)) -> bool {
         let about = self.about(uid);
+        self.listings.add(&about, entry.0);
         let was_at_hand = self.open.contains_key(&about);
         if let Some(open) = self.open.remove(&about) {
             // What was made of it in this step is made again.
@@ -257,6 +272,7 @@ impl Documents {
 
     /// Notes an entry that changes nothing of the event itself: an approval, or an edit that says nothing (any more).
     pub(crate) fn note_beside(&mut self, graph: &Graph, about: &About, entry: (Index, u32)) {
+        self.listings.add(about, entry.0);
         let (row, pages) = self.changing(about);
         row.folded += u32::from(row.folded == row.past.count);
         row.past.add(pages, graph, about, entry);
@@ -291,14 +307,14 @@ impl Documents {
         self.open.insert(about, open);
     }
 
-    /// The fields that the edits which `read` returns merge to. `None` if it returns none.
+    /// The fields that the included edits merge to, whatever their verdicts. `None` without any.
     pub(crate) fn fields_of(
         &self,
         graph: &Graph,
         uid: &str,
-        read: impl Fn(Index) -> Option<EventEdit>,
+        includes: impl Fn(Index) -> bool,
     ) -> Option<BTreeMap<String, Written>> {
-        self.merge_of(graph, uid, read).map(|(fields, _)| fields)
+        self.merge_of(graph, uid, includes).map(|(fields, _)| fields)
     }
 
     /// Like [`Self::fields_of`], with the paths whose concurrent values differ and do not merge.
@@ -306,9 +322,9 @@ impl Documents {
         &self,
         graph: &Graph,
         uid: &str,
-        read: impl Fn(Index) -> Option<EventEdit>,
+        includes: impl Fn(Index) -> bool,
     ) -> Option<(BTreeMap<String, Written>, BTreeSet<String>)> {
-        let edits = Edits { read: Rc::new(read), ..self.edits(graph, uid) };
+        let edits = self.edits_among(graph, uid, includes);
         let mut merged = edits.merge()?;
         let mut disputed = std::mem::take(&mut merged.disputed);
         if merged.has_undecided {
@@ -346,12 +362,7 @@ impl Documents {
         }
         let mut merged =
             Merged { fields, contested, may_clash: open.may_clash, ..Merged::default() };
-        let entries = || {
-            let past = open.row.past.all(&self.pages, &self.about(&open.uid));
-            past.into_iter().map(|noted| noted.at).collect()
-        };
-        let source =
-            Source { rules, entries: &entries, read: &|at| edit_of(graph, at), values: &values };
+        let source = Source { rules, edits: &|| self.edits(graph, &open.uid).set, values: &values };
         source.reconcile(&mut merged, &mut open.variants.borrow_mut());
         merged
     }
@@ -401,16 +412,54 @@ impl Documents {
 
     /// The accepted edits.
     pub(crate) fn edits<'a>(&'a self, graph: &'a Graph, uid: &str) -> Edits<'a> {
-        let entries = self.past(&self.about(uid));
+        self.edits_among(graph, uid, move |at| graph.node(at).verdict == Verdict::Accepted)
+    }
+
+    fn edits_among<'a>(
+        &'a self,
+        graph: &'a Graph,
+        uid: &str,
+        includes: impl Fn(Index) -> bool + 'a,
+    ) -> Edits<'a> {
+        let listing = self.listing(graph, uid);
+        let entries = Arc::clone(&listing.entries);
+        let footprints =
+            is_indexed(uid, entries.len()).then(|| self.footprints_of(graph, uid, &listing));
         Edits {
             rules: self.rules(graph),
             is_policy: policy::candidate_id(uid).is_some(),
-            entries,
-            read: Rc::new(move |at| edit_of(graph, at)),
+            set: EditSet { graph, entries, includes: Rc::new(includes), footprints },
         }
     }
 
-    /// The latest writes to the schedule. Reads the whole history.
+    /// Like [`Self::past`], with lists by kind. A policy's is cached.
+    pub(crate) fn listing(&self, graph: &Graph, uid: &str) -> Arc<Listing> {
+        let about = self.about(uid);
+        if policy::candidate_id(uid).is_none() || !is_caching() {
+            return Arc::new(Listing::new(graph, self.past(&about)));
+        }
+        self.listings.get(graph, &about, || self.past(&about))
+    }
+
+    /// `None` for a short history, and for an event that is no policy.
+    pub(crate) fn stored_footprints(&self, graph: &Graph, uid: &str) -> Option<Arc<Footprints>> {
+        let listing = self.listing(graph, uid);
+        is_indexed(uid, listing.entries.len()).then(|| self.footprints_of(graph, uid, &listing))
+    }
+
+    /// For an event that is no policy, this reads the whole history.
+    pub(crate) fn footprints(&self, graph: &Graph, uid: &str) -> Arc<Footprints> {
+        self.footprints_of(graph, uid, &self.listing(graph, uid))
+    }
+
+    fn footprints_of(&self, graph: &Graph, uid: &str, listing: &Listing) -> Arc<Footprints> {
+        listing.footprints(|| match is_indexed(uid, listing.entries.len()) {
+            true => Footprints::load(&self.pages, graph, &self.about(uid), &listing.entries),
+            false => Footprints::default().extended(graph, &listing.entries),
+        })
+    }
+
+    /// The latest writes to the schedule.
     pub(crate) fn schedule<'a>(&'a self, graph: &'a Graph, uid: &str) -> ScheduleWrites<'a> {
         let merged = self.look(graph, uid, |open| self.merged(graph, open));
         ScheduleWrites::new(self.edits(graph, uid), merged)
@@ -509,6 +558,22 @@ impl Documents {
         // In an order that people can follow.
         all.sort_by(|a, b| a.0.cmp(&b.0));
         all
+    }
+
+    /// Stores the footprints of a policy's new entries, and any that an upgrade, a restore or an erasure left missing.
+    pub(crate) fn store_footprints(&mut self, graph: &Graph, uid: &str) {
+        let about = self.about(uid);
+        if let Some(open) = self.open.get(&about)
+            && is_indexed(uid, open.row.past.count as usize)
+        {
+            footprints::store(&mut self.pages, graph, &about, &open.row.past);
+        }
+    }
+
+    /// Destroys the paths and names that were copied from an event's bodies.
+    pub(crate) fn destroy_footprints(&mut self, about: &About) {
+        footprints::remove(&mut self.pages, about);
+        self.listings.remove(about);
     }
 
     /// Lets go of events, if there are many at hand: whoever asks what they have become has done so.
@@ -638,6 +703,10 @@ pub(crate) fn edit_of(graph: &Graph, at: Index) -> Option<EventEdit> {
 /// Whether a path is a mark by which an edit keeps the values that it replaces in a conflict.
 pub(crate) fn keeps_conflict(path: &str) -> bool {
     overwrite::is_mark(path) || fasti_events::undecided::is_mark(path)
+}
+
+fn is_indexed(uid: &str, entry_count: usize) -> bool {
+    entry_count >= INDEXED_ENTRIES_MIN && policy::candidate_id(uid).is_some() && is_caching()
 }
 
 fn may_clash_key(about: &About) -> Vec<u8> {

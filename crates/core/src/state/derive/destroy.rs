@@ -61,6 +61,7 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
                 }
             }
         }
+        calendars.documents_mut().destroy_footprints(subject);
         destroyed |= log.destroy_bodies(erasure, &entries);
     }
     // Earlier changes named these events only through the destroyed bodies.

@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
@@ -22,6 +23,7 @@ use super::history;
 use crate::model::report_rules::ReportRules;
 use crate::state::CalendarState;
 use crate::state::approvals::{Policy, Quoted, What};
+use crate::state::calendars::documents::footprints::{Footprint, Footprints};
 use crate::state::settings::day_in;
 
 /// The entries that a question about policies covers.
@@ -80,9 +82,9 @@ impl<'a> Scope<'a> {
         uid: &str,
         selects: impl Fn(Index) -> bool,
     ) -> Option<BTreeMap<String, Written>> {
-        let read =
-            |at| (selects(at) && self.counts(at)).then(|| history::surviving_edit(self.log, at))?;
-        self.calendars.documents().fields_of(self.log.graph(), uid, read)
+        self.calendars
+            .documents()
+            .fields_of(self.log.graph(), uid, |at| selects(at) && self.counts(at))
     }
 
     /// The day of a Unix time in milliseconds, in the network's zone.
@@ -109,10 +111,74 @@ impl<'a> Scope<'a> {
 
     /// The accepted edits, by [`Self::rank`].
     pub(crate) fn edits(self, uid: &str) -> Vec<Index> {
-        let mut edits = history::entries(self.calendars, uid);
+        let listing = self.calendars.documents().listing(self.log.graph(), uid);
+        if !self.with_erased {
+            let mut edits = listing.by_kind(self.log.graph()).ranked_edits.clone();
+            edits.retain(|at| (self.includes)(*at));
+            return edits;
+        }
+
+        let mut edits = listing.entries.to_vec();
         edits.retain(|at| self.log.graph().node(*at).kind == EDIT && self.counts(*at));
         edits.sort_by_cached_key(|at| self.rank(*at));
         edits
+    }
+
+    /// The edits that pass a test, by [`Self::rank`]. If an edit passes it, so must its descendants.
+    pub(crate) fn late_edits(self, uid: &str, is_late: impl Fn(Index) -> bool) -> Vec<Index> {
+        self.edits_in_chains(uid, |chain| &chain[chain.partition_point(|at| !is_late(*at))..])
+    }
+
+    /// The edits that pass a test, by [`Self::rank`]. If an edit passes it, so must its ancestors.
+    pub(crate) fn early_edits(self, uid: &str, is_early: impl Fn(Index) -> bool) -> Vec<Index> {
+        self.edits_in_chains(uid, |chain| &chain[..chain.partition_point(|at| is_early(*at))])
+    }
+
+    /// Divides the edits into chains, in which each descends from the previous one, and takes a part of each.
+    fn edits_in_chains(self, uid: &str, part: impl Fn(&[Index]) -> &[Index]) -> Vec<Index> {
+        let Some(footprints) = self.calendars.documents().stored_footprints(self.log.graph(), uid)
+        else {
+            return self.edits(uid).chunks(1).flat_map(part).copied().collect();
+        };
+        let chains = footprints.groups().filter(|(entry, _)| entry.is_edit);
+        self.counted_by_rank(chains.flat_map(|(_, chain)| part(chain)).copied().collect())
+    }
+
+    fn counted_by_rank(self, mut entries: Vec<Index>) -> Vec<Index> {
+        entries.retain(|at| self.counts(*at));
+        entries.sort_by_cached_key(|at| self.rank(*at));
+        entries
+    }
+
+    /// A test that spares reading the entries without a selected footprint. In a short history, every entry passes it.
+    pub(crate) fn prefilter(
+        self,
+        uid: &str,
+        selects: fn(&Footprint) -> bool,
+    ) -> impl Fn(Index) -> bool + use<> {
+        let footprints = self.calendars.documents().stored_footprints(self.log.graph(), uid);
+        let selected = footprints.map(|footprints| footprints.matching(selects));
+        move |at| selected.as_ref().is_none_or(|selected| selected.binary_search(&at).is_ok())
+    }
+
+    /// The footprints of all entries about an event, even outside the scope.
+    pub(crate) fn footprints(self, uid: &str) -> Arc<Footprints> {
+        self.calendars.documents().footprints(self.log.graph(), uid)
+    }
+
+    /// The edits with a selected footprint, without the `known` entries and their ancestors, by [`Self::rank`].
+    pub(crate) fn edits_after(
+        self,
+        uid: &str,
+        known: &[Index],
+        selects: impl Fn(&Footprint) -> bool,
+    ) -> Vec<Index> {
+        let is_selected = |entry: &Footprint| entry.is_edit && selects(entry);
+        self.counted_by_rank(self.footprints(uid).matching_after(
+            self.log.graph(),
+            known,
+            is_selected,
+        ))
     }
 
     /// The office that wrote the first edit.
@@ -123,7 +189,7 @@ impl<'a> Scope<'a> {
     /// The proposals and decisions.
     pub(crate) fn statements(self, uid: &str) -> Cow<'a, Policy> {
         let Some(all) = self.calendars.approvals().policy(uid) else { return Cow::default() };
-        if !self.with_erased && all.said.keys().all(|at| (self.includes)(*at)) {
+        if !self.with_erased && all.said.keys().rev().all(|at| (self.includes)(*at)) {
             return Cow::Borrowed(all);
         }
 
@@ -204,6 +270,14 @@ pub(crate) fn decisions_in(policy: &Policy) -> impl Iterator<Item = Index> {
 
 /// The latest approval, even if it has ended. Every node picks the same one.
 pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(Index, &'a Quoted)> {
+    // A single current decision descends from all others.
+    if policy.decisions.len() == 1
+        && let Some(at) = policy.decisions.first()
+        && let What::Approved(content) = &policy.said[at].what
+    {
+        return Some((*at, content));
+    }
+
     let mut latest: Vec<(Index, &Quoted)> = Vec::new();
     for (at, said) in &policy.said {
         if let What::Approved(content) = &said.what {

@@ -84,7 +84,8 @@ fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTr
             proposed.is_some_and(|at| discarded.contains(at)) && proposed != edits.last()
         };
         let proposals = record.statements.proposals.iter().filter(|at| !is_obsolete(at));
-        found.extend(proposals.chain(&edits).copied().filter(is_open));
+        let unreviewed = record.scope.late_edits(&record.uid, |at| !graph.is_ancestor(at, reviews));
+        found.extend(proposals.chain(&unreviewed).copied().filter(is_open));
     } else if record.lifecycle.was_only_published() {
         // A first approval also signs the published terms.
         found.extend(record.published_edits().into_iter().filter(is_open));

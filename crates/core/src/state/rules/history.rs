@@ -43,9 +43,7 @@ pub(crate) fn entries(calendars: &CalendarState, uid: &str) -> Vec<Index> {
 
 /// The accepted edits, in order of arrival.
 pub(crate) fn edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Index> {
-    let mut entries = entries(calendars, uid);
-    entries.retain(|at| log.graph().node(*at).kind == EDIT && log.is_accepted(*at));
-    entries
+    calendars.documents().listing(log.graph(), uid).by_kind(log.graph()).edits.clone()
 }
 
 /// The accepted edits that no other edit descends from, sorted.
@@ -81,8 +79,7 @@ pub(crate) fn values_at(
     uid: &str,
     includes: impl Fn(Index) -> bool,
 ) -> Option<BTreeMap<String, Written>> {
-    let read = |at| includes(at).then(|| edit_of(log.graph(), at)).flatten();
-    calendars.documents().fields_of(log.graph(), uid, read)
+    calendars.documents().fields_of(log.graph(), uid, |at| includes(at) && log.is_accepted(at))
 }
 
 /// Like [`values_at`], as the fields that users saw.
@@ -132,12 +129,15 @@ pub(crate) fn visible(values: BTreeMap<String, Written>) -> Flat {
     without_orphans(responses::settle(marks::visible(fields)))
 }
 
+/// Whether an entry is accepted, or was until an erasure.
+pub(super) fn survives(log: &Replica, at: Index) -> bool {
+    matches!(log.graph().node(at).verdict, Verdict::Accepted | Verdict::Rejected(Rejection::Erased))
+}
+
 /// An edit that is accepted, or erased but not yet destroyed.
 pub(super) fn surviving_edit(log: &Replica, at: Index) -> Option<EventEdit> {
-    match (log.graph().node(at).verdict, log.statement(at)?) {
-        (Verdict::Accepted | Verdict::Rejected(Rejection::Erased), Statement::Edit(edit)) => {
-            Some(edit)
-        }
+    match log.statement(at)? {
+        Statement::Edit(edit) if survives(log, at) => Some(edit),
         _ => None,
     }
 }
@@ -149,15 +149,17 @@ pub(crate) fn contested_at(
     uid: &str,
     includes: impl Fn(Index) -> bool,
 ) -> BTreeSet<String> {
-    let read = |at| includes(at).then(|| edit_of(log.graph(), at)).flatten();
+    let counts = |at| includes(at) && log.is_accepted(at);
     let (values, mut paths) =
-        calendars.documents().merge_of(log.graph(), uid, read).unwrap_or_default();
+        calendars.documents().merge_of(log.graph(), uid, counts).unwrap_or_default();
     let status =
         values.get("status").filter(|status| status.leaf.as_str() == Some(Status::CANCELED));
     if let Some(cancellation) = status.and_then(|status| log.graph().index_by_prefix(&status.by))
         && edits(log, calendars, uid).into_iter().any(|at| {
             log.is_concurrent(at, &[cancellation])
-                && read(at).is_some_and(|edit| edit.fields.iter().all(|(path, _)| path != "status"))
+                && includes(at)
+                && edit_of(log.graph(), at)
+                    .is_some_and(|edit| edit.fields.iter().all(|(path, _)| path != "status"))
         })
     {
         paths.insert("status".into());

@@ -1,6 +1,6 @@
 //! Legal holds: the events that they cover, and the edits that they forbid.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::CommandError;
 use fasti_events::event::{self, Flat, Leaf};
@@ -8,7 +8,6 @@ use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar
 use fasti_events::privacy::Privacy;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::EventEdit;
 
 use super::history::surviving_edit;
 use super::privacy;
@@ -139,7 +138,7 @@ pub(crate) fn check_private_edit(
 
 /// The shared fields, including edits that are erased but not yet destroyed.
 pub(crate) fn surviving_fields(log: &Replica, calendars: &CalendarState, uid: &str) -> Flat {
-    merge(log, calendars, uid, |at| surviving_edit(log, at)).unwrap_or_default()
+    merge(log, calendars, uid, |at| history::survives(log, at)).unwrap_or_default()
 }
 
 /// The edits that put an event into a calendar, which is `None` if the event was private.
@@ -148,30 +147,30 @@ fn placements(
     calendars: &CalendarState,
     uid: &str,
 ) -> BTreeMap<Index, Option<String>> {
-    let mut edits: BTreeMap<Index, EventEdit> = BTreeMap::new();
+    let mut edits = BTreeSet::new();
     for at in history::entries(calendars, uid) {
         let Some(edit) = surviving_edit(log, at) else { continue };
         let places =
             |(path, _): &(String, _)| ["@type", CALENDAR, Privacy::FIELD].contains(&&**path);
         if edits.is_empty() || edit.fields.iter().any(places) {
-            edits.insert(at, edit);
+            edits.insert(at);
         }
     }
     let calendar_after = |at: Index| {
-        let read = |old| edits.get(&old).filter(|_| log.graph().is_ancestor(old, &[at])).cloned();
-        let fields = merge(log, calendars, uid, read)?;
+        let is_known = |old| edits.contains(&old) && log.graph().is_ancestor(old, &[at]);
+        let fields = merge(log, calendars, uid, is_known)?;
         (fields.contains_key(CALENDAR) || !is_private(&fields)).then(|| calendar_of(&fields))
     };
-    edits.keys().map(|at| (*at, calendar_after(*at))).collect()
+    edits.iter().map(|at| (*at, calendar_after(*at))).collect()
 }
 
 fn merge(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
-    read: impl Fn(Index) -> Option<EventEdit>,
+    includes: impl Fn(Index) -> bool,
 ) -> Option<Flat> {
-    let values = calendars.documents().fields_of(log.graph(), uid, read)?;
+    let values = calendars.documents().fields_of(log.graph(), uid, includes)?;
     Some(values.into_iter().map(|(path, value)| (path, value.leaf)).collect())
 }
 

@@ -55,7 +55,8 @@ pub(crate) fn owners(
 ) -> BTreeSet<OfficeIdentity> {
     let (mut owners, graph) = (BTreeSet::new(), log.graph());
     let entries = history::entries(calendars, uid);
-    for &at in &entries {
+    let footprints = calendars.documents().footprints(graph, uid);
+    for at in footprints.matching(|edit| edit.writes(Privacy::FIELD)) {
         let Some(edit) = surviving_edit(log, at) else { continue };
         let Some((_, value)) = edit.fields.iter().find(|(path, _)| path == Privacy::FIELD) else {
             continue;

@@ -334,8 +334,8 @@ impl<'a> PolicyRecord<'a> {
         let follows_approval =
             |edit: Index| approvals.iter().any(|approval| self.scope.precedes(*approval, edit));
 
-        let mut edits = self.scope.edits(&self.uid);
-        edits.retain(|edit| !self.lifecycle.holds_back(*edit) && !follows_approval(*edit));
+        let mut edits = self.scope.early_edits(&self.uid, |edit| !follows_approval(edit));
+        edits.retain(|edit| !self.lifecycle.holds_back(*edit));
         edits
     }
 

@@ -16,6 +16,7 @@ use fasti_replication::log::graph::Index;
 
 use crate::state::approvals::{Ignoring, What, substance};
 use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::documents::footprints::Footprint;
 use crate::state::rules::adoption::{Scope, matching};
 use crate::state::rules::history;
 use crate::state::snapshot::Snapshot;
@@ -174,9 +175,15 @@ impl Writer {
     ) -> Option<Index> {
         let removal =
             amendments::locate(path).map(|(day, _)| amendments::path_in(day, marks::REMOVED));
-        let writes = || {
+        let footprints = scope.footprints(uid);
+        let is_relevant = |edit: &Footprint| {
+            edit.writes(path) || removal.as_ref().is_some_and(|mark| edit.writes(mark))
+        };
+        let writes_among = |sorted: Vec<Index>| {
             let count = if value.is_some() { earlier.len() } else { REMOVALS_MAX };
-            let all = earlier.iter().take(count).filter_map(|(at, fields)| {
+            let wanted =
+                earlier.iter().take(count).filter(move |(at, _)| sorted.binary_search(at).is_ok());
+            let all = wanted.filter_map(|(at, fields)| {
                 let edit =
                     || edit_of(scope.log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
                 let fields = fields.get_or_init(|| edit().collect());
@@ -186,6 +193,7 @@ impl Writer {
             });
             all.filter(|(at, _)| is_authored(scope, uid, *at))
         };
+        let writes = || writes_among(footprints.matching(is_relevant));
         let is_value =
             |leaf: Option<&Leaf>| leaf.zip(value).map_or(leaf == value, |(a, b)| a.means(b));
         // A policy's first status is no change, and neither is the absence of a field that it never had.
@@ -196,7 +204,12 @@ impl Writer {
         if !is_change(value) && !writes().any(|(_, leaf)| is_change(leaf)) {
             return None;
         }
-        if writes().find(|(at, _)| self.wrote(scope, *at)).is_some_and(|(_, leaf)| is_value(leaf)) {
+        let under_own_name =
+            footprints.matching(|edit| is_relevant(edit) && self.is_named(edit.person.as_deref()));
+        if writes_among(under_own_name)
+            .find(|(at, _)| self.wrote(scope, *at))
+            .is_some_and(|(_, leaf)| is_value(leaf))
+        {
             return None;
         }
         if let Some((at, _)) = writes().find(|(_, leaf)| is_value(*leaf)) {
@@ -211,12 +224,16 @@ impl Writer {
 
     /// Unlike for the four-eyes rule, each token and the command line are sources of their own.
     fn wrote(&self, scope: Scope<'_>, at: Index) -> bool {
-        let (author, name) =
-            (scope.log.person_of(at).unwrap_or_default(), self.actor.name().unwrap_or_default());
         scope.log.origin_of(at) == scope.log.origin()
-            && (author == name
-                || Person::token_authors(name).contains(&author)
-                || self.actor.account().is_some_and(|account| account.has_author(&author)))
+            && self.is_named(scope.log.person_of(at).as_deref())
+    }
+
+    fn is_named(&self, author: Option<&str>) -> bool {
+        let author = author.unwrap_or_default().to_owned();
+        let name = self.actor.name().unwrap_or_default();
+        author == name
+            || Person::token_authors(name).contains(&author)
+            || self.actor.account().is_some_and(|account| account.has_author(&author))
     }
 }
 

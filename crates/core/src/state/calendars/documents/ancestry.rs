@@ -9,9 +9,9 @@ use fasti_events::merge::{self, BLOCKS_LEVEL, PARTS_LEVEL, SIDES_MAX, Shape};
 use fasti_policy::amendments::{ORIGINAL, locate, path_in};
 use fasti_policy::{marks, text};
 use fasti_replication::log::graph::Index;
-use fasti_replication::statement::EventEdit;
 use serde_json::Value;
 
+use super::edit_set::EditSet;
 use super::ranking::Rules;
 
 /// The limit on nested bases: a base can be the merge of concurrent values, which has a base of its own.
@@ -23,9 +23,7 @@ type Side = (Index, Value);
 /// The accepted edits of one event, or some of them.
 pub(super) struct Ancestry<'a> {
     pub(super) rules: Rules<'a>,
-    /// Ancestors first.
-    pub(super) entries: Vec<Index>,
-    pub(super) read: &'a dyn Fn(Index) -> Option<EventEdit>,
+    pub(super) set: EditSet<'a>,
 }
 
 /// Sides that are merged with each other, newest first.
@@ -150,10 +148,13 @@ impl Ancestry<'_> {
         let Some((day, name)) = locate(path).filter(inherits) else {
             return Ok(if own.is_empty() { vec![Value::Null] } else { own });
         };
-        let edits = self.entries.iter().filter(|at| within(**at)).filter_map(|at| (self.read)(*at));
+        let is_earlier =
+            |other: &str| locate(other).is_some_and(|(from, field)| from < day && field == name);
+        let writers = self.set.live_within(within, &is_earlier).into_iter();
+        let edits = writers.filter(|at| within(*at)).filter_map(|at| self.set.read(at));
         let mut earlier = BTreeSet::new();
         for (other, _) in edits.flat_map(|edit| edit.fields) {
-            if locate(&other).is_some_and(|(from, field)| from < day && field == name) {
+            if is_earlier(&other) {
                 earlier.insert(other);
             }
         }
@@ -223,9 +224,9 @@ impl Ancestry<'_> {
         within: &dyn Fn(Index) -> bool,
     ) -> Vec<(Index, Option<Leaf>)> {
         let (mut writers, mut writes) = (Vec::new(), Vec::new());
-        for &at in self.entries.iter().rev() {
+        for at in self.set.live_within(within, &|other| other == path).into_iter().rev() {
             if !self.rules.graph.is_ancestor(at, &writers) && within(at) {
-                let mut fields = (self.read)(at).into_iter().flat_map(|edit| edit.fields);
+                let mut fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
                 if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
                     writers.push(at);
                     writes.push((at, leaf));

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 
 use fasti_events::document::{Edit, Written, author, written_by};
 use fasti_events::event::{AMENDMENTS, FieldEdits, Flat, Leaf, LeafExt as _};
@@ -10,10 +9,10 @@ use fasti_events::{overwrite, undecided};
 use fasti_policy::fields::DOCUMENTS;
 use fasti_policy::marks::{self, is_clearable};
 use fasti_replication::log::graph::Index;
-use fasti_replication::statement::EventEdit;
 use fasti_replication::statement::annotation::Cause;
 
 use super::ancestry::Ancestry;
+use super::edit_set::EditSet;
 use super::ranking::Rules;
 use super::reconcile::{Merged, Source, Variants};
 
@@ -44,22 +43,19 @@ pub(crate) struct Edits<'a> {
     pub(crate) rules: Rules<'a>,
     /// Whether the event has a policy's UID.
     pub(super) is_policy: bool,
-    /// Ancestors first.
-    pub(super) entries: Vec<Index>,
-    /// Returns `None` for an entry that is not in the set.
-    pub(super) read: Rc<dyn Fn(Index) -> Option<EventEdit> + 'a>,
+    pub(super) set: EditSet<'a>,
 }
 
-impl Edits<'_> {
-    /// Reads every edit. `selects` sees each of their fields.
+impl<'a> Edits<'a> {
+    /// The latest writes to the selected paths.
     ///
     /// Removals from before level 2 are left out, because they never caused a conflict.
-    pub(crate) fn latest(&self, mut selects: impl FnMut(Index, &str) -> bool) -> Writes {
+    pub(crate) fn latest(&self, selects: impl Fn(&str) -> bool) -> Writes {
         let (rules, graph) = (self.rules, self.rules.graph);
         let mut live: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
-        for &at in &self.entries {
-            let fields = (self.read)(at).into_iter().flat_map(|edit| edit.fields);
-            for (path, leaf) in fields.filter(|(path, _)| selects(at, path)) {
+        for at in self.set.live(&selects) {
+            let fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
+            for (path, leaf) in fields.filter(|(path, _)| selects(path)) {
                 let writes = live.entry(path).or_default();
                 writes.retain(|(old, _)| !graph.is_ancestor(*old, &[at]));
                 if leaf.is_some() || rules.is_level_2(at) {
@@ -100,8 +96,8 @@ impl Edits<'_> {
     pub(crate) fn open_writes(&self) -> BTreeMap<String, Vec<Side>> {
         let graph = self.rules.graph;
         let mut open: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
-        for &at in &self.entries {
-            let fields = (self.read)(at).into_iter().flat_map(|edit| edit.fields);
+        for at in self.set.live_or_overwritten() {
+            let fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
             let (marks, fields): (FieldEdits, FieldEdits) =
                 fields.partition(|(path, _)| overwrite::is_mark(path));
             for (path, leaf) in fields {
@@ -178,11 +174,11 @@ impl Edits<'_> {
 
     pub(crate) fn has_overwrite_mark(&self, at: Index, path: &str) -> bool {
         let mark = overwrite::mark(path);
-        (self.read)(at).is_some_and(|edit| edit.fields.iter().any(|(other, _)| *other == mark))
+        self.set.read(at).is_some_and(|edit| edit.fields.iter().any(|(other, _)| *other == mark))
     }
 
     fn ancestry(&self) -> Ancestry<'_> {
-        Ancestry { rules: self.rules, entries: self.entries.clone(), read: &*self.read }
+        Ancestry { rules: self.rules, set: self.set.clone() }
     }
 
     /// Whether an edit's removal of a field conflicts with a concurrent value. Otherwise the value wins.
@@ -203,8 +199,8 @@ impl Edits<'_> {
         let (rules, graph) = (self.rules, self.rules.graph);
         let mut live: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
         let (mut merged, mut previous, mut clears) = (Merged::default(), None, false);
-        for &at in &self.entries {
-            let Some(edit) = (self.read)(at) else { continue };
+        for at in self.set.live_or_empty() {
+            let Some(edit) = self.set.read(at) else { continue };
             let node = graph.node(at);
             let is_known = |old: Index| graph.is_ancestor(old, &node.parents);
             merged.may_clash |= previous.replace(at).is_some_and(|old| !is_known(old));
@@ -212,13 +208,16 @@ impl Edits<'_> {
             let mut written = written_by(&Edit { by, counter, fields: &edit.fields });
             for (path, _) in edit.fields {
                 let new = written.remove(&path);
-                clears |= new.is_none() && (is_clearable(&path) || is_amended(&path));
+                clears |= new.is_none() && is_term(&path);
                 merged.has_undecided |= undecided::is_mark(&path);
                 let values = live.entry(path).or_default();
                 values.retain(|(old, _)| !is_known(*old));
                 values.extend(new.map(|new| (at, new)));
             }
         }
+        merged.may_clash = merged.may_clash || self.set.lists_concurrent_edits();
+        clears = clears || self.set.lists_removal(is_term);
+
         let values = |path: &str| {
             let values = live.get(path).into_iter().flatten();
             rules.ranked(path, values.map(|(_, value)| value.clone()).collect())
@@ -227,7 +226,7 @@ impl Edits<'_> {
             merged.fields.extend(values(path).pop().map(|winner| (path.clone(), winner)));
             merged.contested.extend((all.len() > 1).then(|| path.clone()));
         }
-        Source { rules, entries: &|| self.entries.clone(), read: &*self.read, values: &values }
+        Source { rules, edits: &|| self.set.clone(), values: &values }
             .reconcile(&mut merged, &mut Variants::new());
         let differs =
             |path: &&String| values(path).windows(2).any(|two| two[0].leaf != two[1].leaf);
@@ -240,20 +239,25 @@ impl Edits<'_> {
 
     /// The set without the edits that are concurrent with this one.
     pub(super) fn side(&self, head: Index) -> Self {
-        self.only(|at| !self.rules.are_concurrent(at, head))
+        let rules = self.rules;
+        self.only(move |at| !rules.are_concurrent(at, head))
     }
 
     /// The fields that an edit and its ancestors merge to.
     pub(super) fn after(&self, edit: Index) -> Flat {
-        let known = self.only(|at| self.rules.graph.is_ancestor(at, &[edit]));
+        let graph = self.rules.graph;
+        let known = self.only(move |at| graph.is_ancestor(at, &[edit]));
         known.merge().unwrap_or_default().flat()
     }
 
-    pub(crate) fn only(&self, includes: impl Fn(Index) -> bool) -> Self {
-        let mut subset = self.clone();
-        subset.entries.retain(|at| includes(*at));
-        subset
+    pub(crate) fn only(&self, includes: impl Fn(Index) -> bool + 'a) -> Self {
+        Self { set: self.set.only(includes), ..*self }
     }
+}
+
+/// Whether removing a field can conflict with a concurrent value.
+fn is_term(path: &str) -> bool {
+    is_clearable(path) || is_amended(path)
 }
 
 /// Whether a field is a term of an amendment.

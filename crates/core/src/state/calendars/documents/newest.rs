@@ -104,7 +104,7 @@ impl Newest {
     }
 
     fn find_cleared(&mut self, edits: &Edits<'_>) {
-        for (path, writes) in edits.latest(|_, path| marks::is_clearable(path)) {
+        for (path, writes) in edits.latest(marks::is_clearable) {
             let [newest, _, ..] = &writes[..] else { continue };
             self.has_clash |= writes.iter().any(|write| write.leaf.is_none());
             if newest.leaf.is_none()

@@ -15,9 +15,9 @@ use fasti_events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, STAR
 use fasti_policy::fields::DOCUMENTS;
 use fasti_policy::{days, parse_day};
 use fasti_replication::log::graph::Index;
-use fasti_replication::statement::EventEdit;
 
 use super::ancestry::Ancestry;
+use super::edit_set::EditSet;
 use super::ranking::Rules;
 
 /// The limit on the texts that are merged in one event below level 4.
@@ -58,16 +58,15 @@ pub(crate) struct RemovedGuest {
 }
 
 /// The accepted edits of one event, or some of them.
-pub(super) struct Source<'a> {
+pub(super) struct Source<'a, 'set> {
     pub(super) rules: Rules<'a>,
-    /// All entries about the event, ancestors first.
-    pub(super) entries: &'a dyn Fn() -> Vec<Index>,
-    pub(super) read: &'a dyn Fn(Index) -> Option<EventEdit>,
+    /// Called only by the rules that need the history.
+    pub(super) edits: &'a dyn Fn() -> EditSet<'set>,
     /// The live values of a field.
     pub(super) values: &'a dyn Fn(&str) -> Vec<Written>,
 }
 
-impl Source<'_> {
+impl Source<'_, '_> {
     /// `cache` has results that are valid until their field is edited.
     pub(super) fn reconcile(&self, merged: &mut Merged, cache: &mut Variants) {
         if self.rules.activations.is_empty() {
@@ -126,7 +125,7 @@ impl Source<'_> {
     }
 
     fn ancestry(&self) -> Ancestry<'_> {
-        Ancestry { rules: self.rules, entries: (self.entries)(), read: self.read }
+        Ancestry { rules: self.rules, set: (self.edits)() }
     }
 
     /// The line merge of levels 2 and 3.
@@ -146,13 +145,14 @@ impl Source<'_> {
     /// The edit of a field that is the only latest common ancestor of each pair of writers.
     fn base(&self, path: &str, writers: &[Index]) -> Option<(Index, Leaf)> {
         let mut base: Option<(Index, Leaf)> = None;
-        for at in (self.entries)().into_iter().rev() {
+        let edits = (self.edits)();
+        for &at in edits.entries.iter().rev() {
             if base.as_ref().is_some_and(|(base, _)| self.rules.graph.is_ancestor(at, &[*base])) {
                 continue;
             }
             let knowing =
                 writers.iter().filter(|by| self.rules.graph.is_ancestor(at, &[**by])).count();
-            let edit = if knowing > 1 { (self.read)(at) } else { None };
+            let edit = if knowing > 1 { edits.read(at) } else { None };
             let mut fields = edit.into_iter().flat_map(|edit| edit.fields);
             if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
                 if base.is_some() || knowing < writers.len() {
@@ -218,7 +218,7 @@ impl Source<'_> {
         if Privacy::is_restricted(merged.fields.get(Privacy::FIELD).map(|value| &value.leaf)) {
             return;
         }
-        let mut history: Option<Vec<Index>> = None;
+        let mut history = None;
         for member in guests_without_address(&merged.fields).into_iter().take(GUESTS_MAX) {
             let prefix = format!("{member}/");
             let inside = merged.fields.range(prefix.clone()..);
@@ -227,8 +227,9 @@ impl Source<'_> {
                 inside.clone().flat_map(|(path, _)| self.writers(&(self.values)(path))).collect();
             let is_concurrent =
                 |at: &Index| writers.iter().all(|by| self.rules.are_concurrent(*by, *at));
+            let edits = &*history.get_or_insert_with(self.edits);
             let removes = |at: &Index| {
-                (self.read)(*at).is_some_and(|edit| {
+                edits.read(*at).is_some_and(|edit| {
                     let mut inside =
                         edit.fields.iter().filter(|(path, _)| path.starts_with(&prefix));
                     inside.clone().all(|(_, leaf)| leaf.is_none())
@@ -237,7 +238,7 @@ impl Source<'_> {
             };
             let is_covered =
                 |at: &Index| writers.iter().chain([at]).any(|by| self.rules.is_level_2(*by));
-            let entries = history.get_or_insert_with(self.entries).iter().copied();
+            let entries = edits.entries.iter().copied();
             let removers = entries.filter(is_concurrent).filter(is_covered).filter(removes);
             let Some(remover) = removers.min_by_key(|at| self.rules.graph.node(*at).hash) else {
                 continue;

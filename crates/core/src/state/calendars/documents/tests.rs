@@ -15,7 +15,8 @@ use fasti_replication::replica::validation::operations;
 
 use super::*;
 
-const UID: &str = "e";
+/// A policy, so that merges of its history use footprints.
+const UID: &str = "policy-e";
 const PATHS: [&str; 4] = ["a", "b", "c", "d"];
 
 /// Edits of one event, each with its number.
@@ -140,6 +141,7 @@ fn edits_come_to_the_same_one_by_one_and_folded_anew_in_any_order() {
                 // The end of a step, and now and then a restart.
                 if roll(&mut rng, 3) == 0 {
                     events.save();
+                    events.store_footprints(&graph, UID);
                     disk.commit(&events.pages_mut().take().unwrap());
                 }
                 if roll(&mut rng, 20) == 0 {
@@ -155,10 +157,7 @@ fn edits_come_to_the_same_one_by_one_and_folded_anew_in_any_order() {
                 assert_eq!(shown, values.last(), "seed {seed}, {path}");
                 conflicts += usize::from(values.len() > 1);
             }
-            let counting = |at: Index| {
-                let at = order[at as usize];
-                edits.counts(at).then(|| edits.edits[at].1.clone())
-            };
+            let counting = |at: Index| edits.counts(order[at as usize]);
             assert_eq!(events.fields_of(&graph, UID, counting), found.shown, "seed {seed}");
             events.rebuild(&graph, UID);
             assert_eq!(read(&events, &graph), found, "seed {seed}: anew it is another one");

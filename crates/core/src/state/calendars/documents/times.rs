@@ -63,7 +63,7 @@ impl<'a> ScheduleWrites<'a> {
 
     /// `merged` is the result of `edits`.
     pub(super) fn new(edits: Edits<'a>, merged: Merged) -> Self {
-        let writes = edits.latest(|_, path| is_relevant(path) || OPEN_END.contains(&path));
+        let writes = edits.latest(|path| is_relevant(path) || OPEN_END.contains(&path));
         Self { edits, writes, merged }
     }
 
@@ -246,7 +246,7 @@ impl<'a> ScheduleWrites<'a> {
     fn are_separate_days(&self, start: &Write, name: &str, other: &Write) -> bool {
         let sets = |write: &Write, day: &str| {
             write.writers.iter().all(|at| {
-                let edit = (self.edits.read)(*at);
+                let edit = self.edits.set.read(*at);
                 edit.is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == day))
             })
         };

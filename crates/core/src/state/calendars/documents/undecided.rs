@@ -32,14 +32,14 @@ pub(crate) fn origins<const N: usize>(
     path: &str,
 ) -> Option<[Index; N]> {
     let graph = edits.rules.graph;
-    let fields = (edits.read)(at)?.fields;
+    let fields = edits.set.read(at)?.fields;
     let named = undecided::origins::<N>(path, fields.iter().map(|(path, _)| path))?;
 
     let is_valid = |origin: &Index| {
         edits.rules.lowest_level([at]) >= undecided::LEVEL
-            && edits.entries.contains(origin)
+            && edits.set.entries.contains(origin)
             && graph.is_ancestor(*origin, &[at])
-            && (edits.read)(*origin).is_some()
+            && edits.set.read(*origin).is_some()
     };
     let found = named.iter().filter_map(|origin| graph.index_by_prefix(origin));
     Vec::from_iter(found.filter(is_valid)).try_into().ok()
@@ -47,8 +47,9 @@ pub(crate) fn origins<const N: usize>(
 
 /// The fields with a conflict that an edit left open.
 pub(crate) fn paths(edits: &Edits<'_>) -> BTreeSet<String> {
-    let with_rivals = edits.entries.iter().filter(|at| edits.rules.authorship(**at).has_rival);
-    let notes = with_rivals.flat_map(|at| Annotation::read(edits.rules.graph, *at).fields);
+    let with_rivals =
+        edits.set.with_rivals().into_iter().filter(|at| edits.rules.authorship(*at).has_rival);
+    let notes = with_rivals.flat_map(|at| Annotation::read(edits.rules.graph, at).fields);
     let mut paths = BTreeSet::from_iter(notes.filter_map(|(path, note)| note.rival.map(|_| path)));
 
     paths.retain(|path| {
@@ -124,6 +125,6 @@ fn ends(edits: &Edits<'_>, path: &str, (edit, value): &Side, conflict: &OpenConf
 
 /// What an edit did to a field: `None` if it did not touch it, and `Some(None)` if it removed it.
 fn field_edit(edits: &Edits<'_>, edit: Index, path: &str) -> Option<Option<Leaf>> {
-    let fields = (edits.read)(edit)?.fields;
+    let fields = edits.set.read(edit)?.fields;
     fields.into_iter().find(|(other, _)| other == path).map(|(_, value)| value)
 }

@@ -1,6 +1,8 @@
 //! Amendments that undo a concurrent change to an earlier period or clash with a withdrawn one, and meeting rules that
 //! leave a concurrently moved meeting without its day.
 
+use std::ops::Range;
+
 use fasti_base::error::Object;
 use fasti_base::level::Level;
 use fasti_events::event::{self, FieldEdits, Flat};
@@ -21,7 +23,6 @@ use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::ranking::Authorship;
 use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 
 /// The decision that carries the earlier change into the amendment.
@@ -238,7 +239,7 @@ pub(crate) fn paths(scope: Scope<'_>, uid: &str) -> Vec<String> {
 }
 
 fn search(scope: Scope<'_>, uid: &str, max_per_field: usize) -> Vec<Outdated> {
-    let (Scope { log, calendars, .. }, edits) = (scope, scope.edits(uid));
+    let Scope { log, calendars, .. } = scope;
     let rules = calendars.documents().rules(log.graph());
     let stored_kind = |at: Index| match rules.authorship(at) {
         Authorship { cause: Cause::Carried, has_rival: true, .. } => Some(Kind::Withdrawn),
@@ -246,28 +247,31 @@ fn search(scope: Scope<'_>, uid: &str, max_per_field: usize) -> Vec<Outdated> {
         _ => None,
     };
     let has_rival = |at: &Index| stored_kind(*at).is_some();
-    if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) && !edits.iter().any(has_rival) {
+    let is_linear =
+        scope.edits(uid).iter().rev().is_sorted_by(|new, old| scope.precedes(**old, **new));
+    if is_linear && !scope.edits_after(uid, &[], |edit| edit.has_rival).iter().any(has_rival) {
         return Vec::new();
     }
     let values = scope.values(uid, |_| true).unwrap_or_default();
     let stored: Flat =
         values.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect();
-    let (fields, mut writes) = (marks::visible(stored), Vec::new());
-    for at in edits {
-        let written = history::surviving_edit(log, at).into_iter().flat_map(|edit| edit.fields);
-        writes.extend(written.map(|(path, _)| (at, path)));
-    }
-    let marked = writes.iter().filter(|(_, path)| fasti_events::undecided::is_mark(path));
-    let marked = Vec::from_iter(marked.map(|(at, _)| *at));
+    let fields = marks::visible(stored);
+    let marked =
+        scope.edits_after(uid, &[], |edit| edit.paths().any(fasti_events::undecided::is_mark));
     let shapes = carry::with_parts(&fields);
     let earliest = |name: &str| {
         let periods = carry::periods(&fields, name);
-        let changes = Vec::from_iter(writes.iter().filter_map(|(at, path)| {
+        let changed_period = |path: &str| {
             let (day, field) = locate(path)?;
             // Any edit of a removed amendment brings it back.
             let may_revive = field == marks::EDITED && periods.contains_key(&day);
-            (field == name || field == marks::REMOVED || may_revive).then_some((*at, day))
-        }));
+            (field == name || field == marks::REMOVED || may_revive).then_some(day)
+        };
+        let unseen_changes = |writer: Index, days: Range<Date>| {
+            scope.edits_after(uid, &[writer], |edit| {
+                edit.paths().filter_map(changed_period).any(|day| days.contains(&day))
+            })
+        };
         let amended = periods.iter().filter(|(day, _)| **day != ORIGINAL);
         let all = amended.filter_map(|(&day, leaf)| {
             let (path, value) = (path_in(day, name), leaf.to_json());
@@ -293,16 +297,12 @@ fn search(scope: Scope<'_>, uid: &str, max_per_field: usize) -> Vec<Outdated> {
             }
             let previous = periods.range(..day).next_back();
             let span = previous.map_or(ORIGINAL, |(from, _)| *from)..day;
-            let unseen = changes
-                .iter()
-                .filter(|(at, from)| span.contains(from) && !scope.precedes(*at, writer));
-            let unseen = Vec::from_iter(unseen.map(|(at, _)| *at));
+            let unseen = unseen_changes(writer, span);
             if unseen.is_empty() {
                 return None;
             }
-            let &(rival, _) = changes
-                .iter()
-                .rfind(|(at, from)| *from < day && log.is_concurrent(*at, &[writer]))?;
+            let earlier = unseen_changes(writer, Date::MIN..day);
+            let rival = earlier.into_iter().rfind(|at| log.is_concurrent(*at, &[writer]))?;
             let known = scope.fields(uid, |at| scope.precedes(at, writer))?;
             let level = rules.lowest_level(unseen.iter().copied().chain([writer]));
             let shape = shapes.get(name).copied().filter(|_| level >= PARTS_LEVEL);

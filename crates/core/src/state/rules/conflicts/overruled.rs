@@ -17,7 +17,7 @@ use fasti_replication::statement::annotation::Cause;
 use jiff::civil::Date;
 use serde_json::Value;
 
-pub(crate) use self::candidates::{Candidate, candidates};
+pub(crate) use self::candidates::{Candidate, Purpose, candidates};
 use super::nested;
 use super::outdated::{self, AS_WRITTEN, BOTH, EARLIER};
 use super::sides::{self, Side};
@@ -236,7 +236,7 @@ impl Step<'_> {
         let Scope { log, calendars, includes, .. } = self.before;
         let edits = calendars.documents().edits(log.graph(), self.uid).only(includes);
         let mut sides = Vec::new();
-        for write in edits.latest(|_, other| other == path).into_values().flatten() {
+        for write in edits.latest(|other| other == path).into_values().flatten() {
             sides.extend(write.writers.iter().map(|at| (*at, write.leaf.clone())));
         }
         sides

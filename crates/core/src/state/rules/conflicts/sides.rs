@@ -35,8 +35,11 @@ pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
 /// The values that an edit with these parents replaces.
 pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) -> Vec<Side> {
     let graph = scope.log.graph();
-    let known =
-        scope.calendars.documents().edits(graph, uid).only(|at| graph.is_ancestor(at, parents));
+    let known = scope
+        .calendars
+        .documents()
+        .edits(graph, uid)
+        .only(move |at| graph.is_ancestor(at, parents));
     with_replaced(scope, &known, path, known.variants(path))
 }
 

@@ -173,12 +173,15 @@ fn parts(log: &Replica, calendars: &CalendarState, uid: &str, fields: &Flat) -> 
 fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
     let mut linkers: BTreeMap<String, Vec<Index>> = BTreeMap::new();
     let is_level_2 = |at| calendars.documents().rules(log.graph()).is_level_2(at);
-    let latest = calendars.documents().edits(log.graph(), uid).latest(|at, path| {
-        if is_split_link(path) {
-            linkers.entry(path.to_owned()).or_default().push(at);
+    for (footprint, entries) in calendars.documents().footprints(log.graph(), uid).groups() {
+        for link in footprint.paths().filter(|path| is_split_link(path)) {
+            for &at in entries.iter().filter(|at| log.is_accepted(**at)) {
+                linkers.entry(link.to_owned()).or_default().push(at);
+            }
         }
-        is_split_link(path) || is_content(path)
-    });
+    }
+    let edits = calendars.documents().edits(log.graph(), uid);
+    let latest = edits.latest(|path| is_split_link(path) || is_content(path));
     let is_live = |link: &String| latest[link].iter().any(|write| write.leaf.is_some());
     let live = linkers.iter().filter(|(link, _)| is_live(link)).take(PARTS_MAX);
     let missed_by = |(link, linkers): (&String, &Vec<Index>)| {

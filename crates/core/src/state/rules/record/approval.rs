@@ -188,8 +188,8 @@ fn pending_authors(record: &PolicyRecord<'_>) -> Vec<SignatureView> {
     let pending = record.pending();
     let decisions = pending.last_decisions(record);
 
-    let mut edits = scope.edits(&record.uid);
-    edits.retain(|at| !scope.log.graph().is_ancestor(*at, &decisions));
+    let mut edits =
+        scope.late_edits(&record.uid, |at| !scope.log.graph().is_ancestor(at, &decisions));
     edits.retain(|at| record.lifecycle.needs_approval(*at));
     edits.retain(|at| !scope.has_no_author(&record.uid, *at));
     if scope.rules.has_timelines {

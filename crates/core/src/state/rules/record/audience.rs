@@ -76,10 +76,11 @@ pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<Version> {
     let mut fields = Flat::new();
     let mut versions = Vec::<Version>::new();
 
+    let may_matter = scope.prefilter(&record.uid, |edit| edit.paths().any(is_relevant));
     for entry in record.published_edits() {
-        let mut edits =
-            edit_of(scope.log.graph(), entry).map(|edit| edit.fields).unwrap_or_default();
-        edits.retain(|(path, _)| is_audience(path) || marks::is_mark(path) || is_first_day(path));
+        let edit = if may_matter(entry) { edit_of(scope.log.graph(), entry) } else { None };
+        let mut edits = edit.map(|edit| edit.fields).unwrap_or_default();
+        edits.retain(|(path, _)| is_relevant(path));
         let changes_audience = edits.iter().any(|(path, _)| is_audience(path));
         fields = event::edited(fields, &edits.into_iter().collect());
 
@@ -98,8 +99,12 @@ pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<Version> {
 
     let approvals = approvals_in(&record.statements);
     versions.extend(approvals.map(|entry| Version { entry, timeline: OnceCell::new() }));
-    versions.sort_by_key(|version| scope.rank(version.entry));
+    versions.sort_by_cached_key(|version| scope.rank(version.entry));
     versions
+}
+
+fn is_relevant(path: &str) -> bool {
+    is_audience(path) || marks::is_mark(path) || is_first_day(path)
 }
 
 fn is_audience(path: &str) -> bool {

@@ -24,14 +24,14 @@ pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<In
     let scope = record.scope;
     let uid = &record.uid;
     let Some(adopted) = record.protected() else { return BTreeSet::new() };
-    let all = scope.edits(uid);
     let published = BTreeSet::from_iter(record.published_edits());
     let is_pending =
         |at: &Index| !published.contains(at) && !scope.log.graph().is_ancestor(*at, reviews);
 
-    let Some(first) = all.iter().position(is_pending) else { return BTreeSet::new() };
-    let Some(last) = last_return(scope, uid, adopted, &all, first) else { return BTreeSet::new() };
-    let earlier = &all[..=last];
+    let unreviewed = scope.late_edits(uid, |at| !scope.log.graph().is_ancestor(at, reviews));
+    let Some(first) = unreviewed.into_iter().find(is_pending) else { return BTreeSet::new() };
+    let Some(last) = last_return(scope, uid, adopted, first) else { return BTreeSet::new() };
+    let earlier = scope.early_edits(uid, |at| scope.rank(at) <= scope.rank(last));
 
     // Without an approved version, the discard is itself a published edit, which changes no published term.
     let follows_pending = |edit: &Index| {
@@ -127,20 +127,16 @@ fn proposed_lost_change(record: &PolicyRecord<'_>, proposal: Index) -> bool {
     !is_same(&content_at(scope, &record.uid, was_published), &proposed)
 }
 
-/// The last position, from `first` on, up to which the edits merge to the adopted content.
-fn last_return(
-    scope: Scope<'_>,
-    uid: &str,
-    adopted: &Object,
-    edits: &[Index],
-    first: usize,
-) -> Option<usize> {
+/// The last edit by rank, from `first` on, up to which the edits merge to the adopted content.
+fn last_return(scope: Scope<'_>, uid: &str, adopted: &Object, first: Index) -> Option<Index> {
     let values = Values { text: text::of(adopted), fields: event::flatten(adopted).ok()? };
-    let positions = (first..edits.len()).rev();
+    let edits = scope.late_edits(uid, |at| scope.rank(at) >= scope.rank(first));
+    let positions = (0..edits.len()).rev();
     let candidates = positions.filter(|last| may_restore(scope, edits[*last], &values));
     candidates
         .take(CANDIDATES_MAX)
-        .find(|last| restores(scope, uid, adopted, &edits[..=*last], &edits[last + 1..]))
+        .find(|last| restores(scope, uid, adopted, edits[*last], &edits[last + 1..]))
+        .map(|last| edits[last])
 }
 
 /// Whether an edit writes no term that the adopted version lacks. This spares most edits a merge of the history.
@@ -154,23 +150,16 @@ fn is_term(path: &str) -> bool {
     amendments::is_substantive(path) && !marks::is_mark(path) && !responses::is_response(path)
 }
 
-/// Whether the earlier edits merge to the adopted content, and leave nothing else behind.
-fn restores(
-    scope: Scope<'_>,
-    uid: &str,
-    adopted: &Object,
-    earlier: &[Index],
-    later: &[Index],
-) -> bool {
-    let includes = |at: Index| earlier.contains(&at);
+/// Whether the edits up to `last` merge to the adopted content, and leave nothing else behind.
+fn restores(scope: Scope<'_>, uid: &str, adopted: &Object, last: Index, later: &[Index]) -> bool {
+    let includes = |at: Index| scope.counts(at) && scope.rank(at) <= scope.rank(last);
     if !is_same(&content_at(scope, uid, includes), adopted) {
         return false;
     }
 
     // Boston discards a paragraph while Denver edits the text. Denver's edit still has the paragraph.
-    let is_seen_by_later_edits =
-        later.iter().all(|new| earlier.iter().all(|old| scope.precedes(*old, *new)));
-    if !is_seen_by_later_edits {
+    let unseen_by = |new: &Index| scope.late_edits(uid, |at| !scope.precedes(at, *new));
+    if later.iter().flat_map(unseen_by).any(includes) {
         return false;
     }
 

@@ -13,14 +13,14 @@ use jiff::ToSpan as _;
 
 use super::PolicyRecord;
 use crate::state::approvals::{Ignoring, What, substance};
-use crate::state::calendars::documents::edit_of;
+use crate::state::caching::is_caching;
 use crate::state::rules::adoption::{Scope, matching};
 
 /// The number of days for which an ending is listed.
 const LISTED_DAYS: i32 = 30;
 /// The limit on the latest entries that are examined.
 const ENTRIES_MAX: usize = 256;
-/// The limit on the latest turns that are examined. Each costs a merge of the history.
+/// The limit on the latest turns that are examined. Each costs up to two earlier records.
 const TURNS_MAX: usize = 32;
 
 /// Work that one user ended, and that has not returned since.
@@ -46,22 +46,33 @@ pub(crate) struct Loss {
 
 /// A policy's endings, newest first.
 pub(crate) fn of(record: &PolicyRecord<'_>) -> Vec<Ending> {
-    let (scope, entries) = (record.scope, recent_entries(record));
-    let writer = |at: Index| (scope.log.origin_of(at), scope.log.person_of(at));
-    let is_decision = |what: &What| {
-        matches!(what, What::Approved(_) | What::Rejected { .. } | What::Superseded(_))
+    let scope = record.scope;
+    let entries = recent_entries(record);
+    let footprints = scope.footprints(&record.uid);
+    let writer = |at: Index| {
+        (scope.log.origin_of(at), footprints.of(at).and_then(|entry| entry.person.as_deref()))
     };
-    let decisions = matching(&record.statements, is_decision).filter(|at| entries.contains(at));
-    let decisions = Vec::from_iter(decisions);
-    // A decision, and the edit that is written with it, belong to no turn.
-    let writers = Vec::from_iter(entries.iter().map(|&at| {
-        let decides =
-            decisions.iter().any(|&other| at == other || scope.is_written_with(at, other));
-        (!decides).then(|| writer(at))
-    }));
-    let (mut endings, mut start) = (Vec::new(), entries.len());
+    let edit_groups = footprints.groups().filter(|(entry, _)| entry.is_edit);
+    let editors = Vec::from_iter(edit_groups.map(|(_, edits)| writer(edits[0])));
+
+    let deciding = deciding_entries(record, &entries);
+    let writers =
+        Vec::from_iter(entries.iter().map(|at| (!deciding.contains(at)).then(|| writer(*at))));
+
+    let mut endings = Vec::new();
+    let mut start = entries.len();
     for turn in writers.chunk_by(|a, b| a == b).rev().take(TURNS_MAX) {
+        // Users who have worked on the policy since get no notice, and a later statement accounts for every proposal.
+        let statements = &record.statements.said;
+        let ends_no_proposal =
+            statements.is_empty() || entries[start..].iter().any(|at| statements.contains_key(at));
         start -= turn.len();
+        let have_all_returned =
+            editors.iter().all(|editor| writers[start..].contains(&Some(*editor)));
+        if ends_no_proposal && have_all_returned && is_caching() {
+            break;
+        }
+
         if turn[0].is_some()
             && let Some(mut ending) = in_turn(record, &entries[start..], turn.len())
         {
@@ -72,12 +83,41 @@ pub(crate) fn of(record: &PolicyRecord<'_>) -> Vec<Ending> {
     endings
 }
 
+/// The decisions among some entries, and the edits that were written with them. They belong to no turn.
+fn deciding_entries(record: &PolicyRecord<'_>, entries: &[Index]) -> BTreeSet<Index> {
+    let is_decision = |what: &What| {
+        matches!(what, What::Approved(_) | What::Rejected { .. } | What::Superseded(_))
+    };
+    let time_of = |at: Index| record.scope.log.graph().node(at).time;
+    let by_time = BTreeSet::from_iter(entries.iter().map(|&at| (time_of(at), at)));
+
+    let mut found = BTreeSet::new();
+    for decision in matching(&record.statements, is_decision).filter(|at| entries.contains(at)) {
+        let time = time_of(decision);
+        let simultaneous = by_time.range((time, 0)..(time, decision)).map(|(_, at)| *at);
+        found.extend(simultaneous.filter(|at| record.scope.is_written_with(*at, decision)));
+        found.insert(decision);
+    }
+    found
+}
+
+/// Whether the policy has changed recently enough to have an ending, or any other notice.
+pub(crate) fn has_recent_entries(record: &PolicyRecord<'_>) -> bool {
+    let oldest = record.today.saturating_sub(LISTED_DAYS.days());
+    let edits = record.scope.edits(&record.uid);
+    let mut latest = edits.iter().rev().take(ENTRIES_MAX).chain(record.statements.said.keys());
+    latest.any(|at| record.scope.day_of(*at) >= oldest)
+}
+
 /// The latest edits and statements, ancestors first.
 fn recent_entries(record: &PolicyRecord<'_>) -> Vec<Index> {
-    let (scope, oldest) = (record.scope, record.today.saturating_sub(LISTED_DAYS.days()));
+    let scope = record.scope;
     let mut entries = scope.edits(&record.uid);
+    entries.drain(..entries.len().saturating_sub(ENTRIES_MAX));
     entries.extend(record.statements.said.keys());
     entries.sort_by_cached_key(|at| scope.rank(*at));
+
+    let oldest = record.today.saturating_sub(LISTED_DAYS.days());
     let latest = entries.iter().rev().take(ENTRIES_MAX);
     let count = latest.take_while(|at| scope.day_of(**at) >= oldest).count();
     entries.split_off(entries.len() - count)
@@ -119,6 +159,7 @@ pub(crate) fn without<T>(
     entries: &[Index],
     read: impl FnOnce(&PolicyRecord<'_>) -> T,
 ) -> T {
+    let entries = BTreeSet::from_iter(entries.iter().copied());
     let includes = |at: Index| (record.scope.includes)(at) && !entries.contains(&at);
     let scope = Scope { includes: &includes, ..record.scope };
     read(&PolicyRecord::at(scope, &record.uid, record.today))
@@ -196,10 +237,10 @@ fn proposals(record: &PolicyRecord<'_>) -> BTreeSet<Index> {
 
 /// The edits that wrote a draft. Discarding or restoring it makes no one its author.
 fn draft_edits(record: &PolicyRecord<'_>) -> BTreeSet<Index> {
-    let sets_status = |at: Index| {
-        let fields = edit_of(record.scope.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
-        fields.map(|(path, _)| path).any(|path| Status::FIELDS.contains(&path.as_str()))
-    };
+    let footprints = record.scope.footprints(&record.uid);
+    let status_edits =
+        footprints.matching(|edit| edit.paths().any(|path| Status::FIELDS.contains(&path)));
+    let sets_status = |at: Index| status_edits.binary_search(&at).is_ok();
     let edits = record.scope.edits(&record.uid).into_iter().enumerate();
     edits.filter(|(position, at)| *position == 0 || !sets_status(*at)).map(|(_, at)| at).collect()
 }

@@ -12,7 +12,7 @@ use fasti_replication::log::graph::Index;
 
 use super::{PolicyRecord, discards};
 use crate::state::approvals::{Ignoring, What, substance};
-use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::documents::footprints::Footprint;
 use crate::state::rules::adoption::{last_approval, matching};
 use crate::state::rules::history;
 
@@ -45,8 +45,16 @@ pub(crate) struct Change {
     pub(crate) after: Vec<String>,
 }
 
-/// The edits of each group, ancestors first, with the keys of the parts that they wrote in it.
-type Writes = BTreeMap<String, Vec<(Index, Vec<String>)>>;
+/// A part with a pending change.
+struct Part<'a> {
+    record: &'a PolicyRecord<'a>,
+    key: &'a str,
+    paths: &'a [String],
+    adopted: &'a Flat,
+}
+
+/// The fields that a group's decided edits merge to, by the group and the number of its last edits that are left out.
+type Merges = BTreeMap<(String, usize), Flat>;
 
 impl Change {
     fn amends(&self, field: &str) -> bool {
@@ -84,47 +92,31 @@ impl Pending {
         let mut settled = self.last_decisions(record);
         settled.extend(&self.discarded);
         let awaits = |at: &Index| record.lifecycle.needs_approval(*at);
-        let (writes, mut merged) = (writes(record), BTreeMap::<Vec<Index>, Flat>::new());
+        let footprints = scope.footprints(&record.uid);
+        let mut merges = Merges::new();
         for (key, paths) in parts {
-            let group = writes.get(group_of(&key)).map_or(&[][..], Vec::as_slice);
-            let (earlier, later): (Vec<Index>, Vec<Index>) = group
-                .iter()
-                .map(|(at, _)| *at)
-                .partition(|at| !awaits(at) || graph.is_ancestor(*at, &settled));
-            let is_adopted = |count: &usize| {
-                let (old, new) = earlier.split_at(*count);
-                let result = merged.entry(old.to_vec()).or_insert_with(|| {
-                    let found = scope.fields(&record.uid, |at| old.contains(&at));
-                    fields(&event::unflatten(&found.unwrap_or_default()))
-                });
-                // A later choice can keep a losing value, whose authors must remain authors.
-                let has_loser = || {
-                    let contested = || {
-                        history::contested_at(scope.log, scope.calendars, &record.uid, |at| {
-                            old.contains(&at)
-                        })
-                    };
-                    new.iter().any(|at| scope.is_choice(&record.uid, *at))
-                        && contested().iter().any(|path| paths.contains(path))
-                };
-                // A concurrent edit can bring a removed amendment back.
-                paths.iter().all(|path| result.get(path) == adopted.get(path))
-                    && new.iter().all(|new| old.iter().all(|old| scope.precedes(*old, *new)))
-                    && !has_loser()
-            };
-            let reviewed = (1..=earlier.len()).rev().take(EXAMINED_MAX).find(is_adopted);
-            let wrote = |at: &&Index| {
-                let keys =
-                    group.iter().filter(|(other, _)| other == *at).flat_map(|(_, keys)| keys);
+            let is_in_group =
+                |edit: &Footprint| keys(edit).any(|name| group_of(&name) == group_of(&key));
+            let mut later = scope.edits_after(&record.uid, &settled, is_in_group);
+            later.retain(awaits);
+            later.sort_unstable();
+
+            let group = footprints.matching(is_in_group);
+            let is_earlier =
+                |at: Index| group.binary_search(&at).is_ok() && later.binary_search(&at).is_err();
+            let part = Part { record, key: &key, paths: &paths, adopted: &adopted };
+            let left_over = part.left_over(&is_earlier, &mut merges);
+
+            let wrote = |at: &Index| {
+                let covers_part = |edit| keys(edit).any(|name| selection::covers(&name, &key));
                 awaits(at)
-                    && keys.into_iter().any(|name| selection::covers(name, &key))
-                    && !scope.has_no_author(&record.uid, **at)
+                    && footprints.of(*at).is_some_and(covers_part)
+                    && !scope.has_no_author(&record.uid, *at)
             };
-            let mut edits = BTreeSet::from_iter(
-                earlier[reviewed.unwrap_or_default()..].iter().filter(wrote).copied(),
-            );
+            let mut edits = BTreeSet::from_iter(left_over.into_iter().filter(wrote));
             self.left_over.extend(&edits);
-            edits.extend(later.iter().filter(wrote));
+            edits.extend(later.into_iter().filter(wrote));
+
             let (name, label) = selection::describe(&key, &paths);
             self.changes.push(Change {
                 key,
@@ -135,12 +127,12 @@ impl Pending {
                 after: Vec::new(),
             });
         }
-        self.find_order(record, &working, &writes);
+        self.find_order(record, &working);
         self.add_carried_edits(record, &working);
     }
 
     /// Unlike `carried`, the order also counts an edit that wrote both periods, and the edits that have no author.
-    fn find_order(&mut self, record: &PolicyRecord<'_>, working: &Flat, writes: &Writes) {
+    fn find_order(&mut self, record: &PolicyRecord<'_>, working: &Flat) {
         let present =
             BTreeSet::from_iter(working.keys().filter_map(|path| selection::key_of(path)));
         for field in fields_with_parts(working) {
@@ -148,11 +140,10 @@ impl Pending {
             let mut earlier =
                 Vec::from_iter(original.map(|change| (change.name.clone(), change.edits.clone())));
             for change in self.changes.iter_mut().filter(|change| change.amends(&field)) {
-                let group =
-                    writes.get(group_of(&change.key)).filter(|_| present.contains(&change.key));
-                let own =
-                    group.into_iter().flatten().filter(|(_, keys)| keys.contains(&change.key));
-                let own = Vec::from_iter(own.map(|(at, _)| *at));
+                let writes_part = |edit: &Footprint| {
+                    present.contains(&change.key) && keys(edit).any(|key| key == change.key)
+                };
+                let own = record.scope.edits_after(&record.uid, &[], writes_part);
                 let is_known = |at: &Index| record.scope.log.graph().is_ancestor(*at, &own);
                 let known = earlier.iter().filter(|(_, edits)| edits.iter().any(is_known));
                 change.after = known.map(|(name, _)| name.clone()).collect();
@@ -187,6 +178,55 @@ impl Pending {
                 }
             }
         }
+    }
+}
+
+impl Part<'_> {
+    /// Of the group's edits before the last decision, those after the last one that leaves the adopted value.
+    fn left_over(&self, is_earlier: &dyn Fn(Index) -> bool, merges: &mut Merges) -> Vec<Index> {
+        // Most decisions leave nothing over, and showing that needs no list of the history.
+        if self.is_adopted_without(&[], is_earlier, merges) {
+            return Vec::new();
+        }
+
+        let mut earlier = self.record.scope.edits(&self.record.uid);
+        earlier.retain(|at| is_earlier(*at));
+        let mut counts = (1..earlier.len()).rev().take(EXAMINED_MAX - 1);
+        let reviewed =
+            counts.find(|count| self.is_adopted_without(&earlier[*count..], is_earlier, merges));
+        earlier.split_off(reviewed.unwrap_or_default())
+    }
+
+    /// Whether the earlier edits merge to the adopted value without the `last` ones.
+    fn is_adopted_without(
+        &self,
+        last: &[Index],
+        is_earlier: &dyn Fn(Index) -> bool,
+        merges: &mut Merges,
+    ) -> bool {
+        let PolicyRecord { scope, uid, .. } = self.record;
+        let is_old = |at: Index| is_earlier(at) && !last.contains(&at) && scope.counts(at);
+        let result =
+            merges.entry((group_of(self.key).to_owned(), last.len())).or_insert_with(|| {
+                let merged = event::unflatten(&scope.fields(uid, is_old).unwrap_or_default());
+                substance(&merged, Ignoring::ResponsesAndForm).unwrap_or_default()
+            });
+        if self.paths.iter().any(|path| result.get(path) != self.adopted.get(path)) {
+            return false;
+        }
+
+        // A concurrent edit can bring a removed amendment back.
+        let unseen_by = |new: &Index| scope.late_edits(uid, |at| !scope.precedes(at, *new));
+        if last.iter().flat_map(unseen_by).any(is_old) {
+            return false;
+        }
+
+        // A later choice can keep a losing value, whose authors must remain authors.
+        if !last.iter().any(|at| scope.is_choice(uid, *at)) {
+            return true;
+        }
+        let contested = history::contested_at(scope.log, scope.calendars, uid, is_old);
+        self.paths.iter().all(|path| !contested.contains(path))
     }
 }
 
@@ -228,19 +268,9 @@ fn fields_with_parts(working: &Flat) -> BTreeSet<String> {
     names.chain(carry::FIELDS).map(str::to_owned).collect()
 }
 
-fn writes(record: &PolicyRecord<'_>) -> Writes {
-    let mut groups = Writes::new();
-    for at in record.scope.edits(&record.uid) {
-        let fields = edit_of(record.scope.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
-        for key in fields.filter_map(|(path, _)| selection::key_of(&path)) {
-            let group = groups.entry(group_of(&key).to_owned()).or_default();
-            match group.last_mut() {
-                Some((last, keys)) if *last == at => keys.push(key),
-                _ => group.push((at, vec![key])),
-            }
-        }
-    }
-    groups
+/// The keys of the parts that an edit wrote.
+fn keys(edit: &Footprint) -> impl Iterator<Item = String> {
+    edit.paths().filter_map(selection::key_of)
 }
 
 /// An amendment's fields are merged together, because any edit of one undoes its removal.

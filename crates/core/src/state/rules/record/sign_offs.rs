@@ -6,11 +6,10 @@ use fasti_base::ids::{EntryHash, OfficeIdentity};
 use fasti_policy::duties::{Request, renews_request};
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::{Rejection, Verdict};
-use fasti_replication::statement::{Statement, is_sign_off};
+use fasti_replication::statement::Statement;
 
 use super::PolicyRecord;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::history;
 
 #[derive(Clone)]
 pub(crate) struct Signed {
@@ -76,14 +75,15 @@ pub(super) fn after_approval(record: &PolicyRecord<'_>) -> Vec<Signed> {
 
 /// The entries of sign-offs and their retractions, ancestors first.
 fn entries(scope: Scope<'_>, uid: &str) -> Vec<Index> {
-    let mut entries = history::entries(scope.calendars, uid);
+    let listing = scope.calendars.documents().listing(scope.log.graph(), uid);
+    let mut entries = listing.by_kind(scope.log.graph()).sign_offs.clone();
     entries.retain(|at| {
         let node = scope.log.graph().node(*at);
         let counts =
             matches!(node.verdict, Verdict::Accepted | Verdict::Rejected(Rejection::Removed));
-        is_sign_off(node.kind) && counts && (scope.includes)(*at)
+        counts && (scope.includes)(*at)
     });
-    entries.sort_by_key(|at| scope.rank(*at));
+    entries.sort_by_cached_key(|at| scope.rank(*at));
     entries
 }
 

@@ -144,7 +144,8 @@ fn status_edits(record: &PolicyRecord<'_>) -> Vec<StatusChange> {
     let scope = record.scope;
     let mut changes = Vec::new();
 
-    for entry in record.published_edits() {
+    let may_set_status = scope.prefilter(&record.uid, |edit| edit.writes("status"));
+    for entry in record.published_edits().into_iter().filter(|at| may_set_status(*at)) {
         // A publisher cannot reinstate a policy that an approver revoked.
         if withdrawals_in(&record.statements).any(|withdrawal| scope.precedes(withdrawal, entry)) {
             continue;
@@ -169,7 +170,7 @@ fn by_day(
     mut changes: Vec<StatusChange>,
     is_canceled_now: bool,
 ) -> BTreeMap<Date, bool> {
-    changes.sort_by_key(|change| record.scope.rank(change.entry));
+    changes.sort_by_cached_key(|change| record.scope.rank(change.entry));
     changes.dedup_by_key(|change| change.cancels);
 
     let mut days = BTreeMap::new();

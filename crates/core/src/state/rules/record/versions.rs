@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::Object;
 use fasti_events::event;
+use fasti_events::policy_terms::Policy;
 use fasti_events::status::Status;
 use fasti_policy::comparable;
 use fasti_policy::duties::{Request, renews_request};
@@ -218,8 +219,12 @@ impl<'r, 'a> History<'r, 'a> {
 
         // An HR system that publishes the same terms every night must not push the real versions out of the list.
         if scope.rules.has_adopted_facts {
-            let is_repeat =
-                |at: &mut Index| *at != self.edits[0] && history::only_sets_type(scope.log, *at);
+            let may_repeat = scope.prefilter(&self.record.uid, |edit| {
+                edit.paths().all(|path| path == Policy::KIND_PATH)
+            });
+            let is_repeat = |at: &mut Index| {
+                *at != self.edits[0] && may_repeat(*at) && history::only_sets_type(scope.log, *at)
+            };
             let repeats = Vec::from_iter(changes.extract_if(.., is_repeat));
             if !repeats.is_empty() {
                 sources = self.sources(&changes);

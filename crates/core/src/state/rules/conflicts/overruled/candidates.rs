@@ -7,7 +7,7 @@ use fasti_events::{overwrite, undecided};
 use fasti_replication::log::graph::Index;
 
 use super::is_users_value;
-use crate::state::calendars::documents::{edit_of, keeps_conflict};
+use crate::state::calendars::documents::keeps_conflict;
 use crate::state::rules::adoption::Scope;
 
 /// An edit that is worth examining.
@@ -19,21 +19,49 @@ pub(crate) struct Candidate {
     pub(crate) may_need_notice: bool,
 }
 
+/// The edits among which a reader needs the candidates.
+#[derive(Clone, Copy)]
+pub(crate) enum Purpose<'a> {
+    /// Those that may need a notice.
+    Notices,
+    /// Those on a page of history.
+    Page(&'a [Index]),
+}
+
+type User = (OfficeIdentity, Option<String>);
+
 /// An edit without its values.
 struct Outline {
     at: Index,
-    user: (OfficeIdentity, Option<String>),
+    user: User,
     paths: BTreeSet<String>,
     /// Whether it has a mark or a rival that leaves some conflict open.
     keeps_conflict: bool,
 }
 
 /// The candidates among a run of a policy's edits, which has ancestors first.
-pub(crate) fn candidates(scope: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Candidate> {
+pub(crate) fn candidates(
+    scope: Scope<'_>,
+    uid: &str,
+    edits: &[Index],
+    purpose: Purpose<'_>,
+) -> Vec<Candidate> {
     let outlines = outlines(scope, uid, edits);
+    let all_users = BTreeSet::from_iter(outlines.iter().map(|edit| &edit.user));
     let mut found = Vec::new();
     for (position, edit) in outlines.iter().enumerate() {
         let (earlier, later) = outlines.split_at(position);
+        let has_returned = |user: &User| {
+            later.iter().any(|new| new.user == *user && scope.precedes(edit.at, new.at))
+        };
+        let is_wanted = match purpose {
+            Purpose::Notices => !all_users.iter().copied().all(has_returned),
+            Purpose::Page(page) => page.contains(&edit.at),
+        };
+        if !is_wanted {
+            continue;
+        }
+
         let ancestors =
             Vec::from_iter(earlier.iter().filter(|old| scope.precedes(old.at, edit.at)));
 
@@ -48,9 +76,7 @@ pub(crate) fn candidates(scope: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Ca
             users.extend(rivals.into_iter().map(|rival| &rival.user));
         }
 
-        let may_need_notice = users.into_iter().any(|user| {
-            !later.iter().any(|new| new.user == *user && scope.precedes(edit.at, new.at))
-        });
+        let may_need_notice = !users.into_iter().all(has_returned);
         if may_end_conflict || may_need_notice {
             found.push(Candidate { edit: edit.at, may_end_conflict, may_need_notice });
         }
@@ -75,16 +101,16 @@ fn replaced<'a>(edit: &Outline, ancestors: &[&'a Outline]) -> Vec<&'a Outline> {
 }
 
 fn outlines(Scope { log, calendars, .. }: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Outline> {
-    let rules = calendars.documents().rules(log.graph());
+    let footprints = calendars.documents().footprints(log.graph(), uid);
     let outline = |&at: &Index| {
-        let edit = edit_of(log.graph(), at).filter(|edit| edit.uid == uid)?;
-        let paths = BTreeSet::from_iter(edit.fields.into_iter().map(|(path, _)| path));
+        let edit = footprints.of(at)?;
+        let paths = BTreeSet::from_iter(edit.paths().map(str::to_owned));
         let has_mark = paths.iter().any(|path| keeps_conflict(path));
         Some(Outline {
             at,
-            user: (log.origin_of(at), log.person_of(at)),
+            user: (log.origin_of(at), edit.person.clone()),
             paths,
-            keeps_conflict: has_mark || rules.authorship(at).has_rival,
+            keeps_conflict: has_mark || edit.has_rival,
         })
     };
     edits.iter().filter_map(outline).collect()

@@ -27,7 +27,7 @@ pub(crate) struct Quoted {
 
 impl Quoted {
     /// `cache_bytes` is the size of the content that is cached so far.
-    pub(super) fn new(entry: Index, content: &[u8], cache_bytes: &mut usize) -> Self {
+    pub(crate) fn new(entry: Index, content: &[u8], cache_bytes: &mut usize) -> Self {
         let size = content.len();
         let cached =
             (size <= CACHED_BYTES_MAX && *cache_bytes + size <= CACHE_BYTES_MAX).then(|| {
@@ -35,7 +35,8 @@ impl Quoted {
                 Arc::from(content)
             });
         // Searching is much faster than parsing.
-        let may_cancel = str::from_utf8(content).is_ok_and(|text| text.contains(Status::CANCELED));
+        let status = format!("\"{}\"", Status::CANCELED);
+        let may_cancel = str::from_utf8(content).is_ok_and(|text| text.contains(&status));
         Self { entry, digest: Sha256::digest(content).into(), size, may_cancel, cached }
     }
 
