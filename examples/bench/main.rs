@@ -9,6 +9,7 @@
 //! Figures depend on the machine, so each run measures the machine as well: what a sync of its disk and
 //! an HTTP request cost.
 
+mod age;
 mod amendments;
 mod browsers;
 mod caldav;
@@ -69,6 +70,9 @@ struct Args {
     /// Policies in the overview of amendments, and in the Automerge document
     #[arg(long, value_name = "N", default_value = "5000")]
     policies: usize,
+    /// Edits of the old policy in age
+    #[arg(long, value_name = "N", default_value = "3000")]
+    age: usize,
     /// Policies with a document of 2 MB
     #[arg(long, value_name = "N", default_value = "1000")]
     with_documents: usize,
@@ -145,6 +149,8 @@ enum What {
     Policies,
     /// The overview of 5,000 policies with 10 amendments each, beside 5,000 without
     Amendments,
+    /// CPU time and disk for a policy of 20 kB after 30 and 3,000 edits; with --beside, in alternating rounds
+    Age,
     /// Lists and reports of 2,000 policies and an agenda of 3,000 meetings; with --beside, in alternating requests
     Lists,
     /// Memory and propagation with 5,000 policies, with and without the Automerge document
@@ -188,6 +194,12 @@ fn compare(args: &Args) -> anyhow::Result<Value> {
         eprintln!("{}:", beside.display());
         versions.push(Fasti::new(beside));
         figures.push(measure(args, &versions[1])?);
+    }
+    if args.wants(What::Age) {
+        for (own, age) in figures.iter_mut().zip(age::measure(&versions, args.age).context("age")?)
+        {
+            own["age"] = age;
+        }
     }
     if args.wants(What::Lists) {
         figures[0]["lists"] = lists::measure(&versions[0], versions.get(1)).context("lists")?;
