@@ -7,6 +7,7 @@ Documented, in the reference or the models of the SDK:
 - Delta needs a window, which its links carry on, and takes no `$select`, `$expand` or `$filter`.
 - `cancelledOccurrences` (`OID.{master}.{day}`) needs `$select`; `exceptionOccurrences` needs `$select` and `$expand`,
   and has the fields selected for the master. Both come only with a GET of the master.
+- The US government clouds have neither (`v1.0-Fairfax.csdl` in microsoftgraph/msgraph-metadata).
 - `iCalUId` is read-only and differs for each occurrence. `transactionId` guards a retry, and can't be changed.
 - Times come in UTC and bodies as HTML, unless `Prefer` says otherwise. Whole days go from midnight to midnight.
 - `startDate` is the day of `start`. Fields that a pattern ignores are still checked, and answered with fillers.
@@ -20,6 +21,7 @@ Documented for Exchange or Outlook, and assumed for Graph:
 - An item lasts at most five years, here 1825 days (EWS reference, "ResponseCode": `ErrorCalendarDurationIsTooLong`).
 - A subject or location has at most 255 characters ("Limits for activation and JavaScript API for Outlook add-ins").
   Here longer ones are cut.
+- A list cuts an extended property at 255 characters (EWS reference, "FindItem operation").
 
 `microsoft_meetings.py` has the attendees' and rooms' copies.
 
@@ -120,6 +122,9 @@ class Microsoft(Service):
         request.query = {name.lower(): value for name, value in request.pairs}
         if without(request.query, parameters) or len(request.query) < len(request.pairs):
             raise Refusal(400, "ErrorInvalidUrlQuery", f"This takes only {', '.join(parameters)}, each once.")
+        shape = ",".join(request.query.get(name, "") for name in SHAPING)
+        if self.switches["government_cloud"] and (found := re.search("(exception|cancelled)Occurrences", shape)):
+            raise Refusal(400, "RequestBroker--ParseUri", f"There is no field {found[0]}.")
         view = View(request, of_events=bool(rest))
         named = [calendar.find(rest[1])] if len(rest) > 1 and rest[0].lower() == "events" else []
         body = method(request, view, calendar, *named)
@@ -209,6 +214,9 @@ class Microsoft(Service):
         skip = number(request.query.get("$skip", 0), least=0)
         end = skip + min(number(request.query.get("$top", view.page_size)), self.page_max, 1000)
         body = {"value": [view.show(event) for event in found[skip:end]]}
+        for item in body["value"]:
+            for extended in item.get(PROPERTIES, []):
+                extended["value"] = extended["value"][:255]
         if end < len(found):
             body["@odata.nextLink"] = self.link(request, request.query | {"$skip": end})
         return body

@@ -18,6 +18,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"stale_searches": true`: Graph's filtered lists are empty, as for clients that all search before any of them creates.
 - `"empty_pages": true`: Graph's filtered lists start with an empty page (learn.microsoft.com/graph/paging).
 - `"forget_transactions": true`: Graph ignores `transactionId`, as it does after a while.
+- `"government_cloud": true`: Graph has the schema of the US government clouds.
 - `"over_quota": true`: API requests meet the service's rate limit, until it is set to false.
 - `"ignore_if_match": true`: writes succeed whatever their `If-Match` says, until it is set to false.
 
@@ -98,7 +99,8 @@ class Service:
         self.racing: list[Request] = []
         self.delayed: list[Request] = []
         self.switches = dict.fromkeys(
-            ["over_quota", "ignore_if_match", "stale_searches", "empty_pages", "forget_transactions", "delay_writes"],
+            ["over_quota", "ignore_if_match", "stale_searches", "empty_pages", "forget_transactions", "delay_writes"]
+            + ["government_cloud"],
             False,
         )
         self.log = deque(maxlen=10_000)

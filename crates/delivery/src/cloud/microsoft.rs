@@ -5,7 +5,10 @@
 //! are also listed once a day. If the query repeats its pages, every poll of that day lists the IDs and ETags of all
 //! events instead.
 
+mod series;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -44,6 +47,8 @@ const MARK: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCopy
 const PARTIAL: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiPartial";
 const SEAL: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiSeal";
 const PROPERTIES: &str = "singleValueExtendedProperties";
+/// Exchange cuts a longer property in a list, but not when the item is read by its ID.
+const LISTED_PROPERTY_CHARS_MAX: usize = 255;
 /// Times come in UTC, as no zone is asked for.
 const PREFER: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"text\"";
 const PREFER_HTML: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"html\"";
@@ -65,6 +70,8 @@ pub(crate) struct Microsoft {
     last_list: Mutex<(String, BTreeMap<String, String>)>,
     /// For events whose own is not known.
     zone: Zone,
+    /// Whether this cloud has failed to name the changed occurrences of a series.
+    lacks_occurrence_lists: AtomicBool,
 }
 
 impl Service for Microsoft {
@@ -128,24 +135,19 @@ impl Service for Microsoft {
     }
 
     async fn get(&self, id: &str) -> Result<Result<Option<Stored>, EventError>, DeliveryError> {
-        let select = format!("{FIELDS},createdDateTime,exceptionOccurrences,cancelledOccurrences");
-        let expand = format!("exceptionOccurrences,{}", own_properties());
-        let url = self.api.url(&path_of(id), &[("$select", &select), ("$expand", &expand)]);
         // A meeting that its organizer has called off can't be made to take place.
-        let Some(found) = self.api.get(url).await?.filter(|it| it["isCancelled"] != true) else {
+        let Some(mut found) = self.read_event(id).await?.filter(|it| it["isCancelled"] != true)
+        else {
             return Ok(Ok(None));
         };
-        let mut stored = self.stored(&found);
+        self.complete_series(&mut found).await?;
+
+        let stored = self.stored(&found);
         if let Some(name) = unknown_zone(&found)
             && let Ok(Stored { event: Some(event), .. }) = &stored
             && !self.has_same_instances(id, &event.main).await?
         {
             return Ok(Err(EventError::UnknownZone(name.to_owned())));
-        }
-        if let Ok(stored) = &mut stored
-            && stored.owner.invitee().is_none()
-        {
-            self.read_occurrence_seals(stored).await?;
         }
         Ok(stored.map(Some))
     }
@@ -172,6 +174,7 @@ impl Service for Microsoft {
         series: &Stored,
         id: DateTime,
     ) -> Result<Option<Value>, DeliveryError> {
+        self.check_readable(series, id.date())?;
         if let Some(id) = series.exceptions.get(&id) {
             return self.api.get(self.api.url(&path_of(id), &[("$select", FIELDS)])).await;
         }
@@ -338,7 +341,13 @@ impl Microsoft {
         let mailbox =
             percent_decode_str(rest.split('/').next().unwrap_or(rest)).decode_utf8_lossy();
         let address = options.address.clone().unwrap_or_else(|| mailbox.to_lowercase());
-        Ok(Self { api, address, last_list: Mutex::default(), zone: options.zone() })
+        Ok(Self {
+            api,
+            address,
+            last_list: Mutex::default(),
+            zone: options.zone(),
+            lacks_occurrence_lists: AtomicBool::new(false),
+        })
     }
 
     fn meeting(&self, event: &Value) -> Option<Meeting> {
@@ -366,6 +375,7 @@ impl Microsoft {
             self.note(&mut changes, item)?;
             if item["type"] == "singleInstance"
                 && bytes < ANSWER_BYTES_MAX
+                && !may_have_cut_property(item)
                 && let Some(resource) = self.stored(item).ok().and_then(|stored| stored.resource())
             {
                 bytes += resource.text.len();
@@ -411,34 +421,6 @@ impl Microsoft {
         changes.token = Some(format!("{today}{LISTING}{hash}"));
         *last_list() = (hash, etags);
         Ok(changes)
-    }
-
-    /// A series comes without the extended properties of its exceptions, so this lists the instances around them.
-    async fn read_occurrence_seals(&self, stored: &mut Stored) -> Result<(), DeliveryError> {
-        let Some(event) = &stored.event else { return Ok(()) };
-        let exceptions: BTreeMap<String, Fields> = (stored.exceptions.iter())
-            .filter_map(|(start, id)| Some((id.clone(), event.occurrence(*start)?)))
-            .collect();
-        let mut days = Vec::from_iter(exceptions.values().map(|fields| fields.start.date()));
-        days.sort_unstable();
-        let (series, path) = (event.main.clone(), format!("{}/instances", path_of(&stored.id)));
-        // A list can span only a few years.
-        for year in days.chunk_by(|a, b| a.year() == b.year()) {
-            let length = (year[year.len() - 1] - year[0]).get_days();
-            let url = self.around(&path, year[0], (1, length + 2));
-            let take = |instance: &Value| {
-                let Some(expected) = exceptions.get(text(&instance["id"])) else { return Ok(()) };
-                // A later write's seal would make the version that was read look like a user's edit.
-                if self.item(instance, Some(&series))?.fields.as_ref() != Some(expected) {
-                    return Err(super::changed_there());
-                }
-                stored.note_seal(property(instance, SEAL));
-                Ok(())
-            };
-            let expand = escaped(&own_properties());
-            self.each(format!("{url}&$select={FIELDS}&$expand={expand}"), take).await?;
-        }
-        Ok(())
     }
 
     /// Whether the service expands a series to the times that it has in the assumed zone.
@@ -531,6 +513,9 @@ impl Microsoft {
             let item = self.item(one, Some(&series))?;
             stored.exceptions.insert(id, item.id.clone());
             stored.set(id, item);
+            if stored.owner.invitee().is_none() {
+                stored.note_seal(self::property(one, SEAL));
+            }
         }
         if let Some(event) = &mut stored.event {
             for one in list(&said["cancelledOccurrences"]) {
@@ -569,6 +554,12 @@ fn own_properties() -> String {
 fn property<'a>(event: &'a Value, id: &str) -> Option<&'a str> {
     let mut all = list(&event[PROPERTIES]).iter();
     all.find(|one| text(&one["id"]).eq_ignore_ascii_case(id))?["value"].as_str()
+}
+
+fn may_have_cut_property(listed: &Value) -> bool {
+    list(&listed[PROPERTIES])
+        .iter()
+        .any(|one| text(&one["value"]).len() >= LISTED_PROPERTY_CHARS_MAX)
 }
 
 fn add_properties(body: &mut Object, values: &[(&str, Option<&str>)]) {

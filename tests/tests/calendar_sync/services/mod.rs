@@ -5,6 +5,7 @@ pub(super) mod cloud;
 mod conditions;
 mod duplicates;
 mod late_writes;
+mod outlook_series;
 pub(super) mod quirks;
 mod servers;
 mod strict;
