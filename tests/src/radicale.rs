@@ -89,6 +89,11 @@ impl Radicale {
         format!("caldav://{NAME}:{password}@127.0.0.1:{}/{NAME}/office", self.port)
     }
 
+    /// The server's address, the user's name and the password, as an app asks for them.
+    pub fn account(&self) -> [String; 3] {
+        [format!("http://127.0.0.1:{}", self.port), NAME.into(), PASSWORD.into()]
+    }
+
     /// The calendar, as a person's calendar app has it.
     pub fn dav(&self) -> Dav {
         Dav::new(&format!("http://127.0.0.1:{}/{NAME}/office/", self.port), NAME, PASSWORD)

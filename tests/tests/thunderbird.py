@@ -71,6 +71,18 @@ const commands = {
     edited.calendar = item.calendar;
     await find("Calendar").modifyItem(edited, item);
   },
+  // Saving the description's editor, after replacing a part of its HTML.
+  async format(uid, from, to) {
+    const item = await read(uid);
+    const edited = item.clone();
+    edited.descriptionHTML = (item.descriptionHTML ?? "").replace(from, to);
+    await find("Calendar").modifyItem(edited, item);
+  },
+  // The description as the event's window shows it.
+  async html(uid) {
+    find("Calendar").refresh();
+    return (await read(uid)).descriptionHTML;
+  },
   // What a click on "Accept" does under an invitation that came by mail, and on "OK" under one that is off.
   async receive(text, person) {
     const invitation = Cc["@mozilla.org/calendar/itip-item;1"].createInstance(Ci.calIItipItem);

@@ -8,6 +8,8 @@ mod dialects;
 pub(crate) mod dropped;
 mod entries;
 mod families;
+#[doc(hidden)]
+pub mod formatted;
 mod groups;
 mod kept;
 mod lines;

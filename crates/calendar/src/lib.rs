@@ -30,6 +30,8 @@ mod agenda;
 mod diagnostics;
 mod duration;
 pub mod encoding;
+#[doc(hidden)]
+pub mod html;
 pub mod ical;
 pub mod merge;
 mod normalize;

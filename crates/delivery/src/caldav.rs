@@ -122,7 +122,7 @@ impl Remote for CalDav {
             let href = write.href.map_or_else(|| self.href(write.uid), str::to_owned);
             // An event has a mark of its own if it came from an exported copy.
             let (text, _) = CopyMark::split(write.text);
-            let mut body = write.mark.add_to(&text);
+            let mut body = write.mark.add_to(&text, write.may_fold_mark);
             let is_invitee = || self.owner_in(&text).is_some_and(|owner| owner.invitee().is_some());
             if write.is_mailed && self.scheduling() == Scheduling::Server && !is_invitee() {
                 let old = self.fetch_one(&href).await?.map(|old| old.identity).unwrap_or_default();

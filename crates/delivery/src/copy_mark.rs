@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use data_encoding::HEXLOWER;
 use fasti_core::OfficeId;
 use fasti_core::command::CopyField;
+use fasti_core::level::Level;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -16,6 +17,11 @@ const PARAMETER: &str = "X-PART=";
 const LEGACY_SEAL: &str = "X-SEAL=";
 /// For the same reason, the seal is cut into pieces. Each is a two-digit number followed by the piece's text.
 const SEAL_PIECE: &str = "X-S=";
+/// The seal in one piece, on the last line, which repeats the rest of the mark too. Thunderbird saves only one line for
+/// each property name.
+const WHOLE_SEAL: &str = "X-WHOLE=";
+/// From this level on, every office runs release 0.5 or later, which can remove a folded line.
+pub(crate) const FOLDING_LEVEL: Level = Level(4);
 /// The longest line that servers do not fold.
 const LINE_BYTES_MAX: usize = 74;
 /// The property's value on an item that is not a copy.
@@ -132,6 +138,7 @@ impl CopyMark {
     pub(crate) fn split(text: &str) -> (String, Self) {
         let (mut rest, mut mark) = (String::with_capacity(text.len()), Self::default());
         let mut pieces = BTreeMap::new();
+        let mut whole_seal = None;
         let mut lines = text.split_inclusive('\n').peekable();
         while let Some(line) = lines.next() {
             let Some(tail) =
@@ -153,18 +160,22 @@ impl CopyMark {
             if let Some(piece) = parameter(SEAL_PIECE) {
                 let numbered = piece.split_at_checked(2);
                 pieces.extend(numbered.map(|(number, text)| (number.to_owned(), text.to_owned())));
-            } else if let Some(seal) = parameter(LEGACY_SEAL) {
-                mark.legacy_seal = Some(seal);
-            } else {
-                mark.partial = parameter(PARAMETER);
             }
+            // An app may have gathered the parameters of all lines in one.
+            whole_seal = parameter(WHOLE_SEAL).or(whole_seal);
+            mark.legacy_seal = parameter(LEGACY_SEAL).or(mark.legacy_seal);
+            mark.partial = parameter(PARAMETER).or(mark.partial);
         }
-        mark.seal = (!pieces.is_empty()).then(|| pieces.into_values().collect());
+
+        // An app can drop pieces, and a server can cut a long parameter. The longer form is the intact one.
+        let joined_seal = (!pieces.is_empty()).then(|| pieces.into_values().collect());
+        mark.seal = whole_seal.into_iter().chain(joined_seal).max_by_key(String::len);
         (rest, mark)
     }
 
     /// Adds the mark to each component of an iCalendar text, and the seal to the first.
-    pub(crate) fn add_to(&self, text: &str) -> String {
+    /// `may_fold` says whether the network has reached [`FOLDING_LEVEL`].
+    pub(crate) fn add_to(&self, text: &str, may_fold: bool) -> String {
         let value = self.copy.as_deref().unwrap_or(ORIGINAL);
         let mut mark = match &self.partial {
             Some(partial) => format!("{PROPERTY};{PARAMETER}{partial}:{value}\r\n"),
@@ -174,6 +185,7 @@ impl CopyMark {
         let legacy = self.legacy_seal.iter();
         mark.extend(legacy.map(|seal| format!("{PROPERTY};{LEGACY_SEAL}{seal}:{value}\r\n")));
         let mut seal = Some(self.seal_lines(value));
+        let mut summary = if may_fold { self.summary_line(value) } else { None };
         let mut marked = String::with_capacity(text.len());
         for line in text.split_inclusive('\n') {
             marked.push_str(line);
@@ -181,9 +193,22 @@ impl CopyMark {
                 // Release 0.5 takes the partial fields from the last line that has no seal of its own format.
                 marked.extend(seal.take());
                 marked.push_str(&mark);
+                marked.extend(summary.take());
             }
         }
         marked
+    }
+
+    /// The whole mark in one folded line. Releases 0.5 and 0.6 read it as a repetition of the line before it.
+    fn summary_line(&self, value: &str) -> Option<String> {
+        let seal = self.seal.as_ref()?;
+        let mut line = PROPERTY.to_owned();
+        line.extend(self.partial.iter().map(|partial| format!(";{PARAMETER}{partial}")));
+        line.extend(self.legacy_seal.iter().map(|legacy| format!(";{LEGACY_SEAL}{legacy}")));
+        let line = format!("{line};{WHOLE_SEAL}{seal}:{value}");
+
+        let rows = line.as_bytes().chunks(LINE_BYTES_MAX).map(String::from_utf8_lossy);
+        Some(Vec::from_iter(rows).join("\r\n ") + "\r\n")
     }
 
     fn seal_lines(&self, value: &str) -> String {
@@ -202,4 +227,34 @@ fn room_digest(name: &str) -> String {
 
 fn hash(text: &str, digits: usize) -> String {
     HEXLOWER.encode(&Sha256::digest(text)[..digits / 2])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const EVENT: &str = "BEGIN:VEVENT\r\nUID:a\r\nEND:VEVENT\r\n";
+
+    fn mark() -> CopyMark {
+        let partial = Partial::default().with_room(Some("Hall"));
+        CopyMark {
+            seal: Some("0123456789".repeat(30)),
+            legacy_seal: Some("a".repeat(20)),
+            ..CopyMark::new("a", Some(OfficeId([7; 32])), Some(&partial))
+        }
+    }
+
+    #[test]
+    fn the_last_line_has_the_whole_mark() {
+        let marked = mark().add_to(EVENT, true);
+        let saved = format!("BEGIN:VEVENT\r\n{}", &marked[marked.rfind(PROPERTY).unwrap()..]);
+        assert_eq!(CopyMark::split(&saved), (EVENT.to_owned(), mark()));
+    }
+
+    #[test]
+    fn release_0_4_gets_no_line_that_a_server_would_fold() {
+        let marked = mark().add_to(EVENT, false);
+        assert!(marked.lines().all(|line| line.len() <= 75 && !line.starts_with(' ')), "{marked}");
+        assert_eq!(CopyMark::split(&marked).1, mark());
+    }
 }

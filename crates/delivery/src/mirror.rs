@@ -30,6 +30,7 @@ use fasti_core::domain::Status;
 use fasti_core::outbox::{
     self, Attempt, Delivery, DeliveryState, Direction, SplitReceipt, SubscriptionId, TargetKind,
 };
+use fasti_core::query::Reader;
 use fasti_core::scheduling::LocalFields;
 use fasti_core::{Disk, EntryHash};
 use serde::{Deserialize, Serialize};
@@ -42,7 +43,7 @@ use self::loops::{Loops, Subject};
 use self::partial::Outgoing;
 use self::seal::SeenSeal;
 use self::unconfirmed::{FailedWrite, Unconfirmed, Unwritten};
-use crate::copy_mark::{CopyMark, Partial};
+use crate::copy_mark::{CopyMark, FOLDING_LEVEL, Partial};
 use crate::envelope;
 use crate::error::{CalendarError, DeliveryError};
 use crate::import::Obstacle;
@@ -462,7 +463,10 @@ impl Mirror {
                 legacy_seal::new(attempt.subscription.id, before.as_ref(), text, planned.as_ref());
         }
         let (mark, is_mailed) = (&mark, attempt.delivery.is_mailed);
-        let write = Write { uid, text, href, etag, expected, mark, is_mailed, is_taken };
+        let may_fold_mark =
+            Reader::office(&*self.disk).level().is_ok_and(|level| level >= FOLDING_LEVEL);
+        let write =
+            Write { uid, text, href, etag, expected, mark, may_fold_mark, is_mailed, is_taken };
         let written = self.remote.write(write).await;
         if written.as_ref().is_err_and(unconfirmed::is_ambiguous) {
             let write = FailedWrite {

@@ -275,6 +275,8 @@ pub(crate) struct Write<'a> {
     /// The text and the owner that go with that ETag.
     pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
     pub(crate) mark: &'a CopyMark,
+    /// Whether every office can read a mark with a folded line.
+    pub(crate) may_fold_mark: bool,
     /// See [`Delivery::is_mailed`](fasti_core::outbox::Delivery::is_mailed).
     pub(crate) is_mailed: bool,
     /// Whether an href belongs to another of Fasti's events.

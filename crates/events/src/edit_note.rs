@@ -1,7 +1,7 @@
 //! The note that tells a calendar's user the outcome of an edit. Only that calendar shows it, and inputs remove it.
 
 use fasti_base::error::Object;
-use fasti_calendar::ical::KEPT;
+use fasti_calendar::ical::{KEPT, formatted};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -77,16 +77,18 @@ impl EditNote {
 
 /// Puts a note before the description, in place of any other. `text` completes the sentence "An edit in this calendar …".
 pub fn set_edit_note(event: &mut Object, text: &str) {
-    remove_from(event);
-    let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
+    remove_edit_notes(event);
     // A title in the note must not end its line, in text or in HTML.
     let line = text.replace(char::is_control, " ").replace('<', "‹");
-    let text = format!("{OPENING}{line}.\n\n{own}");
-    event.insert("description".into(), json!(text.trim_end()));
+    formatted::add_note(event, &format!("{OPENING}{line}."));
 }
 
-/// Removes notes from the descriptions of an event and its occurrences.
+/// Removes notes from the plain and formatted descriptions of an event and its occurrences.
 pub fn remove_edit_notes(event: &mut Object) {
+    formatted::remove_note(event, OPENING, remove_from_plain_texts);
+}
+
+fn remove_from_plain_texts(event: &mut Object) {
     if remove_from(event) && event["description"] == "" {
         event.shift_remove("description");
     }

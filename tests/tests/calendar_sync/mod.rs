@@ -22,6 +22,7 @@ macro_rules! for_both_services {
 
 mod caldav_meetings;
 mod echoes;
+mod formatting;
 mod homes;
 mod meeting_model;
 mod meeting_rooms;

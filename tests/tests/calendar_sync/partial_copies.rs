@@ -275,6 +275,7 @@ fn caldav_keeps_the_full_text(property: &'static str, chars: usize, options: &[&
     // An app drops the mark with its edit.
     boston.call(&["system", "pause", "Team"]).unwrap();
     let edit = |text: &str| {
+        let text = text.replace("\r\n ", "").replace("\n ", "");
         let lines = text.split_inclusive('\n');
         let kept =
             lines.filter(|line| !line.starts_with("X-FASTI-COPY") && !line.starts_with(property));

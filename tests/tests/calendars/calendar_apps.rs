@@ -2,6 +2,8 @@
 //! office's node; and a program that tries all that a CalDAV server should do.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod thunderbird_saves;
+
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
@@ -153,11 +155,19 @@ impl App {
 
     /// Thunderbird, which finds the calendars by the server and the person's name.
     fn thunderbird(root: &Path, node: &Node, name: &str) -> Self {
-        let home = root.join(name);
-        let password = password_of(node, name);
+        Self::thunderbird_at(
+            &root.join(name),
+            node.api().address().0,
+            name,
+            &password_of(node, name),
+        )
+    }
+
+    /// Thunderbird with any server that has a calendar named "Calendar".
+    fn thunderbird_at(home: &Path, server: &str, name: &str, password: &str) -> Self {
         let mut command = Command::new("python3");
         command.arg(script("thunderbird.py")).arg(home);
-        command.args([node.api().address().0, name, &password]);
+        command.args([server, name, password]);
         let mut app = Self::start(&mut command);
         let found = app.try_to(&["find"]).unwrap();
         assert!(found.lines().any(|it| it == "Calendar"), "{found}");

@@ -13,7 +13,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "calendar",
         &[
-            "object encoding three_way",
+            "object encoding html three_way",
             "patch recurrence",
             "zone",
             "duration normalize",

@@ -8,6 +8,7 @@ mod attendee;
 pub(crate) mod booked_room;
 mod calendar_name;
 mod change;
+mod descriptions;
 mod import;
 mod invited_rooms;
 mod layers;
@@ -306,6 +307,7 @@ fn edit_shared_layer(
         target.fields(),
         &mut resolved,
     )?;
+    descriptions::keep_in_step(target.fields(), &mut resolved)?;
     match resolved {
         Resolved::Current(mut edits) => {
             let mut requested = None;

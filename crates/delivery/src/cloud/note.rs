@@ -1,12 +1,11 @@
 //! Adds, changes or removes the note on an edit without touching the rest of a description.
 
+use fasti_calendar::html;
+
 use super::event::Fields;
-use super::teams;
 
 /// Begins a note, which ends with its line.
 const OPENING: &str = "[Fasti] An edit in this calendar ";
-/// The most brackets in an HTML body that are tried as the start of a note.
-const CANDIDATES_MAX: usize = 200;
 
 /// Two descriptions' notes, if nothing else differs. A missing note is empty.
 pub(super) struct NoteChange<'a> {
@@ -24,13 +23,15 @@ impl<'a> NoteChange<'a> {
     }
 
     /// The HTML with the new note as its first paragraph. `None` if its body or the old note cannot be found.
-    pub(super) fn apply(&self, html: &str) -> Option<String> {
-        let tag = html.to_ascii_lowercase().find("<body")?;
-        let (head, body) = html.split_at(tag + html[tag..].find('>')? + 1);
-        let body = if self.old.is_empty() { body.to_owned() } else { remove(body, self.old)? };
+    pub(super) fn apply(&self, document: &str) -> Option<String> {
+        html::body_start(document)?;
+        let document = match self.old {
+            "" => document.to_owned(),
+            note => html::without_note(document, note)?,
+        };
         Some(match self.new {
-            "" => format!("{head}{body}"),
-            note => format!("{head}<p>{}</p>{body}", teams::escaped(note)),
+            "" => document,
+            note => html::with_note(&document, note),
         })
     }
 }
@@ -63,46 +64,6 @@ fn own_text(text: &str) -> String {
 
 fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|line| !line.is_empty())
-}
-
-/// Removes a note, the line breaks after it, and its paragraph if that has nothing else.
-fn remove(html: &str, note: &str) -> Option<String> {
-    let mut candidates = html.match_indices('[').take(CANDIDATES_MAX);
-    let (before, (tags, mut after)) =
-        candidates.find_map(|(at, _)| Some((&html[..at], strip_text(&html[at..], note)?)))?;
-    while let Some(rest) = after.trim_start().strip_prefix("<br>") {
-        after = rest;
-    }
-    Some(match before.strip_suffix("<p>").zip(after.strip_prefix("</p>")) {
-        Some((before, after)) if tags.is_empty() => format!("{before}{after}"),
-        _ => format!("{before}{tags}{after}"),
-    })
-}
-
-/// If the HTML begins with this text: the tags within the text, and the HTML after it. Outlook may have wrapped lines,
-/// added tags, or replaced any character with an entity.
-fn strip_text<'a>(mut html: &'a str, text: &str) -> Option<(String, &'a str)> {
-    let mut tags = String::new();
-    for letter in text.chars().filter(|letter| !letter.is_whitespace()) {
-        loop {
-            html = html.trim_start();
-            if let Some(rest) = html.strip_prefix("&nbsp;") {
-                html = rest;
-            } else if html.starts_with('<') {
-                let (tag, rest) = html.split_at(html.find('>')? + 1);
-                tags.push_str(tag);
-                html = rest;
-            } else {
-                break;
-            }
-        }
-        html = if html.starts_with('&') {
-            html.split_once(';')?.1
-        } else {
-            html.strip_prefix(letter)?
-        };
-    }
-    Some((tags, html))
 }
 
 #[cfg(test)]

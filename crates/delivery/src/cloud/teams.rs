@@ -4,6 +4,8 @@
 
 use std::ops::Range;
 
+use fasti_calendar::html::escaped;
+
 use crate::error::EventError;
 
 /// The start of such a line, which has 80.
@@ -25,10 +27,6 @@ pub(super) fn with_instructions(text: &str, current_html: &str) -> Result<String
 }
 
 /// Text as the content of an HTML element.
-pub(super) fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
 /// The `div` elements that contain both lines.
 fn instructions(html: &str) -> Option<&str> {
     let rules = between_rules(html)?;

@@ -100,6 +100,7 @@ impl Check<'_> {
             etag,
             expected: None,
             mark: &CopyMark::default(),
+            may_fold_mark: false,
             is_mailed: false,
             is_taken: &|_| false,
         };

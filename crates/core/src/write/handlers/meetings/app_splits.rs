@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Condition, Object};
+use fasti_calendar::ical::formatted;
 use fasti_events::event;
 use fasti_events::meeting::Meeting;
 use fasti_events::parsed::Event;
@@ -125,11 +126,10 @@ fn mark_double(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), 
     let event = tx.event(next)?.event.into_object();
     let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
     if !own.contains(DOUBLE) {
-        let patch = Object::from_iter([(
-            "description".into(),
-            json!(format!("{DOUBLE}\n\n{own}").trim_end()),
-        )]);
-        events::write(tx, next, Change::Patch(patch), &Condition::Always)?;
+        let mut noted = event.clone();
+        formatted::add_note(&mut noted, DOUBLE);
+        let edits = event::replace(&event::flatten(&event)?, &event::flatten(&noted)?);
+        events::write(tx, next, Change::Fields(edits), &Condition::Always)?;
     }
     tx.refresh_bookings();
     let booked = Vec::from_iter(tx.calendars().bookings().of_event(next));

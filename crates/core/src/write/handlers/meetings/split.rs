@@ -59,7 +59,8 @@ pub(crate) fn split(
     series_edit::follow_move(&fields, &mut edits);
     responses::reset(&fields, &mut edits, editor.as_ref(), true);
     let fields = event::edited(fields, &edits);
-    let following = check_new(tx, &new_uid, &fields)?;
+    let mut following = check_new(tx, &new_uid, &fields)?;
+    ical::formatted::drop_outdated_twins(&original, &mut following);
     check_holds(tx, &uid, Event::new(following.clone()).calendar())?;
     let rooms = claims_from(tx, &uid, &first_id)?;
     if !rooms.is_empty() && privacy::effective(tx.calendars(), &new_uid, &fields) == Privacy::Secret

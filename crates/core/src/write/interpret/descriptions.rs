@@ -1,0 +1,34 @@
+//! Completes an edit that rewords only one form of a description, so that all apps show the same text.
+
+use fasti_base::error::CommandError;
+use fasti_calendar::ical::formatted;
+use fasti_events::event::{self, Flat};
+use fasti_events::policy_terms::Policy;
+
+use super::target::Resolved;
+
+pub(super) fn keep_in_step(fields: &Flat, resolved: &mut Resolved) -> Result<(), CommandError> {
+    let saw_current_version = matches!(resolved, Resolved::Current(_));
+    let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = resolved else {
+        return Ok(());
+    };
+    // Apps never get a policy's preserved lines.
+    let is_policy = fields.contains_key(Policy::KIND_PATH);
+    if is_policy || !fields.keys().any(|path| formatted::may_hold_twin(path)) {
+        return Ok(());
+    }
+
+    let before = event::unflatten(fields);
+    let requested = event::unflatten(&event::edited(fields.clone(), edits));
+    let mut completed = requested.clone();
+    // A twin from an earlier version has other words even if its author only made one of them bold.
+    if saw_current_version {
+        formatted::replace_outdated_texts(&before, &mut completed);
+    }
+    formatted::drop_outdated_twins(&before, &mut completed);
+
+    if completed != requested {
+        edits.extend(event::replace(&event::flatten(&requested)?, &event::flatten(&completed)?));
+    }
+    Ok(())
+}
