@@ -126,6 +126,14 @@ fn policies_show_their_stage_and_standing() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_room_is_booked_for_its_own_day() {
+    let in_brisbane = fasti_with_faults().with_env("FASTI_TIME_ZONE", "Australia/Brisbane");
+    let cluster = Cluster::of(&in_brisbane, &["Brisbane"]).unwrap();
+    run_against(&mut fast_tests("room-days"), &cluster.nodes);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn an_integration_lists_its_attempts() {
     tell("chromium", "attempts", &["Core"]);
 }

@@ -171,6 +171,22 @@ pub(crate) fn audit_log(failures: &AuditFailures) -> Check {
     }
 }
 
+pub(crate) fn booking_zones(shifted: &[String]) -> Check {
+    const ID: &str = "booking_zones";
+    if shifted.is_empty() {
+        return Check::ok(
+            ID,
+            "Every future all-day or floating booking is in its room's time zone.",
+        );
+    }
+    Check::warning(
+        ID,
+        format!("These bookings may miss their room's day: {}.", list(shifted)),
+        "Check the zones in `fasti resource list`; an office sets its own with `fasti run --time-zone`. Then, at the office that \
+         booked, run `fasti booking add ROOM --event UID --time-zone ZONE`.",
+    )
+}
+
 fn required_approval(status: &NodeSummary, is_required: bool) -> Check {
     const ID: &str = "required_approval";
     match (is_required, status.members.len()) {

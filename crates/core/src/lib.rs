@@ -62,6 +62,7 @@ pub use write::handlers::network::found::{check_name, found, found_at_level};
 /// Internal: outside the compatibility promise.
 pub mod internal {
     pub use crate::machine::step::Output;
+    pub use crate::model::bookings::{ResourceZones, ShiftedBookings};
     pub use crate::model::command::call::{Call, Response};
     pub use crate::model::{ApproveSide, ApprovedSide};
     pub use crate::model::{

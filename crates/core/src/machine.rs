@@ -12,6 +12,7 @@ mod following;
 pub(crate) mod idempotency;
 mod introductions;
 mod loops;
+mod office_zones;
 mod publishing;
 mod receipt_queue;
 mod recovery;
@@ -44,6 +45,7 @@ pub use self::config::Config;
 use self::directory::DirectorySync;
 use self::dispatch::Dispatcher;
 use self::loops::Loops;
+use self::office_zones::OfficeZones;
 use self::receipt_queue::ReceiptQueue;
 use self::recovery::Recovery;
 use self::revocations::RevocationLog;
@@ -114,6 +116,7 @@ pub struct Core {
     ack_keeper: AckKeeper,
     audit: AuditQueue,
     directory: DirectorySync,
+    zones: OfficeZones,
     /// Writes that wait for the gate to open.
     parked: Vec<(RequestId, Call)>,
     responses: Vec<(RequestId, Response)>,
@@ -160,6 +163,7 @@ impl Core {
         }
         log.set_rebuilding(Recovery::is_rebuilding(&pages));
 
+        let zones = OfficeZones::new(&version);
         let mut gossip = Gossip::new(log.office(), rng.next(), version, now);
         gossip.contacts = Contacts::load(&pages);
         for notice in pages.collect(Table::Notices, &[], |_, row| SignedNotice::decode(row).ok()) {
@@ -176,6 +180,7 @@ impl Core {
             receipts: ReceiptQueue::open(&pages, outbox_seed.rotate_left(16), now.monotonic),
             audit: AuditQueue::open(&pages),
             directory: DirectorySync::default(),
+            zones,
             ack_keeper: AckKeeper::open(log.graph(), &pages),
             log,
             calendars,
@@ -193,6 +198,7 @@ impl Core {
             keys_expire: now.monotonic.after(idempotency::EXPIRE_EVERY),
             rng,
         };
+        core.zones.update(&core.log, &core.gossip, core.calendars.directory_mut());
         core.read_revocations(now);
         let failure = core.all_pages().find_map(Pages::failed);
         failure.map_or(Ok(core), |error| Err(error.into()))
@@ -437,6 +443,7 @@ impl Core {
     /// Runs the work that any input may have made due: timers, parked writes, merges and the node's own entries.
     fn run_due_work(&mut self, now: Now) {
         self.gossip.tick(&mut self.log, now);
+        self.zones.update(&self.log, &self.gossip, self.calendars.directory_mut());
         self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
         self.collect_alarms();
 

@@ -6,7 +6,7 @@
 mod request;
 
 pub(crate) mod access;
-mod bookings;
+pub(crate) mod bookings;
 mod caldav;
 mod cards;
 mod collisions;

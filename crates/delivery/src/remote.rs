@@ -311,7 +311,7 @@ pub(crate) struct Options {
     /// Where Microsoft's or Google's interface is, if not where it is for most.
     pub(crate) api: Option<String>,
     pub(crate) oauth: Option<Credentials>,
-    zone: Option<String>,
+    pub(crate) zone: Option<String>,
     #[serde(skip)]
     pub(crate) direction: Direction,
     /// The mail address of the calendar's owner, in lowercase.

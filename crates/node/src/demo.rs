@@ -31,7 +31,9 @@ pub(crate) const AS_FASTI: &str = "FASTI_IN_DEMO";
 pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     let mut show = Show::new(json);
     let names = names(args.offices);
-    let fasti = Fasti::myself(AS_FASTI)?.with_env("FASTI_FAULTS", "1");
+    let (zone, _) = week::local_day();
+    let fasti =
+        Fasti::myself(AS_FASTI)?.with_env("FASTI_FAULTS", "1").with_env("FASTI_TIME_ZONE", &zone);
 
     let mut cluster = acts::start(&mut show, &fasti, &names)?;
     let mut systems = Systems::start(&show, &cluster)?;

@@ -84,6 +84,23 @@ impl Presence {
         format!("{}{CLOCKS_TAG}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
     }
 
+    /// Adds the office's IANA time zone to a program version, before its other tags.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn tag_zone(version: &str, zone: &str) -> String {
+        let (program, tags) = version.split_at(version.find('+').unwrap_or(version.len()));
+        // The sign in a name such as `Etc/GMT+5` would begin another tag.
+        format!("{program}{ZONE_TAG}{}{tags}", zone.replace('+', "%2B"))
+    }
+
+    /// The zone in the result of [`Self::tag_zone`]. Releases up to 0.6 announce none.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn zone_in(version: &str) -> Option<String> {
+        let (_, rest) = version.split_once(ZONE_TAG)?;
+        Some(rest.split('+').next()?.replace("%2B", "+"))
+    }
+
     /// Whether the node reads reports on its clock.
     pub(crate) fn supports_clocks(&self) -> bool {
         self.version.split('+').any(|tag| tag == &CLOCKS_TAG[1..])
@@ -100,6 +117,7 @@ impl Presence {
     pub fn program_version(&self) -> &str {
         let version = Level::untag(&self.version).0;
         let version = version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version);
+        let version = version.split_once(ZONE_TAG).map_or(version, |(version, _)| version);
         version.trim_end_matches(SELECTIONS_TAG).trim_end_matches(CLOCKS_TAG)
     }
 
@@ -110,6 +128,7 @@ impl Presence {
 }
 
 const TZDB_TAG: &str = "+tzdb.";
+const ZONE_TAG: &str = "+zone.";
 const CLOCKS_TAG: &str = "+clocks";
 
 /// The tag of [`Presence::supports_selections`].

@@ -35,6 +35,7 @@ mod partial_copies;
 mod policy_meetings;
 mod published;
 mod reading_office;
+mod room_zones;
 mod rooms;
 mod services;
 mod shared_meeting;

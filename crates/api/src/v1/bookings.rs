@@ -5,6 +5,7 @@ use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
     Free, FreeView, NewResource, Object, Once, Outcome, OwnKeys, ResourceEdit, ResourceView,
 };
+use fasti_core::internal::ResourceZones;
 use fasti_core::query::{ListBookings, Page};
 use fasti_core::resource::{BUFFER_MAX, CAPACITY_MAX, Description, ResourceKind, Terms};
 use fasti_core::{OfficeId, ResourceId};
@@ -119,7 +120,8 @@ pub(crate) struct BookBody {
     /// An event to write before booking.
     #[schemars(with = "Option<EventText>")]
     event: Option<Object>,
-    /// The time zone for an event without one. The default is UTC.
+    /// The time zone for an all-day or floating event. The default is that of the event's first booking, or else the
+    /// resource's `time_zone`, or else UTC.
     zone: Option<String>,
 }
 
@@ -155,6 +157,10 @@ pub(crate) struct Resource {
     resource: ResourceView,
     /// Whether this office owns it.
     local: bool,
+    /// The IANA time zone of its office, in which all-day and floating events book it. Absent if the office has announced none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    time_zone: Option<String>,
     /// Its free times, if a range was requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<FreeView>")]
@@ -193,7 +199,7 @@ pub(crate) struct BookingPage {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct BookingList {
     bookings: Vec<BookingView>,
-    /// The event's collisions, and warnings about its calendar's name. Absent if there are none.
+    /// The event's collisions, and warnings about its calendar's name and its time zone. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     /// Whether nothing was changed. Then the IDs of new bookings mean nothing.
@@ -216,6 +222,7 @@ pub(crate) async fn resources(
         }
         _ => return Err(Problem::malformed("from and to must be used together")),
     };
+    let mut zones = app.handle.ask(ResourceZones {}).await?;
     let mut resources = Vec::new();
     let (page, next) = paging.page(crate::resources::all(&app.handle).await?, Listed::key)?;
     for Listed { view: resource, is_local } in page {
@@ -226,7 +233,8 @@ pub(crate) async fn resources(
                 Some(app.handle.ask(Free { resource, from, to }).await?.1)
             }
         };
-        resources.push(Resource { resource, local: is_local, free });
+        let time_zone = zones.remove(&resource.id);
+        resources.push(Resource { resource, local: is_local, time_zone, free });
     }
     Ok(Json(ResourceList { resources, next }))
 }
@@ -247,13 +255,8 @@ pub(crate) async fn add(
         description: Description { name: wanted.name, kind, terms },
         owner: owner(wanted.owner)?,
     };
-    let own = app.handle.ask(OwnKeys).await?;
     let resource = app.handle.ask(Once { key, request: new }).await?;
-    Ok(Created(Json(Resource {
-        local: own.contains(&resource.owner.office),
-        resource,
-        free: None,
-    })))
+    Ok(Created(Json(described(&app, resource).await?)))
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editResource", "Edit or transfer a resource")
@@ -276,9 +279,14 @@ pub(crate) async fn edit(
         after: wanted.after_s,
         owner: owner(wanted.owner)?,
     };
-    let own = app.handle.ask(OwnKeys).await?;
     let resource = app.handle.ask(EditResource { resource, edit }).await?;
-    Ok(Json(Resource { local: own.contains(&resource.owner.office), resource, free: None }))
+    Ok(Json(described(&app, resource).await?))
+}
+
+async fn described(app: &AppState, resource: ResourceView) -> Result<Resource, Problem> {
+    let local = app.handle.ask(OwnKeys).await?.contains(&resource.owner.office);
+    let time_zone = app.handle.ask(ResourceZones {}).await?.remove(&resource.id);
+    Ok(Resource { resource, local, time_zone, free: None })
 }
 
 /// A moment: seconds since 1970.

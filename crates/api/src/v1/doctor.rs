@@ -6,9 +6,10 @@ use std::time::Duration;
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    DescribeNode, ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings,
+    DescribeNode, ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings, Resources,
     SubscriptionView, Subscriptions, SyncLoops,
 };
+use fasti_core::internal::ShiftedBookings;
 use fasti_core::outbox::{AttemptStatus, Target};
 use fasti_core::query::Viewer;
 use jiff::Timestamp;
@@ -116,6 +117,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         now: Timestamp::now().as_millisecond(),
     };
     let mut checks = doctor::run(&facts);
+    checks.push(doctor::booking_zones(&shifted_bookings(app).await));
     checks.push(crate::token_expiry::check(&app.node).await);
     checks.extend(super::documents::status::check(app).await);
     checks.extend(super::automerge::health::check(app));
@@ -124,6 +126,17 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
     checks.extend(super::revocations::check(app).await);
     checks.extend(super::users::check_ambiguous(app).await);
     checks
+}
+
+/// Asks for one resource at a time, so that writes can run in between.
+async fn shifted_bookings(app: &AppState) -> Vec<String> {
+    let mut shifted = Vec::new();
+    for resource in app.handle.ask(Resources).await.unwrap_or_default() {
+        shifted.extend(
+            app.handle.ask(ShiftedBookings { resource: resource.id }).await.unwrap_or_default(),
+        );
+    }
+    shifted
 }
 
 async fn unmatched_names(

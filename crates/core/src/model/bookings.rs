@@ -38,6 +38,14 @@ requests! {
         /// The UID of the policy's event.
         uid: String,
     } for Anyone, query = true;
+    /// The IANA time zone of each resource whose office has announced one.
+    ResourceZones {} for Anyone, query = true;
+    /// Describes the future all-day and floating bookings of a resource that may miss its day. Only for the resource's
+    /// owner and the booking office.
+    ShiftedBookings {
+        /// The resource.
+        resource: ResourceId,
+    } for Anyone, query = true;
     /// When a resource is free.
     Free {
         /// Its name or id.
@@ -88,7 +96,7 @@ pub struct BookRequest {
     pub event: Option<Object>,
     /// The times to book. If empty, the booking uses the event's times and follows later changes to them.
     pub slots: Vec<Slot>,
-    /// The IANA time zone for an event without one, by default UTC. Ignored with `slots`.
+    /// The IANA time zone for an event without one, by default that of the resource's office. Ignored with `slots`.
     pub zone: Option<String>,
 }
 

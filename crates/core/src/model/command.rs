@@ -37,6 +37,7 @@ pub use self::slices::{
 pub use crate::model::SaveTestResult;
 use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
 pub use crate::model::bookings::RoomClashes;
+use crate::model::bookings::{ResourceZones, ShiftedBookings};
 pub use crate::model::cards::{
     CardChoice, CardConflict, CardDays, CardTime, ConflictCard, ConflictCards,
 };
@@ -257,6 +258,10 @@ commands! {
     Free((ResourceId, Vec<FreeView>)) for Free;
     /// One for each room.
     RoomClashes(Vec<String>) for RoomClashes;
+    /// IANA names.
+    ResourceZones(std::collections::BTreeMap<ResourceId, String>) for ResourceZones;
+    /// One for each event.
+    ShiftedBookings(Vec<String>) for ShiftedBookings;
     /// By event and occurrence.
     Collisions(Vec<Collision>) for Collisions(CollisionQuery);
     /// One for each room and policy.

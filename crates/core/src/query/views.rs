@@ -12,6 +12,7 @@ pub(crate) mod offices;
 pub(crate) mod overruled;
 pub(crate) mod policies;
 pub(crate) mod reasons;
+pub(crate) mod room_zones;
 pub(crate) mod systems;
 pub(crate) mod terms;
 

@@ -21,6 +21,7 @@ pub(crate) mod policies;
 pub(crate) mod privacy;
 pub(crate) mod record;
 pub(crate) mod room_status;
+pub(crate) mod room_zones;
 pub(crate) mod side_approval;
 pub(crate) mod staff;
 pub(crate) mod succession;

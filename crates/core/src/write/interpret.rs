@@ -6,6 +6,7 @@
 
 mod attendee;
 pub(crate) mod booked_room;
+mod booking_zone;
 mod calendar_name;
 mod change;
 mod descriptions;
@@ -290,6 +291,8 @@ fn edit_shared_layer(
 ) -> Result<Interpretation, CommandError> {
     let is_from_file = matches!(change, Change::ReplaceFromFile(_));
     let is_from_api = matches!(change, Change::Replace(_) | Change::Patch(_));
+    // Other changes restore or choose stored values, which must stay exactly as they were.
+    let may_book = is_from_api || is_from_file || writer.is_from_app || writer.import.is_some();
     let naming = Naming::of(&change);
     let terms = match &change {
         Change::Replace(event) | Change::Patch(event) => event.get(Policy::FIELD),
@@ -308,6 +311,11 @@ fn edit_shared_layer(
         &mut resolved,
     )?;
     descriptions::keep_in_step(target.fields(), &mut resolved)?;
+    let zone_warning = if may_book {
+        booking_zone::record(calendars, &target, &mut resolved, writer.is_from_app, time)
+    } else {
+        None
+    };
     match resolved {
         Resolved::Current(mut edits) => {
             let mut requested = None;
@@ -325,6 +333,7 @@ fn edit_shared_layer(
                     let effect = &mut edit.0.effect;
                     (effect.outcomes, effect.merges) = (outcomes, merges);
                     effect.warnings.extend(name_warning);
+                    effect.warnings.extend(zone_warning);
                     effect.warnings.extend(office_warnings.unwrap_or_default());
                     if let Some(requested) = requested {
                         others::report(&requested, effect)?;

@@ -342,7 +342,7 @@ impl Importer {
         shorten::remove_period_note(&mut event);
         remove_edit_notes(&mut event);
         if self.subscription.filter.room.is_some() {
-            room::read(&mut event, &self.mirror.options.zone());
+            room::read(&mut event, self.mirror.options.zone.as_deref());
         }
         Ok(event)
     }

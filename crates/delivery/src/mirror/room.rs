@@ -32,13 +32,15 @@ pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
     event.insert("title".into(), json!(marked.trim_end()));
 }
 
-/// An event of a room's calendar as it is meant: booked on the office's clock if it has none.
-pub(super) fn read(event: &mut Object, zone: &Zone) {
+/// An event of a room's calendar as it is meant. `zone` is the subscription's option, which overrides the room's zone.
+pub(super) fn read(event: &mut Object, zone: Option<&str>) {
     // All offices see when a room is booked.
     if Privacy::of(event) == Privacy::Secret {
         event.insert("privacy".into(), json!(Privacy::Private.as_str()));
     }
-    if Schedule::of(event).is_floating() {
-        event.insert(ZONE.into(), json!(zone.name()));
+    if Schedule::of(event).is_floating()
+        && let Some(zone) = zone
+    {
+        event.insert(ZONE.into(), json!(zone));
     }
 }

@@ -517,7 +517,8 @@ pub struct BookArgs {
     /// The new event's title
     #[arg(long, required_unless_present = "event", conflicts_with = "event")]
     pub title: Option<String>,
-    /// The time zone of --start, such as America/Denver [default: the system time zone]
+    /// The time zone of --start, or of an all-day or floating event [default: the system time zone for a --start with a
+    /// time, and otherwise that of the resource's office]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }

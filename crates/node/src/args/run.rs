@@ -13,7 +13,7 @@ use fasti_runtime::embed::PeerAddress;
 use tracing_subscriber::filter::Targets;
 
 use super::proxy::ProxyArgs;
-use super::times::{Duration, some_time};
+use super::times::{Duration, Zone, some_time};
 
 /// `fasti run`
 ///
@@ -75,6 +75,10 @@ pub struct RunArgs {
     /// Do not keep the policy calendar as an Automerge document, and delete the stored one
     #[arg(long, env = "FASTI_NO_AUTOMERGE", value_parser = BoolishValueParser::new())]
     pub no_automerge: bool,
+    /// The office's time zone, such as America/Denver. All-day and floating events book the office's rooms in it
+    /// [default: the system time zone]
+    #[arg(long, env = "FASTI_TIME_ZONE", value_name = "ZONE")]
+    pub time_zone: Option<Zone>,
     /// Refuse deliveries to loopback and private network addresses
     #[arg(long, env = "FASTI_PUBLIC_TARGETS_ONLY", value_parser = BoolishValueParser::new())]
     pub public_targets_only: bool,

@@ -28,6 +28,7 @@ pub(crate) mod repair;
 pub(crate) mod report;
 pub(crate) mod resource;
 pub(crate) mod restore;
+mod room_zone;
 pub(crate) mod sign_off;
 mod skips;
 pub(crate) mod status;

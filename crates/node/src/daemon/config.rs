@@ -33,7 +33,7 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
     http.behind_proxy = args.http_behind_proxy;
     http.sign_on = sign_on(&args.sign_on, &proxy)?;
     http.staff_groups = args.sign_on.staff_groups.0;
-    http.time_zone = Zone::or_here(None).as_str().to_owned();
+    http.time_zone = Zone::or_here(args.time_zone.as_ref()).as_str().to_owned();
 
     let mut config = Config::new(dir);
     config.listen = args.listen;
@@ -42,6 +42,7 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
     config.proxy = proxy;
     config.mdns = !args.no_mdns;
     config.http = Some(http);
+    config.time_zone = args.time_zone.map(|zone| zone.as_str().to_owned());
     config.automerge = !args.no_automerge;
     config.backups = args.backup_dir.map(|dir| BackupConfig {
         dir,

@@ -6,8 +6,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fasti_api::SignOn;
+use fasti_calendar::Zone;
 use fasti_net::Multiaddr;
 use fasti_proxy::Proxy;
+use jiff::tz::TimeZone;
 
 /// The port for other offices.
 const PEER_PORT: u16 = 8378;
@@ -39,6 +41,9 @@ pub struct Config {
     pub mdns: bool,
     /// The HTTP API, web UI and CalDAV server. The `fasti` command needs it to reach the node.
     pub http: Option<HttpConfig>,
+    /// The office's IANA time zone, in which all-day and floating events book its rooms. The default is
+    /// [`HttpConfig::time_zone`] unless that is UTC, and otherwise the system's zone.
+    pub time_zone: Option<String>,
     /// Whether to keep the policy calendar as an Automerge document. If not, a stored one is deleted.
     pub automerge: bool,
     /// Scheduled backups.
@@ -64,6 +69,7 @@ impl Config {
             proxy: Proxy::default(),
             mdns: true,
             http: None,
+            time_zone: None,
             automerge: true,
             backups: None,
             public_targets_only: false,
@@ -76,6 +82,16 @@ impl Config {
     /// Settings for tests and examples: a free port on 127.0.0.1, without mDNS.
     pub fn loopback(dir: impl Into<PathBuf>) -> Self {
         Self { listen: vec![tcp(Ipv4Addr::LOCALHOST, 0)], mdns: false, ..Self::new(dir) }
+    }
+
+    /// The zone to announce. `None` if none is set and the system's has no IANA name.
+    pub(super) fn office_zone(&self) -> Option<String> {
+        let of_server =
+            self.http.as_ref().map(|http| http.time_zone.as_str()).filter(|name| *name != "UTC");
+        let system = TimeZone::system();
+        let mut names =
+            [self.time_zone.as_deref(), of_server, system.iana_name()].into_iter().flatten();
+        names.find(|name| Zone::iana(name).is_some()).map(str::to_owned)
     }
 }
 

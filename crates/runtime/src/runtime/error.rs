@@ -52,6 +52,9 @@ pub enum StartError {
     /// `node.json` cannot be written to this directory.
     #[error("cannot write node.json to {}", .0.display())]
     NodeFile(PathBuf, #[source] io::Error),
+    /// The office's time zone is not in the IANA database.
+    #[error("{0:?} is not an IANA time zone such as America/Denver")]
+    UnknownTimeZone(String),
     /// The operating system did not provide a thread, a file descriptor or random bytes.
     #[error("cannot get system resources for the node")]
     System(#[source] io::Error),

@@ -133,7 +133,12 @@ async fn start(
     folder::require_node(&config.dir)?;
     // With the lock, a second node in this directory is told so, and not that its ports are in use.
     let certificate = Store::while_locked(&config.dir, || preflight::check(&config))??;
-    let opened = open::open(&config.dir, config.cache_bytes)?;
+    if let Some(name) = config.time_zone.take_if(|name| fasti_calendar::Zone::iana(name).is_none())
+    {
+        return Err(StartError::UnknownTimeZone(name));
+    }
+    config.time_zone = config.office_zone();
+    let opened = open::open(&config.dir, config.cache_bytes, config.time_zone.as_deref())?;
     let http = config.http.take().map(|http| HttpServer::bind(http, certificate, &config.dir));
     let mut http = http.transpose()?;
     let mut parts = Parts::start(&config, &options, opened, readers).await?;
@@ -218,6 +223,7 @@ impl Parts {
             proxy: config.proxy.clone(),
         };
         runtime.spawn(search.run());
+        let zone = config.time_zone.clone();
         let reopened = Arc::clone(&store);
         let io = Io {
             clock,
@@ -233,7 +239,7 @@ impl Parts {
             handle: handle.clone(),
             reopen: Box::new(move |now| {
                 reopened.reopen()?;
-                Ok(open::core(&reopened, &signer, now)?)
+                Ok(open::core(&reopened, &signer, zone.as_deref(), now)?)
             }),
         };
         let engine_finished = spawn_engine(Engine::new(io, core))?;

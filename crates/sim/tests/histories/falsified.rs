@@ -24,6 +24,24 @@ const BOB: Actor = Actor(Core, User::Bob);
 type Falsification = fn(&mut Upload, &mut Answered);
 
 #[test]
+fn a_booking_of_another_zones_day_is_found() {
+    let mut world = World::new();
+    world.add_room(Core);
+    let day = FIRST_DAY.last_of_month();
+    let event =
+        json!({ "start": format!("{day}T00:00:00"), "duration": "P1D", "showWithoutTime": true });
+    assert_finds(rooms::WRONG_DAY, [None, Some("UTC")], |zone, findings| {
+        world.expect(
+            BOB,
+            "POST /v1/bookings",
+            &json!({ "resource": ROOM, "uid": "course", "event": event, "zone": zone }),
+        );
+        world.settle();
+        rooms::check_day(&mut world, ROOM, Core.zone(), day, findings);
+    });
+}
+
+#[test]
 fn false_answers_are_found() {
     let (mut world, mut client) = start();
     publish(&mut world, &json!({ "limit": 2 }));

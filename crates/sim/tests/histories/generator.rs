@@ -150,6 +150,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.move_to_text_urls();
         generator.maybe_settle_rivals(seed);
         generator.steps.push(Step::RestoreReceivers);
+        generator.book_whole_days(seed);
     }
     generator.steps
 }

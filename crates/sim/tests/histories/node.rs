@@ -10,6 +10,7 @@ use fasti_api::services::{
 use fasti_api::{CoreEnd, DocumentKeeper, Handle, Metric};
 use fasti_core::command::{ReportView, SyncPreview};
 use fasti_core::entry::Signer;
+use fasti_core::notice::Presence;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_core::proof::Evidence;
 use fasti_core::query::Reader;
@@ -59,6 +60,7 @@ impl Node {
         // The core combines the seed's words by XOR, so repeated bytes would give all nodes the same random IDs.
         let seed = Sha256::digest([starts]).into();
         let mut config = Config::new(network, signer(storage.office), seed);
+        config.version = Presence::tag_zone(&config.version, storage.office.zone());
         if storage.office != Office::Core {
             config.bootstrap.insert(office_id(Office::Core), Vec::new());
         }

@@ -8,8 +8,9 @@ use super::run::run;
 use super::sample::{approve, bob, decide, replace, start, update, webhook};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
-    Actor, Connection, Crash, Edit, Ending, Fidelity, Filter, Format, Invitation, Item, Operation,
-    Place, ROOM, ROOM_ADDRESS, Revision, Session, Step, User, Version, Writer, ZONE,
+    Actor, BookingRoute, Connection, Crash, DayBooking, Edit, Ending, Fidelity, Filter, Format,
+    Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Revision, Session, Step, User, Version,
+    Writer, ZONE,
 };
 use super::{known, long_text};
 
@@ -31,6 +32,15 @@ fn choosing_the_earlier_passages_reaches_later_amendments() {
         Step::Resolve { by, choice: 1 },
         approve(),
     ]);
+}
+
+#[test]
+fn every_route_books_the_day_of_the_rooms_office() {
+    // Sydney's clocks go back on this day, so it has 25 hours.
+    let day = "2090-04-02".parse().unwrap();
+    let bookings = BookingRoute::ALL
+        .map(|route| Step::BookDay(DayBooking { owner: Core, booker: Boston, route, day }));
+    assert_passes(&[&[Step::SyncCalendar(Boston)][..], &bookings].concat());
 }
 
 #[test]

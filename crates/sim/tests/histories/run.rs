@@ -8,6 +8,7 @@ mod policies;
 mod races;
 mod roles;
 mod sides;
+mod whole_days;
 
 use std::collections::BTreeMap;
 use std::mem::Discriminant;
@@ -128,6 +129,9 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         if restores_receivers && wants(&[Rule::HistoryDoesNotMatter]) {
             receivers.check(&mut run.world, &mut run.findings);
             replays::check_latecomer(&mut run.world, &mut run.findings);
+        }
+        if wants(&[Rule::RoomsHaveOneHolder]) {
+            run.book_whole_days(history);
         }
         if wants(&[Rule::PastStays, Rule::TrafficStops]) {
             history.iter().for_each(|step| run.change_office(step));
@@ -295,7 +299,10 @@ impl Run {
                 self.calendar_backups.extend(server.map(|server| (*office, server)));
             }
             Step::RestoreCalendar(office) => self.restore_calendar(*office),
-            Step::RenameOffice(_) | Step::CloseOffice(_) | Step::RestoreReceivers => return,
+            Step::BookDay(_)
+            | Step::RenameOffice(_)
+            | Step::CloseOffice(_)
+            | Step::RestoreReceivers => return,
             Step::Check => return self.check(),
         }
         self.settle();

@@ -9,7 +9,8 @@ use jiff::civil::{Date, date};
 use serde_json::{Map, Value, json};
 
 pub(crate) use self::calendars::{
-    Connection, Crash, Fidelity, GATHERINGS, Invitation, ROOM, ROOM_ADDRESS,
+    BookingRoute, Connection, Crash, DayBooking, Fidelity, GATHERINGS, Invitation, ROOM,
+    ROOM_ADDRESS,
 };
 pub(crate) use self::clients::{ClientEdit, Ending, Operation, Session};
 
@@ -208,6 +209,8 @@ pub(crate) enum Step {
     RestoreNode(Office),
     BackUpCalendar(Office),
     RestoreCalendar(Office),
+    /// Takes place after the last check, whose oracles know one room and one time zone.
+    BookDay(DayBooking),
     /// Takes place after the last check, as does a closure.
     RenameOffice(Office),
     CloseOffice(Office),
@@ -332,6 +335,11 @@ impl Office {
 
     pub(crate) fn operator(self) -> Actor {
         Actor(self, User::Operator)
+    }
+
+    /// The zone of the office's rooms.
+    pub(crate) fn zone(self) -> &'static str {
+        ["Australia/Sydney", ZONE, "America/New_York"][self as usize]
     }
 
     /// The address of the owner of the office's calendar server.
@@ -465,6 +473,7 @@ impl fmt::Display for Step {
             Self::Connect(connection) => write!(f, "{connection}"),
             Self::AddRoom(office) => write!(f, "{office} adds the room {ROOM}"),
             Self::Book { by, uid } => write!(f, "{by} books {ROOM} for {uid}"),
+            Self::BookDay(booking) => write!(f, "In the end, a new room gets {booking:?}"),
             Self::Crash(crash, step) => write!(f, "{step}, and then {crash}"),
             Self::RequireApproval(is_on) => write!(f, "Core turns required approval {}", on(is_on)),
             Self::FourEyes(is_on) => write!(f, "Core turns four eyes {}", on(is_on)),

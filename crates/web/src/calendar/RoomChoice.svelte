@@ -4,12 +4,12 @@
   import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
-  import { roomLabel } from '../lib/rooms';
+  import { dayZone, roomLabel } from '../lib/rooms';
   import { t } from '../lib/texts';
   import { atDay, atHour, dayAfter, isDay, localAt, readersZone, rezoned, unwall, wall } from '../lib/time';
   import type { Booking, CalendarEvent, Resource } from '../lib/types';
   import { inZone, type Form } from './form';
-  import { around, clashesOf, gapsOf, rangeOf, truthOf } from './free';
+  import { around, clashesOf, gapsOf, hoursOf, rangeOf, truthOf } from './free';
   import type { Span } from './moving';
   import { daysOfSeries } from './recurrence';
   import RoomOptions from './RoomOptions.svelte';
@@ -34,8 +34,9 @@
   const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
   const bookings = readBookings(() => range);
   const choices = $derived(rooms.value ?? directory.rooms);
-  const truths = $derived(Object.fromEntries(span ? (rooms.value ?? []).map((it) => [it.id, truthOf(it, bookings.value ?? [], span, uid)]) : []));
+  const truths = $derived(Object.fromEntries(span ? (rooms.value ?? []).map((it) => [it.id, truthOf(it, bookings.value ?? [], span, uid, master)]) : []));
   const chosen = $derived(choices.filter((it) => it.id === room).map((it) => ({ name: roomLabel(it), truth: truths[it.id] }))[0]);
+  const zone = $derived(dayZone(choices.find(({ id }) => id === room), master));
 
   /** The node lists a room's free times for a year at most. */
   const CHECKED_DAYS = 360;
@@ -54,7 +55,9 @@
   const clashes = $derived.by(() => {
     if (free.value?.resource !== room || (uid && !own.value)) return [];
     const held = (own.value ?? []).filter(({ state, resource }) => state === 'settled' && resource === room).map(({ start, end }) => ({ start: localAt(start), end: localAt(end) }));
-    return clashesOf(laterDates, [...gapsOf(free.value), ...held]).map(({ start }) => atDay(start));
+    const isWholeDays = span?.isWholeDays ?? false;
+    const wanted = laterDates.map((date) => hoursOf({ ...date, isWholeDays }, zone));
+    return clashesOf(wanted, [...gapsOf(free.value), ...held]).map(({ start }) => atDay(isWholeDays ? rezoned(start, readersZone, zone) : start));
   });
 </script>
 
@@ -75,4 +78,7 @@
   <p class="note warn" role="status">{t.review.clashes(chosen.name, clashes.slice(0, LISTED_MAX).join('; ') + (clashes.length > LISTED_MAX ? ` (${t.calendar.more(clashes.length - LISTED_MAX)})` : ''))}</p>
 {:else if chosen?.truth?.isFree || isOne}
   <p class="below quiet">{[chosen?.truth?.isFree && chosen.truth.text, series?.repeat.frequency === 'other' && t.review.onlyThisDate, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</p>
+{/if}
+{#if chosen && span?.isWholeDays && zone !== readersZone}
+  <p class="below quiet">{t.event.roomDay(zone)}</p>
 {/if}

@@ -138,8 +138,8 @@
 <div class="rooms" style:--hours={hours.length} hidden={bookable.length === 0} {@attach scrolls}>
   <div class="line head" aria-hidden="true"><span></span><div class="track">{#each hours as hour (hour)}<span style={place(wall(day) + hour * HOUR, wall(day) + (hour + 1) * HOUR)}>{hourName(hour)}</span>{/each}</div></div>
   {@render lines([...ofPeople, ...together])}
-  {#each ofRooms as { id, office, lanes } (id)}
-    <p class="line office"><span class="name">{t.rooms.at(office)}</span></p>
+  {#each ofRooms as { id, office, lanes, rooms: [room] } (id)}
+    <p class="line office"><span class="name">{t.rooms.at(office)}</span> {#if room?.time_zone && room.time_zone !== readersZone}· {t.rooms.daysIn(room.time_zone)}{/if}</p>
     {@render lines(lanes)}
   {/each}
   {#if ofOffices.length > 0}

@@ -1,9 +1,11 @@
 <!-- All rooms on one day. -->
 <script lang="ts">
+  import { directory } from '../lib/directory.svelte';
+  import { dayOfBooking } from '../lib/rooms';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { isDay, localAt, localNow, unwall, wall } from '../lib/time';
+  import { isDay, localNow, unwall, wall } from '../lib/time';
   import DayBar from './DayBar.svelte';
   import { drafts } from './drafts.svelte';
   import RoomDialog from './RoomDialog.svelte';
@@ -25,5 +27,5 @@
   <DayBar {day} go={(to) => route.go('rooms', to)} />
   {#if login.mayEdit}<button type="button" onclick={() => (isAdding = true)}>{t.rooms.new}</button>{/if}
 </header>
-<RoomGrid {day} length={HOUR / 2} {pick} open={(it) => route.go('calendar', 'day', localAt(it.start).slice(0, 10), it.uid, ...(it.occurrence === '' ? [] : [it.occurrence]))} />
+<RoomGrid {day} length={HOUR / 2} {pick} open={(it) => route.go('calendar', 'day', dayOfBooking(it, directory.rooms), it.uid, ...(it.occurrence === '' ? [] : [it.occurrence]))} />
 {#if isAdding}<RoomDialog close={() => (isAdding = false)} />{/if}

@@ -1,9 +1,10 @@
 // When rooms are free, in the reader's words and clock.
 
+import { dayZone } from '../lib/rooms';
 import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
-import { DAY, atDay, atHour, dayAfter, localAt, localNow, momentIn, readersZone, unwall, wall } from '../lib/time';
-import type { Agenda, Booking, Occurrence, Resource } from '../lib/types';
+import { DAY, atDay, atHour, dayAfter, localAt, localNow, momentIn, readersZone, rezoned, unwall, wall } from '../lib/time';
+import type { Agenda, Booking, CalendarEvent, Occurrence, Resource } from '../lib/types';
 import { isPart, isPolicy } from './effective';
 import { occurrencesOf } from './entries';
 import { isWholeDays, type Span } from './moving';
@@ -15,8 +16,12 @@ export const rangeOf = (from: string, to: string) => ({
   to: new Date(momentIn(readersZone, to)).toISOString(),
 });
 
-/** The days that a span touches, and the next one. */
-export const around = (span: Span) => rangeOf(`${span.start.slice(0, 10)}T00:00:00`, `${dayAfter(span.end, 2)}T00:00:00`);
+/** The days that a span touches, and the next one. A room's whole day can begin up to 26 hours before the reader's. */
+export const around = (span: Span) => rangeOf(`${dayAfter(span.start, span.isWholeDays ? -2 : 0)}T00:00:00`, `${dayAfter(span.end, 2)}T00:00:00`);
+
+/** The hours that a span takes on the reader's clock, if its whole days are those of `zone`. */
+export const hoursOf = (span: Span, zone: string): Span =>
+  span.isWholeDays ? { ...span, start: rezoned(span.start, zone, readersZone), end: rezoned(span.end, zone, readersZone) } : span;
 
 export interface Gap {
   start: string;
@@ -74,7 +79,8 @@ export function clashesOf(wanted: Gap[], open: Gap[]): Gap[] {
 export type Truth = { isFree: true; text: string } | { isFree: false; taken: string; text: string; next: string | null };
 
 /** What can be said of a room before anybody saves. */
-export function truthOf(resource: Resource, bookings: Booking[], span: Span, uid: string | undefined): Truth {
+export function truthOf(resource: Resource, bookings: Booking[], wanted: Span, uid: string | undefined, event?: CalendarEvent): Truth {
+  const span = hoursOf(wanted, dayZone(resource, event));
   const here = bookings.filter((it) => it.resource === resource.id && localAt(it.start) < span.end && localAt(it.end) > span.start);
   const holds = here.filter((it) => it.state === 'settled' || it.state === 'tentative');
   const who = holds.filter((it) => it.uid !== uid).sort((a, b) => a.end.localeCompare(b.end)).at(-1);

@@ -2,11 +2,13 @@
 // something else, and can be taken back as long as nobody has written the same since.
 
 import { Problem, announceWrite, ask, get, isPassing, post, segment, withQuery, type Answer } from '../lib/api';
+import { directory } from '../lib/directory.svelte';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
+import { dayZone } from '../lib/rooms';
 import { affectsPolicy, confirmSurprises, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
-import { readersZone } from '../lib/time';
+import { localAt, momentIn, readersZone } from '../lib/time';
 import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { contentOf, hasVersions } from './effective';
 
@@ -108,7 +110,8 @@ async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Pro
 
 /** Books a room at the times of an event, and gives up what it had booked at others. */
 export async function book(resource: string, uid: string): Promise<Booking[]> {
-  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, uid, zone: readersZone })).bookings;
+  const hasZone = directory.rooms.some((room) => room.id === resource && room.time_zone);
+  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, uid, ...(!hasZone && { zone: readersZone }) })).bookings;
 }
 
 export const release = (uid: string, resource: string) => ask('DELETE', withQuery(`/v1/bookings/${segment(uid)}`, { resource }));
@@ -170,7 +173,8 @@ export async function restore(it: Occurrence): ReturnType<typeof change> {
   const confirmed = { status: 'confirmed' };
   const patch = it.master.status === 'cancelled' ? confirmed : { recurrenceOverrides: { [it.recurrence_id!]: confirmed } };
   const done = await changeShown(it, patch);
-  const had = (await bookingsOf(it.uid)).filter(({ start }) => Date.parse(start) === Date.parse(it.starts_at)).at(-1);
+  const startsAt = it.event.timeZone ? Date.parse(it.starts_at) : momentIn(dayZone(undefined, it.master), localAt(it.starts_at));
+  const had = (await bookingsOf(it.uid)).filter(({ start }) => Date.parse(start) === startsAt).at(-1);
   if (had?.state === 'cancelled') await book(had.resource, it.uid);
   return done;
 }

@@ -4016,6 +4016,8 @@ export interface components {
             may?: components["schemas"]["Action"][];
             /** @description Whether this office owns it. */
             local: boolean;
+            /** @description The IANA time zone of its office, in which all-day and floating events book it. Absent if the office has announced none. */
+            time_zone?: string;
             /** @description Its free times, if a range was requested. */
             free?: components["schemas"]["Free"][];
         };

@@ -74,7 +74,8 @@ fn a_reminder_does_not_make_another_offices_write_an_edit() {
 
     let api = cluster.nodes[0].api();
     assert_eq!(api.event("policy-T").unwrap().unwrap()["start"], "2090-05-30T00:00:00");
-    assert_eq!(api.get("/v1/conflicts").unwrap()["conflicts"], json!([]));
+    let open = api.get("/v1/conflicts").unwrap()["conflicts"].take();
+    assert!(open.as_array().unwrap().iter().all(|item| item["kind"] == "approval"), "{open}");
     let history = api.get("/v1/events/policy-T/history").unwrap().to_string();
     assert!(!history.contains("Boston"), "{history}");
 }

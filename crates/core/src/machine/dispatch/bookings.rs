@@ -3,6 +3,7 @@
 use fasti_base::actor::Actor;
 
 use super::Dispatcher;
+use crate::model::bookings::{ResourceZones, ShiftedBookings};
 use crate::model::command::{
     BookRequest, CancelBooking, CollisionQuery, EditResource, Free, Handled, Handler, NewResource,
     PendingCollisions, Resources, RoomClashes,
@@ -67,6 +68,18 @@ impl Handler<Free> for Dispatcher<'_> {
 impl Handler<RoomClashes> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: RoomClashes) -> Handled<RoomClashes> {
         views::bookings::clashes(self.context(actor), &query.uid)
+    }
+}
+
+impl Handler<ResourceZones> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, _: ResourceZones) -> Handled<ResourceZones> {
+        Ok(views::room_zones::all(self.calendars))
+    }
+}
+
+impl Handler<ShiftedBookings> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: ShiftedBookings) -> Handled<ShiftedBookings> {
+        Ok(views::room_zones::shifted(self.log, self.calendars, query.resource, self.now.wall))
     }
 }
 

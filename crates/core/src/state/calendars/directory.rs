@@ -1,9 +1,10 @@
-//! The calendar addresses of the network's users. It is rebuilt after each start.
+//! The calendar addresses of the network's users, and the time zones of its offices. It is rebuilt after each start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_base::account::Account;
+use fasti_base::ids::OfficeId;
 
 /// All addresses of each user, by any of them.
 type Index = BTreeMap<String, Arc<[String]>>;
@@ -16,6 +17,8 @@ pub(crate) struct Directory {
     version: u64,
     local: Index,
     remote: Index,
+    /// The IANA time zones that members have announced, by each office's first key.
+    zones: BTreeMap<OfficeId, String>,
 }
 
 impl Directory {
@@ -37,6 +40,14 @@ impl Directory {
     /// Each item has one user's addresses, starting with the primary one.
     pub(crate) fn set_addresses(&mut self, local: Vec<Vec<String>>, remote: Vec<Vec<String>>) {
         (self.local, self.remote) = (index(local), index(remote));
+    }
+
+    pub(crate) fn set_zones(&mut self, zones: BTreeMap<OfficeId, String>) {
+        self.zones = zones;
+    }
+
+    pub(crate) fn zone_of(&self, first_key: &OfficeId) -> Option<&str> {
+        self.zones.get(first_key).map(String::as_str)
     }
 
     /// The primary addresses of other offices' users.

@@ -6,7 +6,7 @@ use fasti_booking::Key;
 use fasti_calendar::Zone;
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::parsed::Event;
-use fasti_events::schedule::{Schedule, ZONE};
+use fasti_events::schedule::ZONE;
 use fasti_policy::{self as policy, parts};
 use jiff::Timestamp;
 use serde_json::json;
@@ -17,7 +17,7 @@ use super::rooms::{claims, meeting_rooms};
 use crate::model::BookRequest;
 use crate::state::rules::bookings::{self, Times, local_time};
 use crate::state::rules::collisions::warnings::Written;
-use crate::state::rules::{self, meetings, staff};
+use crate::state::rules::{self, meetings, room_zones, staff};
 use crate::write::interpret::{Change, check_not_part, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -46,9 +46,14 @@ pub(crate) fn book(
     }
     check_not_part(tx.calendars(), &uid)?;
     meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-    let zone = zone.filter(|_| slots.is_empty());
+    let follows_event = slots.is_empty();
+    let zone = if follows_event {
+        zone.or_else(|| default_zone(tx, resource, &uid, event.as_ref()))
+    } else {
+        None
+    };
     let zone = Object::from_iter(zone.map(|zone| (ZONE.to_owned(), json!(zone))));
-    let times = if slots.is_empty() {
+    let times = if follows_event {
         let stored = || tx.event(&uid).map(|copy| copy.event.into_object());
         let approved = tx.policy(&uid).protected().cloned();
         let mut event = approved.or_else(|| event.clone()).map_or_else(stored, Ok)?;
@@ -59,17 +64,50 @@ pub(crate) fn book(
     };
     // A floating event records the zone of its booking, so that all offices compute the same times.
     if let Some(mut event) = event {
-        if Schedule::of(&event).is_floating() {
+        if room_zones::is_needed(&Event::new(event.clone())) {
             event.extend(zone);
         }
         resolve_calendar(tx, &mut event)?;
         write(tx, &uid, Change::Replace(event), &Condition::Always)?;
-    } else if tx.event(&uid)?.event.schedule().is_floating() && !zone.is_empty() {
+    } else if room_zones::is_needed(&tx.event(&uid)?.event) && !zone.is_empty() {
         write(tx, &uid, Change::Patch(zone), &Condition::Always)?;
     }
     reconcile(tx, resource, vec![(&uid, times)], true)?;
+    if follows_event && let Some(warning) = zone_warning(tx, resource, &uid) {
+        tx.warn(warning);
+    }
     tx.check_collisions(&uid, Written::Applied);
     Ok(resource)
+}
+
+/// The zone of a request that names none: that of the event's first booking, or else the room's.
+fn default_zone(
+    tx: &Transaction<'_>,
+    resource: ResourceId,
+    uid: &str,
+    replacement: Option<&Object>,
+) -> Option<String> {
+    let calendars = tx.calendars();
+    let stored = tx.event(uid).ok().map(|copy| copy.event);
+    let replacement = replacement.cloned().map(Event::new);
+    let recorded =
+        replacement.iter().chain(&stored).find_map(|event| event.schedule().booking_zone());
+    if let Some(zone) = recorded {
+        return Some(zone.to_owned());
+    }
+
+    let event = replacement.as_ref().or(stored.as_ref())?;
+    if room_zones::keeps_utc(calendars, uid, stored.as_ref(), event) {
+        return None;
+    }
+    room_zones::of_room(calendars, calendars.bookings().register(&resource)?).map(str::to_owned)
+}
+
+/// Bookings follow the effective version, so an approved event has its room's zone only after the next approval.
+fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option<String> {
+    let event = rules::effective::scheduled(tx.log(), tx.calendars(), uid)?;
+    let room = tx.calendars().bookings().register(&resource)?;
+    room_zones::warning(tx.calendars(), room, &event, tx.time())
 }
 
 /// Releases one resource. Without one, releases all and cancels the event.

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use crate::args::{BookArgs, BookingCall, BookingsArgs, Period, Zone};
+use crate::args::{BookArgs, BookingCall, BookingsArgs, Local, Period, Zone};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
     BOLD, Cell, DIM, GREEN, RED, YELLOW, cell, clean, pretty, styled, table, warnings,
@@ -28,8 +28,18 @@ pub(crate) fn call(client: &Client, call: BookingCall, json: bool) -> anyhow::Re
 }
 
 fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
-    let zone = Zone::or_here(args.time_zone.as_ref());
-    let mut body = json!({ "resource": args.resource, "zone": zone.as_str() });
+    let room_zone = super::room_zone::find(client, &args.resource)?;
+    let is_whole_days = args.start.as_ref().is_some_and(Local::is_day);
+    let zone = match (&args.time_zone, &room_zone) {
+        (None, Some(zone)) if is_whole_days => zone.clone(),
+        (given, _) => Zone::or_here(given.as_ref()),
+    };
+
+    let mut body = json!({ "resource": args.resource });
+    // Otherwise the node chooses, and an event that is already booked keeps its zone.
+    if args.time_zone.is_some() || room_zone.is_none() {
+        body["zone"] = json!(zone.as_str());
+    }
     match (args.event, args.start) {
         (Some(uid), _) => body["uid"] = json!(uid),
         (None, Some(start)) => {

@@ -4,13 +4,14 @@ use std::fmt::Write as _;
 
 use fasti_api::path_segment;
 use fasti_core::OfficeId;
-use fasti_core::command::{FreeView, ResourceView};
+use fasti_core::command::FreeView;
 use fasti_core::resource::{Description, Terms};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 use super::booking::span;
 use super::member;
+use super::room_zone::Resource;
 use crate::args::{Duration, FreeArgs, Local, ResourceCall, TermsArgs, Zone};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{DIM, YELLOW, cell, pretty, styled, table, word};
@@ -33,7 +34,7 @@ pub(crate) fn call(client: &Client, call: ResourceCall, json: bool) -> anyhow::R
             if json {
                 return Ok(pretty(&answer));
             }
-            let all: Vec<ResourceView> = read(&answer["resources"])?;
+            let all: Vec<Resource> = read(&answer["resources"])?;
             Ok(match all.is_empty() {
                 true => "no resources; add one with fasti resource add NAME\n".into(),
                 false => resources(&all),
@@ -71,8 +72,8 @@ fn office(client: &Client, name: &str) -> anyhow::Result<OfficeId> {
     Ok(member::find(client, name)?.office)
 }
 
-fn resources(all: &[ResourceView]) -> String {
-    let row = |it: &ResourceView| {
+fn resources(all: &[Resource]) -> String {
+    let row = |Resource { view: it, time_zone }: &Resource| {
         let Description { name, kind, terms: Terms { capacity, before, after } } = &it.description;
         let buffer = match before.max(after) {
             0 => String::new(),
@@ -88,11 +89,12 @@ fn resources(all: &[ResourceView]) -> String {
                 true => cell(""),
                 false => styled("is no longer a member: set another --owner", YELLOW),
             },
+            cell(time_zone.as_deref().unwrap_or("unknown")),
             cell(&it.address),
             cell(it.id.to_string()),
         ]
     };
-    let names = ["NAME", "KIND", "CAPACITY", "BUFFER", "OWNER", "", "INVITE AS", "ID"];
+    let names = ["NAME", "KIND", "CAPACITY", "BUFFER", "OWNER", "", "TIME ZONE", "INVITE AS", "ID"];
     table(names, all.iter().map(row).collect())
 }
 

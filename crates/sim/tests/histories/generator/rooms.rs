@@ -1,10 +1,13 @@
-//! Series that invite the room, book it or only name it, and their duplicates and splits.
+//! Series that invite the room, book it or only name it, and their duplicates and splits. Also bookings of whole days.
 
+use fasti_sim::Rng;
 use serde_json::json;
 
 use super::Generator;
 use super::calendars::attendee;
-use crate::histories::step::{Actor, Edit, Item, ROOM, ROOM_ADDRESS, Step, User};
+use crate::histories::step::{
+    Actor, BookingRoute, DayBooking, Edit, Item, ROOM, ROOM_ADDRESS, Step, User,
+};
 
 impl Generator {
     /// These steps end a history, so that its earlier ones are the same as without them.
@@ -21,6 +24,23 @@ impl Generator {
                 self.steps.push(Step::EditCalendar { place, item: Item::Event(uid), edit });
             }
         }
+    }
+
+    /// Draws from its own stream, so that the other steps of a seed stay the same.
+    pub(super) fn book_whole_days(&mut self, seed: u64) {
+        let main_stream = std::mem::replace(&mut self.rng, Rng::new(seed ^ 0xda75));
+        for route in BookingRoute::ALL {
+            if self.rng.chance(0.25) {
+                let booking = DayBooking {
+                    owner: self.office(),
+                    booker: self.office(),
+                    route,
+                    day: self.slot().date(),
+                };
+                self.steps.push(Step::BookDay(booking));
+            }
+        }
+        self.rng = main_stream;
     }
 
     fn start_series(&mut self, uid: &'static str) {

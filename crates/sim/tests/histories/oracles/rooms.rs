@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use jiff::civil::DateTime;
+use jiff::civil::{Date, DateTime};
+use jiff::tz::TimeZone;
 use serde_json::Value;
 
 use super::{Fault, Findings, Rule};
@@ -15,6 +16,8 @@ pub(crate) const DOUBLE_BOOKED: Fault =
     Fault(Rule::RoomsHaveOneHolder, "two settled bookings overlap");
 pub(crate) const FALSE_ACCEPTANCE: Fault =
     Fault(Rule::RoomsHaveOneHolder, "a calendar shows the room as accepted without a booking");
+pub(crate) const WRONG_DAY: Fault =
+    Fault(Rule::RoomsHaveOneHolder, "an all-day booking misses its room's day");
 pub(crate) const ABANDONED: Fault =
     Fault(Rule::RoomsHaveOneHolder, "a booking has neither an event nor a conflict");
 pub(crate) const NOT_SHOWN: Fault =
@@ -137,6 +140,34 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
                 now,
                 &settled,
                 findings,
+            );
+        }
+    }
+}
+
+/// A room's only booking lasts from midnight to midnight in its office's zone. Needs a connected and settled network.
+pub(crate) fn check_day(
+    world: &mut World,
+    room: &str,
+    zone: &str,
+    day: Date,
+    findings: &mut Findings,
+) {
+    let zone = TimeZone::get(zone).unwrap();
+    let expected = [day, day.tomorrow().unwrap()]
+        .map(|day| zone.to_timestamp(day.into()).unwrap().to_string());
+    for office in Office::ALL {
+        let list =
+            world.get(office.operator(), &format!("/v1/bookings?state=settled&resource={room}"));
+        let held = Vec::from_iter(
+            items(&list["bookings"])
+                .iter()
+                .flat_map(|held| [text(&held["start"]), text(&held["end"])]),
+        );
+        if held != expected {
+            findings.add(
+                WRONG_DAY,
+                format!("{office} has {room} booked for {held:?}, not {expected:?}"),
             );
         }
     }

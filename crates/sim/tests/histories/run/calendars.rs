@@ -290,7 +290,7 @@ impl Run {
         })
     }
 
-    fn store(&mut self, place: Place, path: &str, text: Option<String>) -> bool {
+    pub(super) fn store(&mut self, place: Place, path: &str, text: Option<String>) -> bool {
         let by = match place {
             Place::App(by) => by,
             Place::Synced(office) => {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use jiff::civil::DateTime;
+use jiff::civil::{Date, DateTime};
 
 use super::Office;
 
@@ -74,4 +74,35 @@ impl fmt::Display for Crash {
         let moment = if self.is_durable { "after" } else { "before" };
         write!(f, "{} crashes just {moment} its commit {}", self.office, self.commits + 1)
     }
+}
+
+/// A booking of a new room for a whole day.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DayBooking {
+    pub(crate) owner: Office,
+    pub(crate) booker: Office,
+    pub(crate) route: BookingRoute,
+    pub(crate) day: Date,
+}
+
+/// The first two send a booking request. The others invite the room.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum BookingRoute {
+    NewEvent,
+    ExistingEvent,
+    Api,
+    App,
+    SyncedCalendar,
+    File,
+}
+
+impl BookingRoute {
+    pub(crate) const ALL: [Self; 6] = [
+        Self::NewEvent,
+        Self::ExistingEvent,
+        Self::Api,
+        Self::App,
+        Self::SyncedCalendar,
+        Self::File,
+    ];
 }

@@ -71,9 +71,10 @@ fn store(
             context: &scheduling,
             office: &tx.log().address_name_of(&tx.log().office()),
             account: &tx.calendars().people().account(&scheduling.user),
-            directory: tx.calendars().directory(),
+            calendars: tx.calendars(),
             calendar: &calendar,
             existing: occupant.as_ref().map(|view| &view.event),
+            existing_uid: occupant.as_ref().map(|view| view.uid.as_str()),
             mails_invitations,
         }
         .event(*object)

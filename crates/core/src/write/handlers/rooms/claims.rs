@@ -1,11 +1,12 @@
 //! Decides when an event's bookings are updated. `rules::wanted` derives the times, and `reconcile` claims them.
 
-use fasti_base::error::{CommandError, invalid};
+use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;
 use fasti_booking::{Flag, Key};
 use fasti_calendar::Kind;
 use fasti_events::origin::is_external_meeting;
 use fasti_events::parsed::Event;
+use fasti_events::schedule::ZONE;
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::{Grant, Reservation};
 use fasti_replication::replica::Replica;
@@ -19,7 +20,8 @@ use crate::state::rules::invitations::{INVITED_MAX, Invited};
 use crate::state::rules::permissions::check_claim_change;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::wanted::{self, Demand};
-use crate::state::rules::{effective, history};
+use crate::state::rules::{effective, history, room_zones};
+use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
 
 /// Whether other offices wait for this one to grant their requests.
@@ -148,7 +150,14 @@ pub(crate) fn continue_series(
     [old, new]: [&str; 2],
     resources: &[ResourceId],
 ) -> Result<(), CommandError> {
-    let (first, next) = (tx.event(old)?.event, tx.event(new)?.event);
+    let first = tx.event(old)?.event;
+    // A synced calendar's copy lacks the zone, and so does a continuation that was made from it.
+    if !resources.is_empty()
+        && let Some(zone) = first.schedule().booking_zone()
+    {
+        record_zone(tx, new, zone)?;
+    }
+    let next = tx.event(new)?.event;
     let [was_invited, is_invited] =
         [&first, &next].map(|event| Invited::of(tx.calendars(), old, event).ids());
     for resource in resources {
@@ -176,10 +185,45 @@ pub(crate) fn request(
     resource: ResourceId,
     uid: &str,
 ) -> Result<(), CommandError> {
-    let event = effective::scheduled(tx.log(), tx.calendars(), uid);
-    let wanted = event.and_then(|event| times(tx, resource, (uid, &event), Demand::Request));
-    let wanted = wanted.filter(|(_, times)| !times.is_over(tx.time()));
+    let calendars = tx.calendars();
+    let Some(mut event) = effective::scheduled(tx.log(), calendars, uid) else { return Ok(()) };
+    let room = bookings::register(calendars, &resource)?;
+    // An office that syncs a room's calendar is probably near the room.
+    let own_zone = calendars.directory().zone_of(&tx.log().origin().first_key());
+    let zone = room_zones::of_room(calendars, room).or(own_zone).map(str::to_owned);
+
+    let upcoming = |tx: &Transaction<'_>, event: &Event| {
+        times(tx, resource, (uid, event), Demand::Request)
+            .filter(|(_, times)| !times.is_over(tx.time()))
+    };
+    if let Some(zone) = zone
+        && room_zones::is_needed(&event)
+        && upcoming(tx, &room_zones::in_zone(&event, &zone)).is_some()
+        && record_zone(tx, uid, &zone)?
+    {
+        event = room_zones::in_zone(&event, &zone);
+    }
+    let wanted = upcoming(tx, &event);
     reconcile(tx, resource, Vec::from_iter(wanted), true)
+}
+
+/// Gives an all-day or floating event the zone of its first booking, if no edit of its own brings it. Returns whether it did.
+fn record_zone(tx: &mut Transaction<'_>, uid: &str, zone: &str) -> Result<bool, CommandError> {
+    let event = tx.event(uid)?.event;
+    let lacks_zone = room_zones::is_needed(&event) && event.schedule().booking_zone().is_none();
+    if !lacks_zone || room_zones::keeps_utc(tx.calendars(), uid, Some(&event), &event) {
+        return Ok(false);
+    }
+    if tx.policy(uid).protected().is_some() {
+        return Ok(false);
+    }
+
+    let patch = Object::from_iter([(ZONE.into(), zone.into())]);
+    match tx.interpret(uid, Change::Patch(patch), &Condition::Always) {
+        Ok(Interpretation::Edit(edit)) => tx.commit(*edit).map(|_| true),
+        // An event that this office may not edit still gets its room. `fasti doctor` lists it.
+        _ => Ok(false),
+    }
 }
 
 fn update(

@@ -10,14 +10,16 @@ use fasti_calendar::ical::{self, Line};
 use fasti_events::address;
 use fasti_events::calendar_object::CalendarObject;
 use fasti_events::meeting::Meeting;
+use fasti_events::parsed::Event;
 use fasti_events::participant::{Participant, Response};
 use fasti_events::privacy::Privacy;
-use fasti_events::schedule::{Schedule, ZONE};
+use fasti_events::schedule::ZONE;
 use fasti_events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
 use serde_json::json;
 
 use crate::model::command::SchedulingContext;
-use crate::state::calendars::directory::Directory;
+use crate::state::CalendarState;
+use crate::state::rules::room_zones;
 
 /// The values of `SCHEDULE-STATUS` (section 3.2.9).
 const PENDING: &str = "1.0";
@@ -34,11 +36,12 @@ pub(super) struct Upload<'a> {
     pub(super) office: &'a str,
     /// The uploading user.
     pub(super) account: &'a Account,
-    pub(super) directory: &'a Directory,
+    pub(super) calendars: &'a CalendarState,
     /// The properties of the target calendar.
     pub(super) calendar: &'a Object,
     /// The event that the upload replaces, as the app received it.
     pub(super) existing: Option<&'a Object>,
+    pub(super) existing_uid: Option<&'a str>,
     pub(super) mails_invitations: bool,
 }
 
@@ -100,13 +103,27 @@ impl Upload<'_> {
             .then(|| ical::read_parsed(&[calendar]).events.pop())
             .flatten();
         let mut event = changed.map_or(uploaded, |(_, event)| event);
-        let has_booking_zone =
-            self.existing.is_some_and(|event| Schedule::of(event).booking_zone().is_some());
-        if invites_resources && Schedule::of(&event).is_floating() && !has_booking_zone {
-            // All offices must compute the same times for a booking.
+        if invites_resources && self.needs_calendars_zone(&event) {
             event.entry(ZONE).or_insert(json!(self.context.zone));
         }
         event
+    }
+
+    /// Whether the calendar's time zone must stand in for that of the room's office, which has announced none.
+    fn needs_calendars_zone(&self, event: &Object) -> bool {
+        let before = self.existing.cloned().map(Event::new);
+        let after = Event::new(event.clone());
+        let has_zone =
+            before.as_ref().is_some_and(|event| event.schedule().booking_zone().is_some());
+        if has_zone || !room_zones::is_needed(&after) {
+            return false;
+        }
+
+        let uid = self.existing_uid.unwrap_or_default();
+        let room = room_zones::first_room(self.calendars, uid, &after);
+        let is_unknown =
+            room.is_some_and(|room| room_zones::of_room(self.calendars, room).is_none());
+        is_unknown && !room_zones::keeps_utc(self.calendars, uid, before.as_ref(), &after)
     }
 
     /// The `ATTENDEE` lines of the resources that the event already invites, by address.
@@ -127,7 +144,7 @@ impl Upload<'_> {
     }
 
     fn is_outsider(&self, address: &str) -> bool {
-        !address::is_of_network(address) && !self.directory.knows(address)
+        !address::is_of_network(address) && !self.calendars.directory().knows(address)
     }
 
     fn delivery_status(
@@ -138,9 +155,11 @@ impl Upload<'_> {
     ) -> &'static str {
         let is_at_this_office =
             || attendee.rsplit('@').next() == self.address_of("_").rsplit('@').next();
-        if users.contains(attendee) || self.directory.is_local(attendee) {
+        if users.contains(attendee) || self.calendars.directory().is_local(attendee) {
             DELIVERED
-        } else if !address::is_of_network(attendee) && !self.directory.is_remote(attendee) {
+        } else if !address::is_of_network(attendee)
+            && !self.calendars.directory().is_remote(attendee)
+        {
             if self.mails_invitations { PENDING } else { NO_TRANSPORT }
         } else if is_at_this_office() {
             UNKNOWN_USER

@@ -1,0 +1,48 @@
+//! Copies the offices' time zones from their presence notices to the directory, where booking rules read them.
+
+use std::collections::BTreeMap;
+
+use fasti_base::ids::OfficeId;
+use fasti_calendar::Zone;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::notice::{Presence, Topic};
+use fasti_replication::replica::Replica;
+
+use crate::state::calendars::directory::Directory;
+
+pub(super) struct OfficeZones {
+    /// This office's zone, which applies before the node has announced it.
+    own: Option<String>,
+    /// The counts of presence notices and of members at the last update.
+    seen: Option<(u64, usize)>,
+}
+
+impl OfficeZones {
+    /// `version` is the tagged version that this node announces.
+    pub(super) fn new(version: &str) -> Self {
+        Self { own: Presence::zone_in(version), seen: None }
+    }
+
+    pub(super) fn update(&mut self, log: &Replica, gossip: &Gossip, directory: &mut Directory) {
+        let members = log.roster().members();
+        let inputs = (gossip.latest.presences(), members.len());
+        if self.seen.replace(inputs) == Some(inputs) {
+            return;
+        }
+
+        let mut zones = BTreeMap::new();
+        for key in members.keys() {
+            let name = if *key == log.office() { self.own.clone() } else { announced(gossip, key) };
+            // Another release may have zones that this node's database lacks.
+            if let Some(name) = name.filter(|name| Zone::iana(name).is_some()) {
+                zones.insert(log.roster().identity(key).first_key(), name);
+            }
+        }
+        directory.set_zones(zones);
+    }
+}
+
+fn announced(gossip: &Gossip, office: &OfficeId) -> Option<String> {
+    let presence = gossip.latest.about(office, Topic::Presence)?.presence()?;
+    Presence::zone_in(&presence.version)
+}

@@ -1,0 +1,84 @@
+//! Adds the zone of an all-day or floating event's room to the edit that books it.
+
+use fasti_booking::ResourceBookings;
+use fasti_calendar::Kind;
+use fasti_events::event::{self, Leaf};
+use fasti_events::parsed::Event;
+use fasti_events::participant::PARTICIPANTS;
+use fasti_events::schedule::ZONE;
+use fasti_events::time_fields::START;
+
+use super::target::{Resolved, Target};
+use crate::state::CalendarState;
+use crate::state::rules::{room_zones, wanted};
+
+/// Returns a warning if the edit books a room at hours that may not be the room's own.
+/// `now` is a Unix time in milliseconds.
+pub(super) fn record(
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    resolved: &mut Resolved,
+    is_from_app: bool,
+    now: i64,
+) -> Option<String> {
+    let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = resolved else {
+        return None;
+    };
+    // Only an app's save books its rooms even if it changes nothing.
+    if edits.is_empty() && !is_from_app {
+        return None;
+    }
+    let uid = target.uid();
+    let has_bookings = calendars.bookings().of_event(uid).next().is_some();
+    let may_invite =
+        target.fields().keys().chain(edits.keys()).any(|path| path.contains(PARTICIPANTS));
+    if !has_bookings && !may_invite {
+        return None;
+    }
+
+    let before = target.current().map(|copy| &copy.event);
+    let mut after = Event::new(event::unflatten(&event::edited(target.fields().clone(), edits)));
+    if !room_zones::is_needed(&after) || after.is_canceled() || after.kind() != Kind::Event {
+        return None;
+    }
+    let room = room_zones::first_room(calendars, uid, &after)?;
+
+    if target.fields().contains_key(ZONE) {
+        // A program that replaces the whole event need not know this field.
+        if edits.get(ZONE) == Some(&None) {
+            edits.remove(ZONE);
+            after = room_zones::in_zone(&after, target.fields()[ZONE].as_str()?);
+        }
+    } else if !edits.contains_key(ZONE)
+        && books_anew(calendars, room, uid, before, &after)
+        && let Some(zone) = room_zones::of_room(calendars, room)
+    {
+        edits.insert(ZONE.into(), Some(Leaf::Text(zone.into())));
+        after = room_zones::in_zone(&after, zone);
+    }
+
+    let invited_before = wanted::invited_by(calendars, uid, before).ids();
+    let invited = wanted::invited_by(calendars, uid, Some(&after)).ids();
+    let mut added =
+        invited.difference(&invited_before).filter_map(|id| calendars.bookings().register(id));
+    added.find_map(|room| room_zones::warning(calendars, room, &after, now))
+}
+
+/// Whether an edit asks for new hours. A new title does not, even if the room's owner has canceled the booking.
+fn books_anew(
+    calendars: &CalendarState,
+    room: ResourceBookings<'_>,
+    uid: &str,
+    before: Option<&Event>,
+    after: &Event,
+) -> bool {
+    if room_zones::keeps_utc(calendars, uid, before, after) {
+        return false;
+    }
+    let Some(before) = before.filter(|event| room_zones::is_needed(event)) else { return true };
+
+    let is_moved = before.object().get(START) != after.object().get(START);
+    let was_invited = wanted::invited_by(calendars, uid, Some(before)).ids().contains(&room.id);
+    let was_never_booked = room.books(uid).next().is_none();
+    is_moved || !was_invited || was_never_booked
+}
