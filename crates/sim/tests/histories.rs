@@ -32,6 +32,7 @@ mod revocations;
 mod run;
 mod sample;
 mod shrink;
+mod stages;
 mod step;
 mod stored;
 mod systems;

@@ -26,6 +26,7 @@ pub(crate) mod requests;
 pub(crate) mod roles;
 pub(crate) mod rooms;
 pub(crate) mod skipped;
+pub(crate) mod stages;
 pub(crate) mod subscribers;
 pub(crate) mod surprises;
 pub(crate) mod tables;

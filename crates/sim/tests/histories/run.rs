@@ -36,7 +36,8 @@ use super::oracles::requests::Requests;
 use super::oracles::rooms::{self, Locations};
 use super::oracles::waiting::Waiting;
 use super::oracles::{
-    Fault, Findings, Rule, agreement, effects, quiet, read_back, replays, subscribers, times,
+    Fault, Findings, Rule, agreement, effects, quiet, read_back, replays, stages, subscribers,
+    times,
 };
 use super::step::{
     Actor, Connection, Edit, Fields, Filter, GUEST, Office, POLICIES, ROOM, Row, Step, User,
@@ -325,6 +326,7 @@ impl Run {
         super::transcript::read_remaining_outputs(&mut self.world);
         agreement::check(&mut self.world, &mut self.findings);
         filters::check(&mut self.world, &self.matches, &mut self.findings);
+        stages::check(&mut self.world, &mut self.findings);
         times::check_deliveries(&self.world, &mut self.findings);
         self.check_passages();
         copies::check_deliveries(&self.world, &mut self.findings);

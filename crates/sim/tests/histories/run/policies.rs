@@ -14,7 +14,7 @@ use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::outcomes::Sent;
 use crate::histories::oracles::reasons::Reasoned;
 use crate::histories::oracles::times::LEAD_MAX;
-use crate::histories::oracles::{effects, overwrites, quiet, read_back, surprises};
+use crate::histories::oracles::{effects, overwrites, quiet, read_back, stages, surprises};
 use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
 use crate::histories::stored::Terms;
@@ -411,12 +411,33 @@ impl Run {
         period: Option<Date>,
     ) -> Response {
         let line = format!("POST /v1/policies/{policy}/{action}");
-        let send = |run: &mut Self| run.write_policy(by, policy, &line, body);
+        let send = |run: &mut Self| {
+            run.with_stage_check(by.0, policy, action, |run| {
+                run.write_policy(by, policy, &line, body)
+            })
+        };
         if action == "reject" {
             return self.withdraw((by.0, policy), period, send);
         }
         let response = send(self);
         self.rejected.check(&mut self.world, by.0, &mut self.findings);
+        response
+    }
+
+    /// Sends a request, and checks the stage that it leaves.
+    fn with_stage_check(
+        &mut self,
+        office: Office,
+        policy: &str,
+        act: &str,
+        send: impl FnOnce(&mut Self) -> Response,
+    ) -> Response {
+        let before = stages::read(&mut self.world, office, policy);
+        let response = send(self);
+        if response.is_success() {
+            let after = stages::read(&mut self.world, office, policy);
+            stages::check_act(&before, act, &after, &mut self.findings);
+        }
         response
     }
 
@@ -472,7 +493,8 @@ impl Run {
         let old = read(self);
         let outputs = Outputs::read(&mut self.world, office, policy, &before);
         let entries = &self.time.map(|_| self.entries(change.by, policy)).unwrap_or_default();
-        let (now, response) = (self.world.now(), send(self));
+        let now = self.world.now();
+        let response = self.with_stage_check(office, policy, stages::EDIT, send);
         if !response.is_success() {
             let after = Snapshot::take(&mut self.world, office);
             effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
