@@ -37,6 +37,7 @@ mod reasons;
 mod report;
 mod retries;
 mod roles;
+mod schedule;
 mod search;
 mod sessions;
 mod sign_on;

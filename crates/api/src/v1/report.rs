@@ -10,6 +10,7 @@ mod live;
 mod overview;
 mod progress;
 mod schedule;
+mod schedule_stream;
 mod text;
 mod times;
 mod wording;
@@ -177,18 +178,19 @@ pub(crate) async fn report(
         let done = audit::did("exported a proof of receipt");
         return Ok((Some(done), ReportResponse::Bundle(Binary(proof.encode().into()))));
     }
-    let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
-    let on = match &days {
-        Some(days) => Some(nearest_day(&app, &as_of, days).await?),
-        None => None,
-    };
-    let report = whole(&app, ReportQuery { policy, as_of, after: None }, on).await?;
-    let mut live = Live::of_offices(&app).await?;
-    let has_schedule = asked.schedule || matches!(asked.format, Some(Format::Html));
-    if has_schedule && is_present(&app, &report.report.as_of, days.as_ref()).await? {
-        live.read_policies(&app, &report.report).await?;
+
+    let mut selection = Selection { days, live: Live::of_offices(&app).await? };
+    if asked.schedule {
+        let schedule = stream_schedule(&app, asked, as_of, selection).await?;
+        return Ok((Some(audit::did("exported a report")), schedule));
     }
-    let selection = Selection { days, live };
+
+    let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
+    let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
+    let has_schedule = matches!(asked.format, Some(Format::Html));
+    if has_schedule && report.report.as_of == AsOf::Now {
+        selection.live.read_policies(&app.handle, &report.report).await?;
+    }
     let rendering = move || render(&report, &asked, &selection);
     let report = app.handle.aside(rendering).await??;
     Ok((Some(audit::did("exported a report")), report))
@@ -202,6 +204,29 @@ async fn is_present(app: &AppState, as_of: &AsOf, days: Option<&Days>) -> Result
     let Some(days) = days else { return Ok(true) };
     let today = app.handle.ask(PolicySettings).await?.today;
     Ok(today.parse().is_ok_and(|today: Date| today <= *days.end()))
+}
+
+async fn stream_schedule(
+    app: &AppState,
+    asked: ReportParameters,
+    as_of: AsOf,
+    selection: Selection,
+) -> Result<ReportResponse, Problem> {
+    let on = match &selection.days {
+        Some(days) => Some(nearest_day(app, &as_of, days).await?),
+        None => None,
+    };
+    let is_present = is_present(app, &as_of, selection.days.as_ref()).await?;
+    let request =
+        schedule_stream::Request { policy: asked.policy, as_of, on, is_present, selection };
+
+    if let Some(Format::Csv) = asked.format {
+        let prefix = if asked.bom { BYTE_ORDER_MARK.to_string() } else { String::new() };
+        let body = schedule_stream::csv(&app.handle, request, &prefix).await?;
+        return Ok(ReportResponse::Csv(Csv(body)));
+    }
+    let body = schedule_stream::text(&app.handle, request).await?;
+    Ok(ReportResponse::Text(PlainText(body)))
 }
 
 /// The day whose titles and sign-offs a schedule has: the one that is nearest to the report's own.
@@ -222,15 +247,11 @@ fn render(
 ) -> Result<ReportResponse, Problem> {
     Ok(match asked.format.unwrap_or(Format::Json) {
         Format::Csv => {
-            let mut table =
-                if asked.schedule { schedule::csv(report, selection) } else { csv(report) };
+            let mut table = csv(report);
             if asked.bom {
                 table.insert(0, BYTE_ORDER_MARK);
             }
             ReportResponse::Csv(Csv(table.into()))
-        }
-        Format::Text if asked.schedule => {
-            ReportResponse::Text(PlainText(schedule::text(report, selection).into()))
         }
         Format::Text => ReportResponse::Text(PlainText(dated_text(report).into())),
         Format::Html => {

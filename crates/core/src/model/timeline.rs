@@ -324,6 +324,8 @@ pub enum ReportDetail {
     Full,
     /// The newest and the signed versions, without `written` and `holders`.
     Overview,
+    /// Each office's periods, duties and evidence for the latest version. With a given day, also for the earlier versions.
+    Schedule,
 }
 
 /// Where a policy binds on a report's day, and what each office owes.

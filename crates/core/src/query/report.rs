@@ -48,6 +48,7 @@ use crate::query::report::dates::{Bounds, Writers};
 use crate::state::CalendarState;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::versions::Listing;
 use crate::state::rules::{history, policies};
 
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
@@ -280,6 +281,13 @@ fn describe(
     let (mut policies, mut compliance, mut rows) = (Vec::new(), Vec::new(), 0);
     let mut drafts = Vec::new();
     let is_full = detail == ReportDetail::Full;
+    let listing = match detail {
+        ReportDetail::Full => Listing::All,
+        ReportDetail::Overview => Listing::Brief,
+        // The schedule for a given day says whether the first version is later than that day.
+        ReportDetail::Schedule if on.is_some() => Listing::All,
+        ReportDetail::Schedule => Listing::Latest,
+    };
     for uid in uids {
         if policies.len() == limit {
             break;
@@ -287,12 +295,12 @@ fn describe(
         let mut edits = history::edits(log, calendars, uid);
         // The stored merge spares an overview reading every edit.
         let is_stored = !is_full
-            && edits.len() > 1
+            && !edits.is_empty()
             && edits.iter().all(|at| has(*at))
             && !calendars.private().contains(uid)
             && !calendars.awaits_merge(log, uid);
         let mut record = PolicyRecord::at(scope, uid, today);
-        record.is_brief = !is_full;
+        record.listing = listing;
         if let Some(copy) = is_stored.then(|| calendars.projection().working_copy(uid)).flatten() {
             record = record.with_working(copy);
         }
@@ -300,7 +308,7 @@ fn describe(
         let record = record.with_closures(&audience.closures);
         let policy = record.view();
         if record.lifecycle.is_hidden() {
-            if !is_full
+            if detail == ReportDetail::Overview
                 && !calendars.private().contains(uid)
                 && !Status::has_cancellation(&policy.content)
             {

@@ -4,10 +4,9 @@ use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
     AsOf, DatedReport, Object, PolicyRange, PolicyView, ReadScope, ReportDetail, ReportQuery,
-    ReportView, Viewpoint,
+    ReportView,
 };
 use fasti_core::query::Page;
-use jiff::civil::Date;
 use serde_json::Value;
 
 use crate::http::problem::Problem;
@@ -36,23 +35,13 @@ pub(super) async fn streamed(
     Ok(Rendered::streamed(body.await?))
 }
 
-/// `on` is the day whose terms and standings it has. Hold `whole_reports` for as long as the result is in memory.
-pub(super) async fn whole(
-    app: &AppState,
-    query: ReportQuery,
-    on: Option<Date>,
-) -> Result<DatedReport, Problem> {
+/// Hold `whole_reports` for as long as the result is in memory.
+pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedReport, Problem> {
     let read = |after, heads: Option<Vec<_>>| {
         let (scope, as_of) = (scope(query.policy.clone(), None, after), query.as_of.clone());
         app.handle.read_planned(scope, move |plan, disk| {
-            plan.dated_report_for(
-                disk,
-                as_of,
-                heads.as_deref(),
-                ReportDetail::Full,
-                &Viewpoint { on, office: None },
-            )
-            .map(without_unprinted_content)
+            plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Full)
+                .map(without_unprinted_content)
         })
     };
     let mut whole = read(None, None).await?;
@@ -95,7 +84,11 @@ fn without_unprinted_content(mut part: DatedReport) -> DatedReport {
     part
 }
 
-fn scope(policy: Option<String>, limit: Option<usize>, after: Option<String>) -> ReadScope {
+pub(super) fn scope(
+    policy: Option<String>,
+    limit: Option<usize>,
+    after: Option<String>,
+) -> ReadScope {
     let (after, limit) = (after.unwrap_or_default(), limit.unwrap_or(usize::MAX));
     let range = ReadScope::Range(PolicyRange { after, limit, ..PolicyRange::default() });
     policy.map_or(range, ReadScope::One)

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::OfficeId;
 use fasti_core::command::ReportView;
 use fasti_core::internal::{CheckReadiness, PolicyReadiness};
+use fasti_core::{CommandError, OfficeId};
 
+use crate::client::Client;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
@@ -28,15 +29,16 @@ impl Live {
         Ok(Self { offices_with_systems, policies: BTreeMap::new() })
     }
 
-    /// Adds the state of a report's policies.
+    /// Reads the state of a report's policies, in place of an earlier batch's.
     pub(super) async fn read_policies(
         &mut self,
-        app: &AppState,
+        client: &Client,
         report: &ReportView,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), CommandError> {
+        self.policies.clear();
         for batch in report.policies.chunks(BATCH) {
             let uids = Vec::from_iter(batch.iter().map(|report| report.policy.uid.clone()));
-            let states = app.handle.ask(CheckReadiness { uids: uids.clone() }).await?;
+            let states = client.ask(CheckReadiness { uids: uids.clone() }).await?;
             self.policies.extend(uids.into_iter().zip(states));
         }
         Ok(())

@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
-use fasti_calendar::encoding::one_line;
 use fasti_core::command::{
     AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, SignatureView,
 };
@@ -33,10 +32,8 @@ pub(super) const HEADINGS: [&str; 13] = [
     "Signed off",
     "Notes",
 ];
-const CSV_HEADER: &str = "policy,title,first_day,last_day,standing,offices,basis,approved_by,approved_at,\
+pub(super) const CSV_HEADER: &str = "policy,title,first_day,last_day,standing,offices,basis,approved_by,approved_at,\
                           office_count,received,confirmed,signed_off,notes,stage,change_pending,can_confirm\r\n";
-/// A longer cell shifts the rest of its own row, and does not widen the others.
-const COLUMN_CHARS_MAX: usize = 50;
 /// Qualifies a schedule for given days.
 const COUNTS_NOTE: &str =
     "receipts and confirmations are as of the report's time, not of the requested days";
@@ -81,7 +78,8 @@ pub(super) fn rows<'a>(report: &'a DatedReport, selection: &Selection) -> Vec<Ro
         .collect()
 }
 
-pub(super) fn text(report: &DatedReport, selection: &Selection) -> String {
+/// The lines above the text table.
+pub(super) fn introduction(report: &DatedReport, selection: &Selection) -> String {
     let days = selection.days.as_ref();
     let period = match days.map(|days| (*days.start(), *days.end())) {
         None => String::new(),
@@ -98,29 +96,11 @@ pub(super) fn text(report: &DatedReport, selection: &Selection) -> String {
         );
     }
     out.push('\n');
-    let mut lines = vec![HEADINGS.map(str::to_uppercase)];
-    lines.extend(rows(report, selection).iter().map(|row| row.cells().map(|cell| one_line(&cell))));
-    if lines.len() == 1 {
-        return clean(&(out + "No approved or published policy applies.\n"));
-    }
-    let width = |column: usize| {
-        lines
-            .iter()
-            .map(|line| line[column].chars().count())
-            .max()
-            .unwrap_or(0)
-            .min(COLUMN_CHARS_MAX)
-    };
-    let widths: [usize; HEADINGS.len()] = std::array::from_fn(width);
-    for line in &lines {
-        let cells = line.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
-        let _ = writeln!(out, "{}", Vec::from_iter(cells).join("  ").trim_end());
-    }
     clean(&out)
 }
 
-pub(super) fn csv(report: &DatedReport, selection: &Selection) -> String {
-    let mut out = String::from(CSV_HEADER);
+pub(super) fn csv_rows(report: &DatedReport, selection: &Selection) -> String {
+    let mut out = String::new();
     for mut row in rows(report, selection) {
         if selection.days.is_some() {
             row.notes.push(COUNTS_NOTE.to_owned());

@@ -53,10 +53,14 @@ pub(super) fn of(
     };
     let members = Vec::from_iter(offices.counted().filter(was_open).map(|office| office.origin));
     let is_full = detail == ReportDetail::Full;
-    let detailed = is_full.then(|| timeline.periods_among(&members));
+    let has_periods = detail != ReportDetail::Overview;
+    let has_warnings = detail != ReportDetail::Schedule;
+    let detailed = has_periods.then(|| timeline.periods_among(&members));
     let (mut rows, mut former_offices) = (Vec::new(), Vec::new());
-    for office in
-        offices.counted().filter(was_open).filter(|office| is_full || !offices.is_closed(office))
+    for office in offices
+        .counted()
+        .filter(was_open)
+        .filter(|office| has_periods || !offices.is_closed(office))
     {
         let (origin, own) = (&office.origin, Vec::from_iter(record.sign_offs(office.origin, day)));
         let duty = |request: &Request| record.duty(*origin, request, day);
@@ -113,21 +117,23 @@ pub(super) fn of(
         standing: timeline.standing_among(&members, day),
         content: match detail {
             ReportDetail::Full => amendments::on(terms::stated(record), day),
-            ReportDetail::Overview => original_terms(terms::stated(record), day),
+            ReportDetail::Overview | ReportDetail::Schedule => {
+                original_terms(terms::stated(record), day)
+            }
         },
-        fields: if is_full {
+        fields: if has_periods {
             terms::fields_on(record, day, &terms::payload(record, day))
         } else {
             Vec::new()
         },
         changed_terms: if is_full { changed_terms(record) } else { Vec::new() },
-        timeline: if is_full { terms::timeline(record, &members) } else { Vec::new() },
-        version_numbers: if is_full { record.versions().numbers(scope) } else { Vec::new() },
+        timeline: if has_periods { terms::timeline(record, &members) } else { Vec::new() },
+        version_numbers: if has_periods { record.versions().numbers(scope) } else { Vec::new() },
         version_effects: Vec::new(),
         offices: rows,
-        flags: flags(record, &edits),
-        conflicts: conflicts(record, &edits),
-        key_replacements: key_replacements(record),
+        flags: if has_warnings { flags(record, &edits) } else { Vec::new() },
+        conflicts: if has_warnings { conflicts(record, &edits) } else { Vec::new() },
+        key_replacements: if has_warnings { key_replacements(record) } else { Vec::new() },
         evidence_keys: BTreeMap::new(),
         refusals: if is_full { refusals(record) } else { Vec::new() },
         reasons: if is_full { reasons::all(record) } else { Vec::new() },

@@ -36,7 +36,7 @@ use jiff::civil::Date;
 use self::adopted::Adopted;
 use self::pending::Pending;
 use self::sign_offs::Signed;
-use self::versions::{PolicyVersions, VersionEntries};
+use self::versions::{Listing, PolicyVersions, VersionEntries};
 use super::adoption::{Scope, approvals_in, withdrawals_in};
 use super::lifecycle::{Lifecycle, released};
 use super::{history, policies};
@@ -57,8 +57,8 @@ pub(crate) struct PolicyRecord<'a> {
     /// The proposals and decisions.
     pub(crate) statements: Cow<'a, Policy>,
     pub(crate) lifecycle: Lifecycle,
-    /// Whether [`Self::versions`] may list only the newest one.
-    pub(crate) is_brief: bool,
+    /// The versions that [`Self::versions`] must list.
+    pub(crate) listing: Listing,
     /// Whether an edit canceled or reinstated the policy.
     has_status_edits: bool,
     /// Whether the scope has all entries, so that the stored working copy applies.
@@ -105,7 +105,7 @@ impl<'a> PolicyRecord<'a> {
             today,
             lifecycle: Lifecycle::of(scope, uid, &statements, &notable),
             statements,
-            is_brief: false,
+            listing: Listing::All,
             has_status_edits: notable.values().any(|edit| *edit == Notable::Status),
             is_current: false,
             is_assumed: false,

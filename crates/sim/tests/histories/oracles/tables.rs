@@ -31,6 +31,7 @@ pub(crate) fn check(
     }
     check_stages(world, office, snapshot, findings);
     check_schedule(world, office, snapshot, findings);
+    check_printed_schedule(world, office, findings);
     check_workbook(world, office, snapshot, findings);
 }
 
@@ -107,6 +108,39 @@ fn check_schedule(world: &mut World, office: Office, snapshot: &Snapshot, findin
         &expected,
         &rows.iter().map(cells).collect(),
     );
+}
+
+/// The schedule reads only each policy's latest version. The HTML report opens with the same table, built from all versions.
+fn check_printed_schedule(world: &mut World, office: Office, findings: &mut Findings) {
+    let mut read = |query: &str| {
+        world.send(office.operator(), &format!("GET /v1/report?{query}"), &Value::Null).text()
+    };
+    let html = read("format=html");
+    let schedule = read("format=text&schedule=true");
+
+    let table =
+        html.lines().skip_while(|line| !line.contains("<caption>Approved schedule")).skip(1);
+    let expected = table.take_while(|line| line.starts_with("<tr>")).map(words_of_html);
+    let rows = schedule.lines().skip_while(|line| !line.starts_with("POLICY")).skip(1);
+    findings.compare_sets(
+        SCHEDULE,
+        "Beside the full report's, it",
+        &expected.collect(),
+        &rows.map(words).collect(),
+    );
+}
+
+fn words_of_html(row: &str) -> String {
+    let texts = row.split('<').filter_map(|element| Some(element.split_once('>')?.1));
+    let mut text = Vec::from_iter(texts).join(" ");
+    for (entity, character) in [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")] {
+        text = text.replace(entity, character);
+    }
+    words(&text)
+}
+
+fn words(line: &str) -> String {
+    Vec::from_iter(line.split_whitespace()).join(" ")
 }
 
 /// Exactly the rows of drafts and of changed, canceled or superseded policies have a mark.

@@ -4,7 +4,7 @@
 //! count as one, whatever their publication types, unless the policy was withdrawn or superseded in between.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use fasti_base::error::Object;
 use fasti_events::event;
@@ -31,6 +31,16 @@ const EDIT_READS_MAX: usize = 4000;
 
 /// Entries that together make up a version: one approval, or concurrent edits. Sorted.
 pub(crate) type Source = Vec<Index>;
+
+/// The versions that a reader needs. Each listed one costs a merge, or the parsing of an approval.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Listing {
+    All,
+    /// Only the latest, if it is known without a merge to differ from the previous one.
+    Brief,
+    /// Only the latest. It may lack the sign-offs of an earlier version with the same content.
+    Latest,
+}
 
 /// A source with its content. Consecutive candidates with equal content make up one version.
 struct Candidate {
@@ -213,7 +223,8 @@ impl<'r, 'a> History<'r, 'a> {
         let scope = self.record.scope;
         let mut changes = self.edits.clone();
         let mut sources = self.sources(&changes);
-        if self.needs_only_newest(&sources) {
+        let listing = self.listing();
+        if listing == Listing::Brief && self.ends_with_new_version(&sources) {
             return Selection { candidates: vec![self.newest_candidate()], changes };
         }
 
@@ -232,7 +243,12 @@ impl<'r, 'a> History<'r, 'a> {
             }
         }
 
-        let candidates = sources.into_iter().map(|source| self.candidate(source)).collect();
+        let candidates = match listing {
+            Listing::All | Listing::Brief => {
+                sources.into_iter().map(|source| self.candidate(source)).collect()
+            }
+            Listing::Latest => self.latest_run(&sources),
+        };
         Selection { candidates, changes }
     }
 
@@ -251,18 +267,48 @@ impl<'r, 'a> History<'r, 'a> {
         oldest_first(graph, sources)
     }
 
-    fn needs_only_newest(&self, sources: &[Source]) -> bool {
+    fn listing(&self) -> Listing {
         let record = self.record;
-        if !record.is_brief || !record.scope.rules.has_timelines {
-            return false;
-        }
         // Older sign-offs store no requests, so they need the versions in between.
-        if record.all_sign_offs().iter().any(|signed| signed.requests.is_none()) {
-            return false;
+        let has_old_sign_off =
+            record.all_sign_offs().iter().any(|signed| signed.requests.is_none());
+        if has_old_sign_off || !record.scope.rules.has_timelines {
+            Listing::All
+        } else {
+            record.listing
+        }
+    }
+
+    fn ends_with_new_version(&self, sources: &[Source]) -> bool {
+        let [.., previous, last] = sources else { return false };
+        *last == self.newest && is_new_version(self.record, previous, last)
+    }
+
+    /// The newest candidate and its equal neighbors, oldest first. In a dispute, another approval can follow it.
+    fn latest_run(&self, sources: &[Source]) -> Vec<Candidate> {
+        let Some(position) = sources.iter().position(|source| *source == self.newest) else {
+            return Vec::new();
+        };
+        if sources.len() == 1 {
+            return vec![self.newest_candidate()];
         }
 
-        let [.., previous, last] = sources else { return false };
-        *last == self.newest && is_new_version(record, previous, last)
+        let mut run = VecDeque::from([self.candidate(self.newest.clone())]);
+        for source in sources[..position].iter().rev() {
+            let earlier = self.candidate(source.clone());
+            if !is_one_version(self.record, &earlier, &run[0]) {
+                break;
+            }
+            run.push_front(earlier);
+        }
+        for source in &sources[position + 1..] {
+            let later = self.candidate(source.clone());
+            if !is_one_version(self.record, &run[run.len() - 1], &later) {
+                break;
+            }
+            run.push_back(later);
+        }
+        run.into()
     }
 
     /// Like [`Self::candidate`], without merging the edits again.
