@@ -20,6 +20,7 @@ mod delivery;
 mod desired;
 mod failed_tests;
 mod finality;
+mod former;
 mod interest;
 mod line;
 mod mailer;

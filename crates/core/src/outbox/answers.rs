@@ -13,7 +13,7 @@ use fasti_replication::replica::Replica;
 use super::row::{Row, key};
 use super::{
     Current, DeliveryState, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext, Subscription,
-    SubscriptionId, TargetKind, delivery, origin, progress,
+    SubscriptionId, TargetKind, delivery, former, origin, progress,
 };
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
@@ -161,6 +161,7 @@ impl Outbox {
         let id = self.find(system)?;
         let kind = self.lines[&id].subscription.target.kind();
         if let Some(line) = self.lines.remove(&id) {
+            former::remember(&mut self.pages, &line);
             // Its outstanding deliveries may have held back confirmations.
             self.rechecks.extend(line.slots.into_keys());
             self.release_refresh_token(&line.subscription.target);

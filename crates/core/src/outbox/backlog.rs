@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::disk::{Table, key_text};
+use fasti_base::disk::Table;
 use fasti_base::error::CommandError;
 
 use super::current::Current;
@@ -14,7 +14,7 @@ use super::desired::desired;
 use super::line::Line;
 use super::plan::plan;
 use super::row::{Row, key};
-use super::{BACKLOG_STEP, Outbox, StepContext, progress};
+use super::{BACKLOG_STEP, Outbox, StepContext, former, progress, rows};
 use crate::model::systems::{Backlog, DeliveryState, SubscriptionId};
 use crate::model::{CountReplay, PartialCount};
 
@@ -108,21 +108,13 @@ impl Outbox {
         }
 
         uids.extend(self.sent_after(id, after));
+        uids.extend(former::uids_after(&self.pages, &self.lines[&id].subscription, after));
         uids.into_iter().take(BACKLOG_STEP).collect()
     }
 
     /// The next UIDs that have a row for a system.
     pub(super) fn sent_after(&self, id: SubscriptionId, after: &str) -> Vec<String> {
-        let prefix = key(id, "");
-        let mut uids = Vec::new();
-        self.pages.each(Table::Confirmed, &key(id, after), |key, _| {
-            let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
-            if uid != after.as_bytes() {
-                uids.push(key_text(uid));
-            }
-            uids.len() < BACKLOG_STEP
-        });
-        uids
+        rows::uids_after(&self.pages, Table::Confirmed, &key(id, ""), after)
     }
 
     /// The time from which a replay repeats an event's changes. `None` if it leaves the event out.
@@ -143,7 +135,10 @@ impl Outbox {
         match Row::load(&self.pages, line.subscription.id, &current.uid).confirmed {
             Some(last) => last.at >= since,
             // The record is gone if this node was restored, or the subscription was added again.
-            None => has_changed_without_entry(current),
+            None => {
+                former::may_hold(&self.pages, &line.subscription, &current.uid)
+                    || has_changed_without_entry(current)
+            }
         }
     }
 

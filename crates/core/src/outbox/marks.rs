@@ -17,7 +17,7 @@ use super::finality::{self, Finality};
 use super::line::{Flight, Line};
 use super::plan::{Input, Known, Presence, Queue, is_news, plan};
 use super::row::{Row, key};
-use super::{Outbox, StepContext, WATCH_PAUSE, origin, progress, restored, revision};
+use super::{Outbox, StepContext, WATCH_PAUSE, former, origin, progress, restored, revision};
 use crate::model::Appended;
 use crate::model::systems::{DeliveryState, Format, Owed, Subscription, SubscriptionId};
 use crate::state::rules::history;
@@ -110,6 +110,10 @@ impl Outbox {
         // An ordinary edit needs no further reads.
         let has_cursor = desired.current.has_versions() || desired.current.is_policy();
         let start = || has_cursor.then(|| progress::START.get(pages, id))?;
+        let may_hold = || {
+            restored::may_hold(pages, &line.subscription, desired.current)
+                || former::may_hold(pages, &line.subscription, uid)
+        };
         let known = Known {
             cursor: row.cursor.or_else(start).unwrap_or(Index::MAX),
             queue: line.slots.get(uid).map_or(Queue::Absent, |slot| {
@@ -118,9 +122,7 @@ impl Outbox {
             origin: (!is_live || desired.is_elsewhere())
                 .then(|| origin::of(pages, id, uid))
                 .flatten(),
-            is_forgotten: !is_live
-                && row.confirmed.is_none()
-                && restored::may_hold(pages, &line.subscription, desired.current),
+            is_forgotten: !is_live && row.confirmed.is_none() && may_hold(),
             is_void: desired.voids(&row.sent),
             row,
         };

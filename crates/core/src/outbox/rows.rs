@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::disk::{Disk, DiskError, Table, decoded, key_text, read, scan};
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, read, scan};
 use serde::de::DeserializeOwned;
 
+use super::BACKLOG_STEP;
 use super::row::{Row, key};
 use crate::model::systems::{Agreed, Confirmed, Owed, Subscription, SubscriptionId};
 
@@ -20,6 +21,19 @@ pub(super) fn all<K: Ord, T: DeserializeOwned>(
         Ok(true)
     })?;
     Ok(items)
+}
+
+/// The next batch of UIDs among the keys that consist of a prefix and a UID.
+pub(super) fn uids_after(pages: &Pages, table: Table, prefix: &[u8], after: &str) -> Vec<String> {
+    let mut uids = Vec::new();
+    pages.each(table, &[prefix, after.as_bytes()].concat(), |key, _| {
+        let Some(uid) = key.strip_prefix(prefix) else { return false };
+        if uid != after.as_bytes() {
+            uids.push(key_text(uid));
+        }
+        uids.len() < BACKLOG_STEP
+    });
+    uids
 }
 
 /// All subscriptions.

@@ -20,7 +20,12 @@ pub(crate) fn systems(cx: StepContext<'_>, uid: &str) -> Vec<SkippedSystem> {
     };
     let mut skipped = Vec::new();
     for (office, member) in cx.log.roster().members_in_use().filter(|(key, _)| concern.skips(key)) {
-        skipped.extend(interested(&concern, systems_at(cx, office)).map(|system| SkippedSystem {
+        let mut systems = systems_at(cx, office);
+        // A system that has yet to confirm the cancellation is listed as pending instead.
+        systems.retain(|system| {
+            concern.uids.iter().all(|uid| system.unconfirmed(uid).flatten().is_none())
+        });
+        skipped.extend(interested(&concern, systems).map(|system| SkippedSystem {
             office: *office,
             office_name: member.name.clone(),
             system,

@@ -34,7 +34,7 @@ pub(in crate::outbox) struct Known<'a> {
     pub(in crate::outbox) queue: Queue<'a>,
     /// Read only for an event that is not live, or is outside the filter's calendars.
     pub(in crate::outbox) origin: Option<Origin>,
-    /// Whether the node may have delivered the event after the backup that it was restored from.
+    /// Whether the node may have delivered the event after the backup that it was restored from, or through a removed subscription.
     pub(in crate::outbox) is_forgotten: bool,
     /// Whether an entry behind the sent state has since been discarded, or accepted again.
     pub(in crate::outbox) is_void: bool,

@@ -1,6 +1,6 @@
 //! A policy's status names the systems that should have it and do not.
 
-use fasti_core::command::{EditSubscription, Reach, Replay, Replayed};
+use fasti_core::command::{EditSubscription, Reach, Replay, Replayed, SkippedSystems};
 use fasti_core::internal::{CountMissing, MissingSystems};
 use fasti_core::outbox::{Filter, SubscriptionEdit, Target};
 use serde_json::json;
@@ -132,4 +132,21 @@ fn only_policies_that_bind_the_office_are_counted() {
 
     let query = CountMissing { system: "crm".into(), after: String::new() };
     assert_eq!(network.world.ask(network.branch, query).unwrap().count, 2);
+}
+
+#[test]
+fn a_system_is_skipped_only_once_it_has_confirmed_the_cancellation() {
+    let mut network = Network::with(WEBHOOK, EFFECTIVE, Filter::default());
+    let listed_and_skipped = |network: &mut Network| {
+        network.world.settle();
+        let reach = network.world.ask(network.core, Reach { policy: "A".into() }).unwrap();
+        let query = SkippedSystems { uid: "policy-A".into() };
+        (reach.systems, network.world.ask(network.core, query).unwrap().len())
+    };
+    network.run([start()]);
+
+    network.write([update(json!({"fasti:offices": ["Core"]}))]);
+    assert_eq!(listed_and_skipped(&mut network), (1, 0));
+    network.run([]);
+    assert_eq!(listed_and_skipped(&mut network), (0, 1));
 }

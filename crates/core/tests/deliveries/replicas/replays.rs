@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::{Erase, Replay, Replayed};
+use fasti_core::command::{Erase, Replay, Replayed, Unsubscribe};
 use fasti_core::internal::CountReplay;
 use fasti_core::outbox::{Delivery, Filter};
 use serde_json::json;
@@ -83,4 +83,25 @@ fn cancellations_without_content_are_replayed() {
         network.run([update(json!({"fasti:deadlines": {"Report": "2030-01-01"}}))]);
         assert_replayed(network, |network| network.write([change]));
     }
+}
+
+#[test]
+fn a_subscription_that_is_added_again_cancels_what_was_withdrawn_in_between() {
+    let mut network = network(EFFECTIVE, Filter::default());
+    network.world.ask(network.branch, Unsubscribe { system: "crm".into() }).unwrap();
+    network.write([
+        update(json!({"fasti:offices": ["Core"], "budget": 2})),
+        publish("policy_start", json!({"policy_id": "NEVER-SENT", "fasti:offices": ["Core"]})),
+        Erase { uids: ["policy-OLD".into()].into(), keep: false }.into(),
+    ]);
+
+    for name in ["crm", "unrelated"] {
+        network.subscribe(name, WEBHOOK, EFFECTIVE, Filter::default());
+        let replay = Replay { system: name.into(), what: Replayed::Since(i64::MIN) };
+        network.world.ask(network.branch, replay).unwrap();
+    }
+    let calls = network.run([]);
+    let kinds = Vec::from_iter(calls.iter().map(|call| [call.uid.as_str(), call.kind.as_str()]));
+    assert_eq!(kinds, [["policy-A", "policy_cancel"], ["policy-OLD", "policy_cancel"]]);
+    assert!(contents(&calls).iter().all(|content| !content.contains("Travel")), "{calls:?}");
 }
