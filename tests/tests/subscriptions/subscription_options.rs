@@ -92,7 +92,7 @@ fn an_edit_that_changes_the_delivered_version_warns() {
     let (node, server) = (&cluster.nodes[0], TcpListener::bind("127.0.0.1:0").unwrap());
     let host = server.local_addr().unwrap();
     system(node, &format!("add Bus http://{host}/ --kind webhook {IN_FORCE}")).unwrap();
-    assert!(system(node, "show Bus").unwrap().contains("terms in force only"));
+    assert!(system(node, "show Bus").unwrap().contains("adopted terms only"));
     let edit = |body: Value| {
         node.api().send("PATCH", "/v1/subscriptions/Bus", &body).unwrap()["warnings"].to_string()
     };

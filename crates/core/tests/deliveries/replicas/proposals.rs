@@ -1,4 +1,4 @@
-//! Subscriptions that get only the terms in force.
+//! Subscriptions that get only adopted terms.
 
 use fasti_core::command::{EditSubscription, Replay, Replayed};
 use fasti_core::outbox::SubscriptionEdit;

@@ -331,7 +331,7 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
         fasti_core::outbox::Target { url: it.url.clone(), options: answer["options"].to_string() };
     let versions = match (target.shows_effective(), answer["options"]["proposals"] == false) {
         _ if *approved => "approved versions only",
-        (true, true) => "terms in force only",
+        (true, true) => "adopted terms only",
         (true, false) => "effective versions and first proposals",
         (false, true) => "every edit of adopted policies, approved or not",
         (false, false) => "every edit, approved or not",
