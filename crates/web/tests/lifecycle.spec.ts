@@ -49,6 +49,8 @@ test('the page, the list, the report and its CSV agree after each transition', a
 
   await page.locator('.audit-files summary').click();
   expect(await downloadFrom(page.getByRole('link', { name: 'Raw data (CSV)' }))).toMatch(/^\uFEFFpolicy,/);
+  await core.go('policies/C/2020-06-01');
+  await expect(page.getByRole('article')).toContainText('a version that was adopted later');
   await core.go('policies/A/history');
   await expect(page.locator('[data-decision=withdrawn]')).toContainText(['revoked it', 'retracted the proposal']);
   await core.go('policies');

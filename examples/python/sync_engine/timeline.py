@@ -58,7 +58,7 @@ class Terms:
     payload: Json
     timeline: tuple[Period, ...]
     notes: tuple[str, ...] = ()
-    """For a past day, says that the deadlines are today's."""
+    """For a past day, says which deadlines or terms date from later."""
     stage: Stage | None = None
     """What approvers have decided. None from Fasti 0.6 and earlier."""
 

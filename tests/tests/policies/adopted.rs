@@ -325,8 +325,51 @@ fn closing_an_office_keeps_its_receipts_and_its_missing_ones() {
     assert!(before[0].concat().contains("1 of 2 received"), "{before:?}");
     run(core, "member remove Denver --yes");
     assert_eq!(facts(), before);
+    let notes = columns(core, "report --schedule", "notes");
+    assert!(
+        !notes[0].contains("omit") && notes[1].contains("counts omit Denver (removed)"),
+        "{notes:?}"
+    );
     publish(core, "R", json!({ "start_date": "2020-01-01" }));
     assert_eq!(columns(core, "report --policy R", "office"), ["Core"]);
+}
+
+#[test]
+fn terms_for_a_past_day_say_that_they_were_adopted_later() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    run(core, "policy four-eyes off");
+    for command in ["publish policy_start --policy P --start 2020-01-01", "approve P"] {
+        run(core, &format!("policy {command}"));
+        assert!(run(core, "policy terms P --on 2020-06-01").contains("use --as-of 2020-06-01"));
+        assert!(run(core, "policy list --on 2020-06-01").contains("1 adopted or changed after"));
+        for line in ["policy terms P", "policy list --on 2090-01-01"] {
+            assert!(!run(core, line).contains("--as-of"), "{line}");
+        }
+    }
+}
+
+#[test]
+fn a_printed_time_includes_its_entry() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    run(core, "policy four-eyes off");
+    publish(core, "P", json!({ "start_date": "2020-01-01", "fasti:review": "proposal" }));
+    run(core, "policy approve P");
+    let printed = columns(core, "report --schedule", "approved_at").concat();
+    for time in [&printed, &printed[.."2020-01-01 09:00".len()]] {
+        for command in ["report --schedule", "policy terms P"] {
+            let text = core.call(&[words(command), vec!["--as-of", time]].concat()).unwrap();
+            assert!(text.contains("in force"), "{time}: {text}");
+        }
+    }
+
+    let midnight: i64 = 1_711_929_600_000;
+    for (time, milliseconds) in [("00:00", 59_999), ("02:00:00+02:00", 999), ("00:00:00.000", 0)] {
+        let report = run(core, &format!("report --json --as-of 2024-04-01T{time}"));
+        let report: Value = serde_json::from_str(&report).unwrap();
+        assert_eq!(report["as_of"]["time"], midnight + milliseconds, "{time}");
+    }
 }
 
 #[test]

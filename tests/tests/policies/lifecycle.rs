@@ -75,7 +75,7 @@ fn all_outputs_agree_after_each_transition() {
 
     refuses(core.dir(), &words("policy revoke D"), "is already revoked");
     refuses(core.dir(), &words("policy revoke F"), "reject that proposal instead");
-    let history = flat(&run(core, "event history policy-A"));
+    let history = flat(&run(core, "event history A"));
     assert!(history.contains("Core retracted") && history.contains("Core revoked"), "{history}");
 }
 

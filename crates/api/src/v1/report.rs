@@ -262,10 +262,10 @@ fn render(
     })
 }
 
-/// A moment; a day, whose end is meant, in UTC; or entries.
+/// Parses entry hashes, a day in UTC, or a time. A day, a minute and a second each mean their end.
 pub(crate) fn as_of(text: &str) -> Result<AsOf, Problem> {
     if let Ok(at) = text.parse::<Timestamp>() {
-        return Ok(AsOf::Time(at.as_millisecond()));
+        return Ok(AsOf::Time(at.as_millisecond() + unstated_milliseconds(text)));
     }
     if let Some(day) = text.parse::<Date>().ok().filter(|_| text.len() == 10) {
         let end = day.to_datetime(Time::constant(23, 59, 59, 999_999_999));
@@ -283,6 +283,19 @@ pub(crate) fn as_of(text: &str) -> Result<AsOf, Problem> {
             "as_of must be a date (2024-04-01), a timestamp (2024-04-01T09:00:00Z), or comma-separated entry hashes, such as the \
              \"heads\" of another report",
         )),
+    }
+}
+
+/// The rest of the second or minute that a valid timestamp names.
+///
+/// Reports print an approval at 16:01:43.033 as "16:01:43Z". A report as of that text must include it.
+fn unstated_milliseconds(timestamp: &str) -> i64 {
+    let Some((_, time)) = timestamp.split_once(['T', 't', ' ']) else { return 0 };
+    let clock = time.split(['Z', 'z', '+', '-']).next().unwrap_or_default();
+    match clock.bytes().filter(u8::is_ascii_digit).count() {
+        ..=4 => 59_999,
+        5..=6 => 999,
+        _ => 0,
     }
 }
 
@@ -311,7 +324,7 @@ mod tests {
     fn a_report_is_as_of_a_day_a_moment_or_entries() {
         let end = AsOf::Time(1_711_929_599_999 + 86_400_000);
         assert_eq!(as_of("2024-04-01").unwrap(), end);
-        assert_eq!(as_of("2024-04-01T00:00:00Z").unwrap(), AsOf::Time(1_711_929_600_000));
+        assert_eq!(as_of("2024-04-01T00:00:00.000Z").unwrap(), AsOf::Time(1_711_929_600_000));
         let (one, two) = ("01".repeat(32), "02".repeat(32));
         let entries = AsOf::Entries(vec![EntryHash([1; 32]), EntryHash([2; 32])]);
         assert_eq!(as_of(&format!("{one},{two}")).unwrap(), entries);

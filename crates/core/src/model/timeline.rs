@@ -124,7 +124,11 @@ pub struct TermsView {
     pub payload: Object,
     /// The same fields for display, without the ID.
     pub fields: Vec<FieldView>,
-    /// For a past day, says that the deadlines are today's. Absent if there are none.
+    /// The day on which this version was approved or published, if that is after `on`. Offices may have had other terms then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub adopted_later: Option<String>,
+    /// For a past day, says that the deadlines are today's, or that the version was adopted later. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// Each day on which the terms or this office's standing change, starting with the first day.

@@ -328,7 +328,7 @@ pub enum EventCall {
     },
     /// Show who edited an event, and when
     History {
-        /// The event UID
+        /// The event UID, or a policy ID
         uid: String,
     },
     /// Restore an event, field or occurrence to an earlier version

@@ -5,7 +5,7 @@ use fasti_core::command::Object;
 use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
-use super::{Moment, day};
+use super::{AsOf, day};
 
 /// When a publication takes effect.
 #[derive(Debug, Default, Args)]
@@ -84,7 +84,7 @@ pub struct TermsQueryArgs {
     pub(crate) office: Option<String>,
     /// As known then: ignore everything entered after this day or time, in UTC
     #[arg(long, value_name = "WHEN")]
-    pub(crate) as_of: Option<Moment>,
+    pub(crate) as_of: Option<AsOf>,
 }
 
 fn moved_meeting(text: &str) -> Result<(Date, Option<DateTime>), String> {

@@ -371,7 +371,11 @@ impl FromStr for AsOf {
         if text.split(',').all(is_hash) {
             return Ok(Self(text.into()));
         }
-        text.parse().map(|Moment(at)| Self(at))
+        let Moment(moment) = text.parse()?;
+        // The node takes 09:00 for the end of that minute, so the time keeps the precision that was typed.
+        let as_typed = [text.to_owned(), format!("{text}Z")];
+        let timestamp = as_typed.into_iter().find(|text| text.parse::<Timestamp>().is_ok());
+        Ok(Self(timestamp.unwrap_or(moment)))
     }
 }
 
@@ -463,8 +467,8 @@ mod tests {
     fn moments_are_in_utc_unless_they_say_where() {
         let read = |text: &str| text.parse::<AsOf>().map(|it| it.0);
         assert_eq!(read("2024-05-06").unwrap(), "2024-05-06");
-        assert_eq!(read("2024-05-06T09:00").unwrap(), "2024-05-06T09:00:00Z");
-        assert_eq!(read("2024-05-06T09:00:00-06:00").unwrap(), "2024-05-06T15:00:00Z");
+        assert_eq!(read("2024-05-06T09:00").unwrap(), "2024-05-06T09:00Z");
+        assert_eq!(read("2024-05-06T09:00:00-06:00").unwrap(), "2024-05-06T09:00:00-06:00");
         let entries = format!("{},{}", "ab".repeat(32), "cd".repeat(32));
         assert_eq!(read(&entries).unwrap(), entries);
         assert!(read("abcd").is_err());

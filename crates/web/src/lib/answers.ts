@@ -3730,7 +3730,9 @@ export interface components {
             };
             /** @description The same fields for display, without the ID. */
             fields: components["schemas"]["PolicyField"][];
-            /** @description For a past day, says that the deadlines are today's. Absent if there are none. */
+            /** @description The day on which this version was approved or published, if that is after `on`. Offices may have had other terms then. */
+            adopted_later?: string;
+            /** @description For a past day, says that the deadlines are today's, or that the version was adopted later. Absent if there are none. */
             notes?: string[];
             /** @description Each day on which the terms or this office's standing change, starting with the first day. */
             timeline: components["schemas"]["Period"][];

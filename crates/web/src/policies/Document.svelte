@@ -10,6 +10,7 @@
   import { t } from '../lib/texts';
   import { atWall, isDay } from '../lib/time';
   import type { Policy, PolicyReport } from '../lib/types';
+  import AdoptedLater from './AdoptedLater.svelte';
   import { adoptedContent, contentOn, isUnadopted } from './amendments';
   import Approvals from './Approvals.svelte';
   import Conflicts from './Conflicts.svelte';
@@ -128,6 +129,7 @@
         <strong>{t.reading.termsOn} {atWall(day, true)}</strong>
         <a class="screen" href={link()}>{t.reading.current}</a>
       </p>
+      {#if day < today}<AdoptedLater policy={policy.policy} {day} />{/if}
     {/if}
     {#if policy.changed}<p class="quiet" class:paper={login.mayEdit && !request}>{t.reading.withoutPending}</p>{/if}
     <button type="button" class="to-details plain screen" onclick={() => document.getElementById('details')?.focus()}>{t.needs.details} ↓</button>

@@ -690,6 +690,7 @@ const de: Texts = {
     askToSuspend: (offices) => `Für eine Aussetzung wenden Sie sich an ${offices}.`,
   },
   reading: {
+    adoptedLater: (day) => `Diese Regeln stammen aus einer Fassung, die erst am ${day} beschlossen wurde.`,
     termsOn: 'Regeln am',
     current: 'Heutige Regeln anzeigen',
     draft: 'Dieser Entwurf gilt erst nach seiner Genehmigung.',

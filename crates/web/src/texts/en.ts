@@ -656,6 +656,7 @@ const en = {
     askToSuspend: (offices: string) => `To have it suspended, ask ${offices}.`,
   },
   reading: {
+    adoptedLater: (day: string) => `These terms are from a version that was adopted later, on ${day}.`,
     termsOn: 'Terms on',
     current: 'Show today’s terms',
     draft: 'This draft binds no office until it is approved.',

@@ -690,6 +690,7 @@ const es: Texts = {
     askToSuspend: (offices) => `Para suspenderla, diríjase a ${offices}.`,
   },
   reading: {
+    adoptedLater: (day) => `Estas condiciones son de una versión adoptada más tarde, el ${day}.`,
     termsOn: 'Condiciones el',
     current: 'Ver las condiciones de hoy',
     draft: 'Este borrador no obliga a ninguna oficina hasta que se apruebe.',

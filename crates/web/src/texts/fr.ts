@@ -690,6 +690,7 @@ const fr: Texts = {
     askToSuspend: (offices) => `Pour la faire suspendre, adressez-vous à ${offices}.`,
   },
   reading: {
+    adoptedLater: (day) => `Ces dispositions proviennent d’une version adoptée plus tard, le ${day}.`,
     termsOn: 'Dispositions au',
     current: 'Voir les dispositions du jour',
     draft: 'Ce brouillon n’engage aucun bureau avant son approbation.',

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
 use fasti_core::command::{
-    AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, SignatureView,
+    AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, SignatureView, VersionReport,
 };
 use fasti_core::policy::Standing;
 use jiff::civil::Date;
@@ -177,6 +177,7 @@ impl<'a> Row<'a> {
             None => Vec::new(),
         };
         all_notes.extend(notes(section, compliance));
+        all_notes.extend(removal_note(version, &offices));
         let uid = &section.policy.policy.uid;
         all_notes.extend(selection.live.notes(uid));
 
@@ -256,6 +257,17 @@ fn audience<'a>(
             && section.policy.holders.iter().any(|holder| holder.office == office.office)
     });
     all.chain(closed.map(|office| (office, Standing::Cancelled))).collect()
+}
+
+/// Names the former offices that the full report counts for this version, and the row does not.
+fn removal_note(version: &VersionReport, counted: &[(&OfficeDuties, Standing)]) -> Option<String> {
+    let is_counted = |key| counted.iter().any(|(office, _)| office.office == key);
+    let omitted =
+        version.offices.iter().filter(|office| office.removed && !is_counted(office.office));
+    let names = Vec::from_iter(omitted.map(|office| office.name.as_str()));
+    (!names.is_empty()).then(|| {
+        format!("counts omit {} (removed), which the full report includes", names.join(", "))
+    })
 }
 
 /// The most binding standing on those days. `None` before the first period.

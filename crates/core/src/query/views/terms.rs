@@ -18,6 +18,7 @@ use crate::state::approvals;
 use crate::state::present::Audience;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
+use crate::state::rules::history;
 use crate::state::rules::record::{PolicyRecord, approval};
 
 /// `now` is a Unix time in milliseconds.
@@ -113,6 +114,14 @@ pub(crate) fn view(
     day: Date,
 ) -> TermsView {
     let (scope, payload) = (record.scope, payload(record, day));
+    let adopted_later = adoption_after(record, day);
+    let mut notes = Vec::from_iter(deadline_note(record, day));
+    if let Some(adopted) = adopted_later {
+        notes.push(format!(
+            "this version was adopted on {adopted}, after {day}; for the terms as known then, use --as-of {day}"
+        ));
+    }
+
     TermsView {
         policy: id.to_owned(),
         office: scope.log.current_name(&office.first_key()),
@@ -122,10 +131,30 @@ pub(crate) fn view(
         standing: record.timeline().standing(office, day),
         disputed: record.reviewed().is_some_and(|view| view.disputed),
         fields: fields_on(record, day, &payload),
-        notes: Vec::from_iter(deadline_note(record, day)),
+        adopted_later: adopted_later.map(|adopted| adopted.to_string()),
+        notes,
         payload,
         timeline: timeline(record, &[*office]),
     }
+}
+
+/// The day of the adopted version's approval or last edit, if it follows `day`.
+///
+/// A correction also changes past days. If June's correction raises a limit to 200, the terms for March say 200 too.
+fn adoption_after(record: &PolicyRecord<'_>, day: Date) -> Option<Date> {
+    if day >= record.today {
+        return None;
+    }
+    let scope = record.scope;
+    let adopted = match record.adopted()?.approval() {
+        Some(approval) => scope.day_of(approval),
+        None => {
+            let mut edits = record.published_edits();
+            edits.sort_by_key(|at| scope.log.graph().node(*at).time);
+            scope.day_of(edits.into_iter().rfind(|at| !history::only_sets_type(scope.log, *at))?)
+        }
+    };
+    (adopted > day).then_some(adopted)
 }
 
 /// Deadlines have one value for all days, so a past day shows later ones, and lacks those that were removed since.

@@ -334,8 +334,14 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
     let mut text = table(names, policies.iter().map(row).collect());
     let terms = policies.iter().filter_map(|policy| policy.terms.as_ref());
     if let Some(TermsView { office, on, .. }) = terms.clone().next().filter(|_| is_dated) {
+        let later = terms.clone().filter(|terms| terms.adopted_later.is_some()).count();
         let count = terms.filter(|terms| terms.standing == Standing::InForce).count();
         text += &format!("{count} of {} in force at {} on {on}\n", policies.len(), clean(office));
+        if later > 0 {
+            text += &format!(
+                "{later} adopted or changed after that day; as known then: fasti report --schedule --as-of {on}\n"
+            );
+        }
     }
     Ok(text)
 }

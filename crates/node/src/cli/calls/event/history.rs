@@ -1,15 +1,16 @@
 //! `fasti event history` and `fasti event restore`: list an event's edits, and restore an earlier version.
 
-use fasti_core::command::HistoryEntry;
-use serde_json::json;
+use fasti_api::path_segment;
+use fasti_core::command::{HistoryEntry, PolicyView};
+use serde_json::{Value, json};
 
 use super::path;
 use crate::args::RestoreEventArgs;
-use crate::cli::client::{Client, read, write_path};
+use crate::cli::client::{Client, Refused, read, write_path};
 use crate::cli::print::{cell, clean, pretty, signer, table, time, written};
 
 pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<String> {
-    let answer = client.joined(&format!("{}/history?limit=1000", path(uid)), "edits", true)?;
+    let answer = fetch(client, uid)?;
     if json {
         return Ok(pretty(&answer));
     }
@@ -35,6 +36,23 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
         out.push_str("earlier versions are not shown\n");
     }
     Ok(out)
+}
+
+/// The history of the event with this UID, or else of the policy with this ID.
+fn fetch(client: &Client, name: &str) -> anyhow::Result<Value> {
+    let history_of =
+        |uid: &str| client.joined(&format!("{}/history?limit=1000", path(uid)), "edits", true);
+    let is_unknown = |error: &anyhow::Error| {
+        error.downcast_ref::<Refused>().is_some_and(|refused| refused.status == 404)
+    };
+    match history_of(name) {
+        Err(error) if is_unknown(&error) => {
+            let policy =
+                client.get(&format!("/v1/policies/{}", path_segment(name))).or(Err(error))?;
+            history_of(&read::<PolicyView>(&policy)?.uid)
+        }
+        answer => answer,
+    }
 }
 
 /// The lines below an entry's row.
