@@ -31,6 +31,7 @@ pub(crate) mod restore;
 mod room_zone;
 pub(crate) mod sign_off;
 mod skips;
+mod stage;
 pub(crate) mod status;
 pub(crate) mod system;
 mod term_changes;

@@ -164,7 +164,7 @@ fn list(client: &Client, policy: &str, json: bool) -> anyhow::Result<String> {
         return Ok("no uploaded documents; attach one: fasti policy publish policy_update --policy ID --document FILE\n".into());
     }
     Ok(table(["NAME", "BYTES", "CURRENT", "STORED", "SHA-256"], rows)
-        + &super::policy::status_line(&dated))
+        + &super::stage::status_line(&dated))
 }
 
 fn find(client: &Client, policy: &str, wanted: &str, on: Option<Date>) -> anyhow::Result<Document> {

@@ -410,14 +410,6 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     Ok(card(title(&policy, terms.as_ref()), facts) + &effects(answer)?)
 }
 
-/// The stage and this office's standing, for a command that prints no other facts of the policy.
-pub(super) fn status_line(dated: &DatedPolicy) -> String {
-    let stage = dated.stage_view();
-    let Some(terms) = &dated.terms else { return format!("stage: {stage}\n") };
-    let standing = terms.standing_words().of(terms.standing);
-    format!("stage: {stage}; standing: {standing} at {}\n", clean(&terms.office))
-}
-
 fn stage(view: StageView) -> Cell {
     let style = match view.stage {
         _ if view.disputed => RED,

@@ -219,7 +219,7 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
     if let Some(warning) = isolation(&status) {
         let _ = writeln!(out, "{YELLOW}{warning}{YELLOW:#}");
     }
-    out.extend(dated.as_ref().map(super::policy::status_line));
+    out.extend(dated.as_ref().map(super::stage::status_line));
     if answer["policy"]["awaits_approval"] == true {
         let _ = writeln!(
             out,
