@@ -117,6 +117,7 @@ enum Failure {
 }
 
 /// The reason that the engine stops waiting.
+#[allow(clippy::large_enum_variant, reason = "only one exists at a time, on the stack")]
 enum Wakeup {
     Request(QueuedCall),
     Event(net::Event),

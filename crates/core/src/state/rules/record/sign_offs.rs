@@ -34,7 +34,7 @@ pub(super) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
     for at in entries(scope, uid) {
         match log.statement(at) {
             Some(Statement::SignOff(body)) => {
-                sign_offs.extend(read(scope, at, &body.entries, body.note, None))
+                sign_offs.extend(read(scope, at, &body.entries, body.note, None));
             }
             Some(Statement::SignOffRequests(body, requests)) => {
                 sign_offs.extend(read(scope, at, &body.entries, body.note, Some(requests)));
