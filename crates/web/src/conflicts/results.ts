@@ -30,7 +30,7 @@ export interface Result {
 /** Beyond this many differing words, a text is marked whole. */
 const maxEditLength = 1000;
 /** Of a longer text, a card shows only the differences. */
-export const LONG_TEXT_CHARS = 400;
+const LONG_TEXT_CHARS = 400;
 
 /** The label of a policy's field, or of a member of a custom field. */
 export const labelOfTerm = (field: string): string => (field.startsWith('fasti:') || !field.includes('/') ? termName(field) : field.split('/').map(spoken).join(' › '));

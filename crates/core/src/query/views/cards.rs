@@ -4,6 +4,7 @@ mod of_approvals;
 mod of_fields;
 mod of_times;
 mod of_versions;
+pub(crate) mod omitted;
 
 use fasti_policy::amendments::{ORIGINAL, locate};
 use fasti_policy::{candidate_id, marks, paths};

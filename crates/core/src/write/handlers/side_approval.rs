@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use fasti_base::error::{CommandError, Object};
 use fasti_events::event;
 use fasti_events::status::Status;
+use fasti_policy::{carry, marks};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 use serde_json::Value;
@@ -15,7 +16,7 @@ use serde_json::Value;
 use super::conflicts;
 use super::policies::{approvals, selection};
 use crate::model::{ApproveSide, ApprovedSide, ChangedTerm, Conflict};
-use crate::query::views::terms;
+use crate::query::views::{self, cards, terms};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN};
 use crate::state::rules::conflicts::subject::Subject;
@@ -36,6 +37,8 @@ pub(crate) fn approve(
     request: &ApproveSide,
 ) -> Result<ApprovedSide, CommandError> {
     let choice = Choice::check(tx, request)?;
+    // The card exists only until the choice is written.
+    let mut others = choice.omitted_from_card(tx)?;
     choice.write(tx)?;
 
     let uid = choice.uid.clone();
@@ -45,7 +48,7 @@ pub(crate) fn approve(
         return Ok(ApprovedSide { uid, approved: false, whole, others: Vec::new() });
     };
 
-    let others = other_terms(&record, &choice.subject, &version)?;
+    others.extend(other_terms(&record, &choice.subject, &version)?);
     if !others.is_empty() && !request.with_others {
         return Err(approves_more(&others));
     }
@@ -90,6 +93,22 @@ impl Choice {
         let keep = conflicts::offered(tx, &conflict, &request.keep)?;
         let sources = sources(scope, &conflict, &subject, &keep);
         Ok(Self { uid, conflict, subject, keep, sources })
+    }
+
+    /// A text or a list is approved whole, with its pending edits that do not clash.
+    fn omitted_from_card(&self, tx: &Transaction<'_>) -> Result<Vec<ChangedTerm>, CommandError> {
+        let path = match &self.conflict {
+            Conflict::Field { path, .. } if !marks::is_mark(path) => path,
+            _ => return Ok(Vec::new()),
+        };
+        let record = tx.policy(&self.uid);
+        let Some(version) = record.protected() else { return Ok(Vec::new()) };
+        let adopted = carry::value_at(&event::flatten(version)?, path);
+
+        let card = views::conflicts::view(tx.context(), &self.conflict)
+            .and_then(|view| cards::describe(tx.context(), &view))
+            .ok_or_else(nothing_to_approve)?;
+        Ok(cards::omitted::changes(card, &self.keep, &adopted))
     }
 
     fn write(&self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
@@ -205,7 +224,9 @@ fn nothing_to_approve() -> CommandError {
 }
 
 fn approves_more(others: &[ChangedTerm]) -> CommandError {
-    let labels = Vec::from_iter(others.iter().take(LISTED_MAX).map(|term| &term.label));
+    let mut labels = Vec::from_iter(others.iter().map(|term| &term.label));
+    labels.dedup();
+    labels.truncate(LISTED_MAX);
     CommandError::NotAllowed(format!(
         "this side can be approved only together with other terms, including {labels:?}; review them in a dry run with \"with_others\""
     ))

@@ -115,15 +115,21 @@ fn check_choice(network: &mut Network, conflict: &ConflictView, nth: usize, orig
 
     // These choices put an earlier period's pending passages into the amendment, so that period is approved too.
     let needs_earlier = keep == "both" || keep == "earlier";
-    if needs_earlier {
+    // The card does not show a correction that every choice has.
+    let hides_typo =
+        card.choices.iter().all(|choice| json!(choice.value).to_string().contains(TYPO.1));
+    let has_others = needs_earlier || hides_typo;
+    if has_others {
         let refusal = network.approve_side("pat", conflict, &keep, false).unwrap_err();
         assert!(refusal.contains("only together with"), "{refusal}");
+    }
+    if needs_earlier {
         let earlier = card.choices.last().unwrap().from.as_deref().unwrap_or("description");
         set(&mut expected, earlier, &working[earlier]);
     }
-    let side = network.approve_side("pat", conflict, &keep, needs_earlier).unwrap();
+    let side = network.approve_side("pat", conflict, &keep, has_others).unwrap();
 
-    assert_eq!(side.others.is_empty(), !needs_earlier, "{side:?}");
+    assert_eq!(side.others.is_empty(), !has_others, "{side:?}");
     assert_eq!(network.approved_terms(), Some(expected), "{card:#?}");
     assert_eq!(network.terms_at(network.reno)["contact"], "Legal");
     assert_eq!(network.conflicts_at(network.reno), []);
@@ -167,6 +173,46 @@ fn each_choice_about_a_text_is_approved_with_only_what_it_builds_on() {
         amended(MARCH, "description", travel(90, &[])),
     ]);
     approve_each_choice(true, &edits);
+}
+
+#[test]
+fn edits_that_every_side_has_are_listed_before_they_are_approved() {
+    let rivals = |edit: (&str, &str)| [travel(60, &[edit]), travel(70, &[])];
+    let in_text = |edit: (&str, &str)| rivals(edit).map(|wording| text(&wording));
+    let cases = [
+        (in_text(TYPO), "Atach", "Attach"),
+        (in_text(("55 cents", "99 cents")), "55 cents", "99 cents"),
+        (in_text(("\n- Book early.", "")), "Book early", ""),
+    ];
+    for (edits, before, after) in cases {
+        let mut network = Network::with_rivals(true, edits.each_ref());
+        let conflict = network.conflicts_at(network.core).remove(0);
+        let keep = network.choice_by(&conflict, "dana").keep;
+
+        let refusal = network.approve_side("pat", &conflict, &keep, false).unwrap_err();
+        assert!(refusal.contains("only together with"), "{refusal}");
+
+        let side = network.approve_side("pat", &conflict, &keep, true).unwrap();
+        let term = side.others.last().unwrap();
+        assert!(term.before.contains(before), "{term:?}");
+        assert!(term.after.contains(after) && !term.after.contains(before), "{term:?}");
+        assert_eq!(network.approved_terms().unwrap()["description"], keep);
+    }
+}
+
+#[test]
+fn a_shared_deletion_next_to_the_clash_and_a_shared_list_item_are_listed() {
+    let deletion = (" Mileage is 55 cents.", "");
+    let texts = [60, 70].map(|meals| text(&travel(meals, &[deletion])));
+    let lists = ["Pay", "Fly"].map(|step| json!({"steps": ["Plan", "Ask", step]}));
+    for (edits, omitted) in [(texts, "Mileage"), (lists, "Plan")] {
+        let mut network = Network::with_rivals(true, edits.each_ref());
+        let conflict = network.conflicts_at(network.core).remove(0);
+        let keep = network.choice_by(&conflict, "dana").keep;
+
+        let side = network.approve_side("pat", &conflict, &keep, true).unwrap();
+        assert!(json!(side.others).to_string().contains(omitted), "{side:?}");
+    }
 }
 
 #[test]
