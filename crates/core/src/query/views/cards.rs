@@ -5,6 +5,7 @@ mod of_fields;
 mod of_times;
 mod of_versions;
 pub(crate) mod omitted;
+pub(crate) mod shown;
 
 use fasti_policy::amendments::{ORIGINAL, locate};
 use fasti_policy::{candidate_id, marks, paths};

@@ -16,6 +16,7 @@ use serde_json::Value;
 use super::conflicts;
 use super::policies::{approvals, selection};
 use crate::model::{ApproveSide, ApprovedSide, ChangedTerm, Conflict};
+use crate::query::views::cards::shown::ShownFields;
 use crate::query::views::{self, cards, terms};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN};
@@ -39,6 +40,7 @@ pub(crate) fn approve(
     let choice = Choice::check(tx, request)?;
     // The card exists only until the choice is written.
     let mut others = choice.omitted_from_card(tx)?;
+    let shown = ShownFields::of(Scope::now(tx.log(), tx.calendars()), &choice.conflict);
     choice.write(tx)?;
 
     let uid = choice.uid.clone();
@@ -48,7 +50,7 @@ pub(crate) fn approve(
         return Ok(ApprovedSide { uid, approved: false, whole, others: Vec::new() });
     };
 
-    others.extend(other_terms(&record, &choice.subject, &version)?);
+    others.extend(other_terms(&record, &choice.subject, &shown, &version)?);
     if !others.is_empty() && !request.with_others {
         return Err(approves_more(&others));
     }
@@ -201,21 +203,22 @@ fn sources(
     Some([writers, subject.sides.clone()].concat())
 }
 
-/// The terms that approving a version adopts in addition to the subject.
+/// The terms that approving a version adopts in addition to those on the card.
 fn other_terms(
     record: &PolicyRecord<'_>,
     subject: &Subject,
+    shown: &ShownFields,
     version: &Object,
 ) -> Result<Vec<ChangedTerm>, CommandError> {
     let Some(adopted) = record.protected() else {
         return Ok(terms::changes(record.scope, &Object::new(), version));
     };
 
-    let mut only_subject = event::flatten(adopted)?;
-    only_subject.retain(|path, _| !subject.has_path(path));
-    only_subject
-        .extend(event::flatten(version)?.into_iter().filter(|(path, _)| subject.has_path(path)));
-    Ok(terms::changes(record.scope, &event::unflatten(&only_subject), version))
+    let is_on_card = |path: &str| subject.has_path(path) && shown.contains(path);
+    let mut only_card = event::flatten(adopted)?;
+    only_card.retain(|path, _| !is_on_card(path));
+    only_card.extend(event::flatten(version)?.into_iter().filter(|(path, _)| is_on_card(path)));
+    Ok(terms::changes(record.scope, &event::unflatten(&only_card), version))
 }
 
 fn nothing_to_approve() -> CommandError {

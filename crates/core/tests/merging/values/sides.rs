@@ -229,6 +229,32 @@ fn each_choice_about_an_amendment_is_approved_alone() {
 }
 
 #[test]
+fn terms_that_an_amendments_card_cuts_off_are_listed_before_they_are_approved() {
+    const UNSEEN: &str = "Fly first class.";
+    let mut many_fields = amended(MARCH, "upgrades", UNSEEN);
+    for number in 1..=8 {
+        many_fields[format!("rate{number}")] = json!(number);
+    }
+    let long_value = amended(MARCH, "upgrades", "Ask HR. ".repeat(30) + UNSEEN);
+    let new_text = amended(MARCH, "description", travel(50, &[("Book early.", UNSEEN)]));
+    let removal = json!({"fasti:amendments": {MARCH: null}});
+    let keep = json!("keep");
+
+    for edit in [many_fields, long_value, new_text] {
+        let mut network = Network::with_rivals(true, [&edit, &removal]);
+        let conflict = network.conflicts_at(network.core).remove(0);
+        assert!(!network.choice_by(&conflict, "ana").text.contains(UNSEEN));
+
+        let refusal = network.approve_side("pat", &conflict, &keep, false).unwrap_err();
+        assert!(refusal.contains("only together with"), "{refusal}");
+
+        let side = network.approve_side("pat", &conflict, &keep, true).unwrap();
+        assert!(side.others.iter().any(|term| term.after.contains(UNSEEN)), "{side:?}");
+        assert!(network.approved_terms().unwrap()[MARCH].to_string().contains(UNSEEN));
+    }
+}
+
+#[test]
 fn amendments_from_two_days_each_show_their_own_amount_day_and_author() {
     let sides = [("ana", FEBRUARY, 60), ("dana", MARCH, 70)];
     let edits = sides.map(|(_, day, meals)| amended(day, "description", travel(meals, &[])));

@@ -84,18 +84,33 @@ pub(super) fn removed_or_edited(scope: Scope<'_>, view: &ConflictView, choices: 
 
 /// Keeping or removing an amendment. If it has a text, the value is the text from its day on.
 fn amendment(uid: &str, fields: &Flat, day: Date, choice: &mut CardChoice) {
-    let prefix = path_in(day, "");
     choice.shown = choice.keep == "keep";
     if choice.shown {
-        let others =
-            marks::under(fields, &prefix).filter(|path| path[prefix.len()..] != *text::FIELD);
-        choice.text += &listed(uid, others.map(|path| (path, fields[path].to_json())));
+        let paths = amended_paths(fields, day);
+        choice.text += &listed(uid, paths.iter().map(|path| (path, fields[path].to_json())));
     }
 
     let texts = carry::periods(fields, text::FIELD);
     choice.value = texts
         .get(&day)
         .map(|own| if choice.shown { own.to_json() } else { carry::preceding(&texts, day) });
+}
+
+/// An amendment's fields, apart from its text.
+fn amended_paths(fields: &Flat, day: Date) -> Vec<String> {
+    let prefix = path_in(day, "");
+    let text_path = path_in(day, text::FIELD);
+    let paths = marks::under(fields, &prefix).filter(|path| is_content(path));
+    paths.filter(|path| **path != text_path).cloned().collect()
+}
+
+/// The fields that the card for keeping or removing an amendment lists with their whole values.
+pub(super) fn listed_whole(scope: Scope<'_>, uid: &str, day: Date) -> Vec<String> {
+    let fields = merged(scope, uid);
+    let mut paths = amended_paths(&fields, day);
+    paths.truncate(FIELDS_MAX);
+    paths.retain(|path| !is_too_long(&describe(path, &fields[path].to_json())));
+    paths
 }
 
 /// The preceding period's value, if the choice takes the field out of its amendment.
@@ -133,17 +148,22 @@ fn merged(scope: Scope<'_>, uid: &str) -> Flat {
 
 /// Fields with their values, in parentheses. Empty without any.
 fn listed<'a>(uid: &str, fields: impl Iterator<Item = (&'a String, Value)>) -> String {
-    let is_content = |path: &str| {
-        amendments::is_substantive(path) && !marks::is_mark(path) && !marks::is_bookkeeping(path)
-    };
     let mut all = fields.filter(|(path, _)| is_content(path)).map(|(path, value)| {
         let text = describe(path, &value);
-        let rest = if text.chars().nth(VALUE_CHARS_MAX).is_some() { "…" } else { "" };
+        let rest = if is_too_long(&text) { "…" } else { "" };
         format!("{}: {text:.VALUE_CHARS_MAX$}{rest}", labels::of_field(uid, path))
     });
     let mut first = Vec::from_iter(all.by_ref().take(FIELDS_MAX));
     first.extend(all.next().map(|_| "…".to_owned()));
     if first.is_empty() { String::new() } else { format!(" ({})", first.join("; ")) }
+}
+
+fn is_content(path: &str) -> bool {
+    amendments::is_substantive(path) && !marks::is_mark(path) && !marks::is_bookkeeping(path)
+}
+
+fn is_too_long(text: &str) -> bool {
+    text.chars().nth(VALUE_CHARS_MAX).is_some()
 }
 
 /// The value at a stored path, in English.

@@ -1,0 +1,44 @@
+//! The fields of a conflict's subject that its card shows. A change to any other must be listed before it is approved.
+
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::policy_terms::Policy;
+use fasti_events::time_fields::{EXCLUDED_RULES, RULES};
+use fasti_policy::marks;
+use fasti_policy::selection::covers;
+
+use super::of_fields;
+use crate::model::Conflict;
+use crate::state::rules::adoption::Scope;
+
+pub(crate) enum ShownFields {
+    /// The values at these stored paths.
+    Only(Vec<String>),
+    /// A card only summarizes recurrence rules and their exceptions.
+    AllButRecurrence,
+}
+
+impl ShownFields {
+    /// The conflict must still be open.
+    pub(crate) fn of(scope: Scope<'_>, conflict: &Conflict) -> Self {
+        let Conflict::Field { uid, path } = conflict else { return Self::AllButRecurrence };
+        if let Some(day) = marks::removal(path) {
+            return Self::Only(of_fields::listed_whole(scope, uid, day));
+        }
+
+        // For example, the card shows one location's name, but all locations are approved together.
+        let is_event_member = path.contains('/') && !covers(Policy::FIELD, path);
+        if is_event_member { Self::Only(vec![path.clone()]) } else { Self::AllButRecurrence }
+    }
+
+    pub(crate) fn contains(&self, path: &str) -> bool {
+        match self {
+            // A shown value also accounts for the object that it replaces, and the reverse.
+            Self::Only(paths) => {
+                paths.iter().any(|shown| covers(shown, path) || covers(path, shown))
+            }
+            Self::AllButRecurrence => {
+                ![RULES, EXCLUDED_RULES, OVERRIDES].into_iter().any(|name| covers(name, path))
+            }
+        }
+    }
+}
