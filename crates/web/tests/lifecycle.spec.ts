@@ -53,6 +53,11 @@ test('the page, the list, the report and its CSV agree after each transition', a
   await expect(page.getByRole('article')).toContainText('a version that was adopted later');
   await core.go('policies/A/history');
   await expect(page.locator('[data-decision=withdrawn]')).toContainText(['revoked it', 'retracted the proposal']);
+  const revocation = page.locator('[data-decision=withdrawn]').first();
+  await revocation.locator('summary').click();
+  await expect(revocation.locator('.review')).toContainText('Revoked');
+  await core.go('list/2020-06-01');
+  await expect(page.locator('.policy-list')).toContainText('a version that was adopted later');
   await core.go('policies');
   await look(page, 'lifecycle', true);
   await core.close();

@@ -349,6 +349,36 @@ fn the_sequence_still_increases_after_a_restore() {
 }
 
 #[test]
+fn the_subject_names_the_act_that_ended_a_policy() {
+    let office = Office::new(&[&format!("to={STAFF}")]);
+    let run = |line: &str| {
+        let args: Vec<&str> = line.split(' ').collect();
+        office.node().call(&args).unwrap();
+        drain(office.node());
+    };
+    let last_subject = || {
+        let bytes = office.sink.messages_to(STAFF).pop().unwrap();
+        let message = MessageParser::default().parse(bytes.as_slice()).unwrap();
+        message.subject().unwrap().to_owned()
+    };
+    run("policy four-eyes off");
+
+    run("policy publish policy_start --policy A --start 2090-01-01");
+    run("policy revoke A");
+    assert_eq!(last_subject(), "Revoked: A");
+
+    run("policy publish policy_start --policy B --start 2090-01-01 --propose");
+    run("policy reject B --reason Costs");
+    assert_eq!(last_subject(), "Rejected: B");
+
+    run("policy publish policy_start --policy C --start 2090-01-01");
+    run("policy propose C");
+    run("policy retract C");
+    run("policy publish policy_cancel --policy C");
+    assert_eq!(last_subject(), "Canceled: C");
+}
+
+#[test]
 fn a_list_never_gets_the_text_of_a_private_event() {
     for privacy in ["private", "secret"] {
         let office = Office::new(&[&format!("to={STAFF},{BOB}")]);

@@ -343,6 +343,11 @@ fn terms_for_a_past_day_say_that_they_were_adopted_later() {
         run(core, &format!("policy {command}"));
         assert!(run(core, "policy terms P --on 2020-06-01").contains("use --as-of 2020-06-01"));
         assert!(run(core, "policy list --on 2020-06-01").contains("1 adopted or changed after"));
+        let past = core.api().get("/v1/report/overview?on=2020-06-01").unwrap();
+        let terms = core.api().get("/v1/policies/P/terms?on=2020-06-01").unwrap();
+        assert_eq!(past["policies"][0]["adopted_later"], terms["adopted_later"].as_str().unwrap());
+        let current = core.api().get("/v1/report/overview").unwrap();
+        assert!(current["policies"][0]["adopted_later"].is_null());
         for line in ["policy terms P", "policy list --on 2090-01-01"] {
             assert!(!run(core, line).contains("--as-of"), "{line}");
         }

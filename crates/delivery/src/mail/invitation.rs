@@ -39,7 +39,7 @@ impl Invitation<'_> {
         let title = event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
         let subject = match method {
             Method::Request => title.to_owned(),
-            Method::Cancel => format!("Canceled: {title}"),
+            Method::Cancel => format!("{}: {title}", self.ending(&event)),
         };
         let (method, domain) = (method.as_str(), self.from.email.domain());
         let id = |text: &str| format!("<{text}@{domain}>");
@@ -56,6 +56,21 @@ impl Invitation<'_> {
         let text = SinglePart::plain(self.text(&event));
         let parts = MultiPart::alternative().singlepart(text).singlepart(calendar);
         Ok(message.multipart(parts).map_err(DeliveryError::request)?.formatted())
+    }
+
+    /// Names the act behind a cancellation, like the note that begins the message's description.
+    ///
+    /// The approval state alone cannot tell: it is also `withdrawn` if a publisher cancels after retracting a proposal.
+    fn ending(&self, event: &Object) -> &'static str {
+        let approval = self.plan.delivery.approval.as_ref();
+        let state = approval.and_then(|approval| approval["state"].as_str());
+        let description = event.get("description").and_then(Value::as_str).unwrap_or_default();
+        match state {
+            None | Some("approved") => "Canceled",
+            Some(_) if description.starts_with("[Fasti] Revoked by ") => "Revoked",
+            Some(_) if description.starts_with("[Fasti] Rejected by ") => "Rejected",
+            Some(_) => "Canceled",
+        }
     }
 
     /// The iCalendar part.

@@ -3095,6 +3095,8 @@ export interface components {
             deadlines: {
                 [key: string]: string;
             };
+            /** @description The day on which this version was adopted. Absent unless it follows the report's day. */
+            adopted_later?: string;
             /** @description The days of the amendments. */
             amendments: string[];
             /** @description The due dates of all sign-off requests at the listed offices. */

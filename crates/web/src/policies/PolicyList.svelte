@@ -43,6 +43,7 @@
             <th scope="row">
               <a href={link}>{row.title}</a>
               {#if isFoundInText}<FoundPassage policy={row.policy} {viewpoint} {words} {link} />{/if}
+              {#if viewpoint.day && row.adopted_later}<p class="quiet adopted-later">{t.reading.adoptedLater(atWall(row.adopted_later, true))}</p>{/if}
             </th>
             <td data-column="status">
               <PolicyState policy={row} {standing} />

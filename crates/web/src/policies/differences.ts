@@ -71,8 +71,17 @@ function locate(paragraphs: ChangedParagraph[], markdown: string): Line[] {
   });
 }
 
+/** The value is `cancelled` whoever ended the policy. Only the text names an approver's act, as in "…: in force -> revoked". */
+function refusalOf({ kind, text }: Effect, side: number): string | undefined {
+  if (kind !== 'standing') return undefined;
+  const word = text.split(': ').at(-1)?.split(' -> ')[side];
+  return word === 'revoked' || word === 'rejected' ? t.policies.stages[word] : undefined;
+}
+
 function partsOf(effect: Effect, side: number, first: string): Part[] {
   const { kind, field, values } = effect;
+  const refusal = refusalOf(effect, side);
+  if (refusal) return [{ key: kind, name: effectName(effect), value: refusal }];
   if (!values) return wordsOf(effect, side);
   if (kind === 'term') return partsOfTerm(field, values[side], first);
   const describeDuty = ({ state, due }: Duty) => `${t.timeline.duties[state]} · ${t.signOff.due(atWall(due, true))}`;

@@ -46,6 +46,14 @@ pub(super) fn notes(section: Section<'_>, compliance: &Compliance, last: Date) -
     notes
 }
 
+/// The day on which the latest version was adopted, if it follows the report's day.
+pub(super) fn later_adoption(section: Section<'_>, compliance: &Compliance) -> Option<Date> {
+    let version = section.policy.versions.get(compliance.latest?)?;
+    let adopted = adoption_day(version, compliance)?;
+    let day: Date = compliance.day.parse().ok()?;
+    (adopted > day).then_some(adopted)
+}
+
 /// In the network's time zone.
 fn adoption_day(version: &VersionReport, compliance: &Compliance) -> Option<Date> {
     let time = Timestamp::from_millisecond(version.by.time).ok()?;

@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::compliance::has_duty;
+use super::hindsight;
 use super::progress::{Progress, has_signed_off, owes};
 use super::wording::{Section, content, reported, sections};
 use super::{ENTRIES_MAX, as_of, viewpoint};
@@ -97,6 +98,10 @@ pub(crate) struct OverviewPolicy {
     implement_by: Option<String>,
     /// Days by name.
     deadlines: BTreeMap<String, String>,
+    /// The day on which this version was adopted. Absent unless it follows the report's day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    adopted_later: Option<String>,
     /// The days of the amendments.
     amendments: Vec<String>,
     /// The due dates of all sign-off requests at the listed offices.
@@ -227,6 +232,8 @@ impl Overview {
             end: day(Policy::end),
             implement_by: compliance.next_due.clone(),
             deadlines: deadlines.into_iter().flatten().filter_map(deadline).collect(),
+            adopted_later: hindsight::later_adoption(section, compliance)
+                .map(|day| day.to_string()),
             amendments: compliance.amendments.clone(),
             sign_off_days: (members.iter().flat_map(|(_, office)| &office.duties))
                 .filter(|duty| duty.state != DutyState::NotRequired)

@@ -106,7 +106,7 @@ pub(crate) fn check_withdrawal(
     }
     if !is_approved && policy.proposals.is_empty() {
         return Err(CommandError::NotAllowed(format!(
-            "there is nothing to withdraw: policy {:?} is neither proposed nor approved",
+            "there is nothing to retract or revoke: policy {:?} is neither proposed nor approved",
             policies::label(log, calendars, uid)
         )));
     }

@@ -84,7 +84,8 @@ fn sides(conflict: &ConflictView) -> String {
     for value in values {
         let shown = describe(conflict.kind, &value.value);
         let who = signer(&value.name, value.person.as_deref());
-        let _ = writeln!(text, "  - {}", one_line(&format!("{who}: {shown} ({})", value.what)));
+        let act = if value.what == "withdrawn" { "revoked" } else { value.what.as_str() };
+        let _ = writeln!(text, "  - {}", one_line(&format!("{who}: {shown} ({act})")));
     }
     if conflict.kind == ConflictKind::Booking {
         let free =
