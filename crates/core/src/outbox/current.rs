@@ -1,7 +1,7 @@
 //! An event's current state, as each system gets it.
 //!
-//! A subscription belongs to an [`Audience`], which has one of three versions. [`Current::version_for`] first checks whether
-//! the system may have the event at all, and then returns that version. Each is built once, for all subscriptions.
+//! A subscription belongs to an [`Audience`], and [`Audience::version`] chooses its version. [`Current::visible_to`] checks whether
+//! the system may have the event at all. [`Current::cached`] then fetches the chosen version, which is built once for all subscriptions.
 //!
 //! A *part* is a policy's meeting or deadline. It has no entries and only one version, which follows the effective policy.
 
@@ -381,7 +381,7 @@ impl<'a> Current<'a> {
             return (is_revoked && interest.is_plain).then_some(Standing::Cancelled);
         }
 
-        let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
+        let Some(event) = self.visible_to(interest) else { return Some(Standing::NotApplicable) };
         let lacks_approval = interest.version() == VersionKind::Approved && !self.has_approval();
         let is_canceled = is_canceled(event) || lacks_approval;
         let is_proposal =
@@ -427,7 +427,7 @@ impl<'a> Current<'a> {
 
     /// The version that a system gets, or a tombstone if it must not have the event.
     pub(super) fn event_for(&self, interest: Interest<'_>) -> &Event {
-        self.version_for(interest)
+        self.visible_to(interest)
             .unwrap_or_else(|| self.tombstone.get_or_init(|| Event::new(tombstone(&self.uid))))
     }
 
@@ -447,8 +447,14 @@ impl<'a> Current<'a> {
         })
     }
 
-    /// The event as this office's calendars show it. `None` if they do not.
+    /// The effective version. A part or an ordinary event has no separate copy of it.
     fn effective(&self) -> Option<&Event> {
+        let has_one_version = parts::is_part(&self.uid) || self.record.is_none();
+        if has_one_version { Some(&self.event) } else { self.in_calendars() }
+    }
+
+    /// The event as this office's calendars show it. `None` if they do not.
+    fn in_calendars(&self) -> Option<&Event> {
         let build = || {
             let versions = match self.own_record() {
                 Some(record) => {
@@ -494,7 +500,7 @@ impl<'a> Current<'a> {
     /// Whether the event is for other offices, or is a part that its policy no longer has. Only
     /// systems that received it earlier need to know.
     pub(super) fn is_absent(&self, interest: Interest<'_>) -> bool {
-        self.version_for(interest).is_none()
+        self.visible_to(interest).is_none()
     }
 
     /// Whether the audiences of both the working copy and the effective version leave out an office.
@@ -520,8 +526,8 @@ impl<'a> Current<'a> {
         !interest.filter.approved && !meetings::shares_with(&restricted.people, subscription)
     }
 
-    /// The version that a system gets. `None` if it must not have the event.
-    fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
+    /// Applies a system's access to its audience's version. `None` if it must not have the event.
+    fn visible_to(&self, interest: Interest<'_>) -> Option<&Event> {
         if self.is_withheld(interest) {
             return None;
         }
@@ -530,15 +536,17 @@ impl<'a> Current<'a> {
         }
 
         // No system gets a meeting that this office's calendars lack.
-        let is_part = parts::is_part(&self.uid);
-        if is_part && self.effective().is_none() {
+        if parts::is_part(&self.uid) && self.in_calendars().is_none() {
             return None;
         }
 
-        let has_one_version = is_part || self.record.is_none();
-        match interest.version() {
+        self.cached(interest.audience().version())
+    }
+
+    /// Fetches a version, without knowing which system it is for.
+    fn cached(&self, version: VersionKind) -> Option<&Event> {
+        match version {
             VersionKind::Working => Some(&self.event),
-            VersionKind::Effective if has_one_version => Some(&self.event),
             VersionKind::Effective => self.effective(),
             VersionKind::Approved => Some(self.approved()),
         }
