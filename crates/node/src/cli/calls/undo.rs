@@ -40,7 +40,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         }
         if event.withdrawn || effect.is_some() {
             let effect = effect.as_ref().map(|effect| format!("undone: {effect}"));
-            done.push(effect.unwrap_or_else(|| "withdrawn".into()));
+            done.push(effect.unwrap_or_else(|| "undone: a proposal or decision".into()));
         }
         let would = if args.preview { "would be " } else { "" };
         let mut undone: Vec<_> = done.iter().map(|it| cell(format!("{would}{it}"))).collect();

@@ -107,11 +107,11 @@ pub(super) fn outdated_amendment(
     };
     let (label, choices) = match found.kind() {
         Kind::Withdrawn => (
-            "without the withdrawn change",
+            "without the discarded change",
             vec![
                 choice(
                     AS_WRITTEN,
-                    "keep the amendment's passages, with anything that they have of the withdrawn change",
+                    "keep the amendment's passages, with anything that they have of the discarded change",
                 ),
                 choice(EARLIER, "take the other passages, without the amendment's edits of them"),
             ],

@@ -37,7 +37,7 @@ pub(crate) fn commit(
         Ok(Some(carried)) => (effect.after, effect.etag) = (carried.after, carried.etag),
         Ok(None) => {}
         Err(error) => warnings.push(format!(
-            "later amendments may still contain the withdrawn change; check them before approval: {error}"
+            "later amendments may still contain the discarded change; check them before approval: {error}"
         )),
     }
     // The answer to a rejection or an undo has no warnings of its own.
@@ -172,7 +172,7 @@ impl Withdrawal<'_, '_> {
             let rival = rival.filter(|_| self.adopted.get(&path) != Some(&value));
             if rival.is_some() {
                 carried.warnings.push(format!(
-                    "{label:?} in the amendment from {day} clashes with the withdrawn change; resolve that conflict before approval"
+                    "{label:?} in the amendment from {day} clashes with the discarded change; resolve that conflict before approval"
                 ));
                 carried.notes.insert(path.clone(), FieldNote { rival, ..FieldNote::default() });
             }
