@@ -58,6 +58,9 @@ test('the page, the list, the report and its CSV agree after each transition', a
   await expect(revocation.locator('.review')).toContainText('Revoked');
   await core.go('list/2020-06-01');
   await expect(page.locator('.policy-list')).toContainText('a version that was adopted later');
+  const pastList = await downloadFrom(core.button('Export CSV'));
+  expect(pastList).toContain(',"Note"\r\n');
+  expect(pastList).toMatch(/adopted later, on \d{4}-\d\d-\d\d\."\r\n/);
   await core.go('policies');
   await look(page, 'lifecycle', true);
   await core.close();

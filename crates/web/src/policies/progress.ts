@@ -103,13 +103,19 @@ export function byUrgency(rows: Row[], office: string): Row[] {
 const quoted = (cell: string) => `"${cell.replace(/^(?=\s*[=+\-@])/, "'").replaceAll('"', '""')}"`;
 
 function csvOf(rows: Row[], offices: OverviewOffice[]): string {
+  // Only a past day has notes.
+  const hasNotes = rows.some((row) => row.adopted_later !== undefined);
   const head = [t.policies.number, t.policies.name, t.systems.state, t.policies.first, t.policies.last, t.terms.due, ...offices.map(({ name }) => name)];
+  if (hasNotes) head.push(t.overview.note);
+
   const line = (row: Row) => {
     const cell = (office: string) => {
       const signedOn = row.progress[office]?.signedOn;
       return [...describeProgress(row, office), ...(signedOn ? [t.timeline.lastSignOff(signedOn)] : [])].join(', ');
     };
-    return [row.policy, row.title, statusWords(row, row.standing).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
+    const cells = [row.policy, row.title, statusWords(row, row.standing).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
+    if (hasNotes) cells.push(row.adopted_later ? t.reading.adoptedLater(row.adopted_later) : '');
+    return cells;
   };
   // Excel needs the byte order mark to read UTF-8.
   return `\uFEFF${[head, ...rows.map(line)].map((cells) => `${cells.map(quoted).join(',')}\r\n`).join('')}`;

@@ -951,6 +951,7 @@ const de: Texts = {
     page: (page, pages) => `Seite ${page} von ${pages}`,
     refresh: 'Aktualisieren',
     export: 'CSV exportieren',
+    note: 'Hinweis',
     earlier: 'Früher',
     later: 'Später',
     noDates: 'Keine Regelungen in diesem Zeitraum.',

@@ -917,6 +917,7 @@ const en = {
     page: (page: number, pages: number) => `Page ${page} of ${pages}`,
     refresh: 'Refresh',
     export: 'Export CSV',
+    note: 'Note',
     earlier: 'Earlier',
     later: 'Later',
     noDates: 'No policies in this date range.',

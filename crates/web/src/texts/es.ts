@@ -951,6 +951,7 @@ const es: Texts = {
     page: (page, pages) => `Página ${page} de ${pages}`,
     refresh: 'Actualizar',
     export: 'Exportar CSV',
+    note: 'Nota',
     earlier: 'Antes',
     later: 'Después',
     noDates: 'No hay normas en este periodo.',

@@ -951,6 +951,7 @@ const fr: Texts = {
     page: (page, pages) => `Page ${page} sur ${pages}`,
     refresh: 'Actualiser',
     export: 'Exporter en CSV',
+    note: 'Remarque',
     earlier: 'Plus tôt',
     later: 'Plus tard',
     noDates: 'Aucune règle sur cette période.',
