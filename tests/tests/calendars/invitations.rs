@@ -376,6 +376,12 @@ fn the_subject_names_the_act_that_ended_a_policy() {
     run("policy retract C");
     run("policy publish policy_cancel --policy C");
     assert_eq!(last_subject(), "Canceled: C");
+
+    run("subscription edit Mail --approved true");
+    run("policy publish policy_start --policy D --start 2090-01-01");
+    run("policy approve D");
+    run("policy revoke D");
+    assert_eq!(last_subject(), "Revoked: D");
 }
 
 #[test]

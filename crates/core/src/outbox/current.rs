@@ -354,7 +354,7 @@ impl<'a> Current<'a> {
     }
 
     /// `None` for a part.
-    fn own_record(&self) -> Option<&PolicyRecord<'a>> {
+    pub(super) fn own_record(&self) -> Option<&PolicyRecord<'a>> {
         if self.has_parent() { None } else { self.record.as_ref() }
     }
 

@@ -85,7 +85,7 @@ pub(super) fn build(
         changed: current.author_time(interest),
         attempt: owed.attempts + 1,
         policy,
-        approval: current.review().map(|view| summary(view, view.changed)),
+        approval: approval(current, subscription),
         payload,
         event,
         conflict: current.has_conflict() || current.reports_missing_room(interest),
@@ -160,7 +160,19 @@ fn has_invited_room(current: &Current<'_>, subscription: &Subscription) -> bool 
         && authors.any(|author| author.starts_with(SYSTEM_PREFIX))
 }
 
-/// A delivery's `approval` member.
+/// A delivery's `approval` member. Mail also gets the policy's `stage`, which its subject names.
+fn approval(current: &Current<'_>, subscription: &Subscription) -> Option<Value> {
+    let view = current.review()?;
+    let mut approval = summary(view, view.changed);
+    if subscription.target.is_mail()
+        && let Some(record) = current.own_record()
+    {
+        approval["stage"] = json!(record.stage());
+    }
+    Some(approval)
+}
+
+/// The members of `approval` that every system gets.
 pub(super) fn summary(view: &PolicyView, changed: bool) -> Value {
     let mut summary = json!({ "state": view.state, "changed": changed });
     if view.disputed {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use fasti_calendar::ical::{self, Component, Line};
 use fasti_calendar::{ADDED, Object, Series, Zone};
+use fasti_core::command::PolicyStage;
 use fasti_core::domain::{Schedule, Status};
 use fasti_core::outbox::DeliveryState;
 use jiff::Timestamp;
@@ -39,7 +40,7 @@ impl Invitation<'_> {
         let title = event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
         let subject = match method {
             Method::Request => title.to_owned(),
-            Method::Cancel => format!("{}: {title}", self.ending(&event)),
+            Method::Cancel => format!("{}: {title}", self.ending()),
         };
         let (method, domain) = (method.as_str(), self.from.email.domain());
         let id = |text: &str| format!("<{text}@{domain}>");
@@ -58,19 +59,19 @@ impl Invitation<'_> {
         Ok(message.multipart(parts).map_err(DeliveryError::request)?.formatted())
     }
 
-    /// Names the act behind a cancellation, like the note that begins the message's description.
-    ///
-    /// The approval state alone cannot tell: it is also `withdrawn` if a publisher cancels after retracting a proposal.
-    fn ending(&self, event: &Object) -> &'static str {
-        let approval = self.plan.delivery.approval.as_ref();
-        let state = approval.and_then(|approval| approval["state"].as_str());
-        let description = event.get("description").and_then(Value::as_str).unwrap_or_default();
-        match state {
-            None | Some("approved") => "Canceled",
-            Some(_) if description.starts_with("[Fasti] Revoked by ") => "Revoked",
-            Some(_) if description.starts_with("[Fasti] Rejected by ") => "Rejected",
-            Some(_) => "Canceled",
+    /// Names the act behind a cancellation.
+    fn ending(&self) -> &'static str {
+        match self.stage() {
+            Some(PolicyStage::Revoked) => "Revoked",
+            Some(PolicyStage::Rejected) => "Rejected",
+            _ => "Canceled",
         }
+    }
+
+    /// `None` unless the event is a policy with a proposal or a decision.
+    fn stage(&self) -> Option<PolicyStage> {
+        let approval = self.plan.delivery.approval.as_ref()?;
+        serde_json::from_value(approval["stage"].clone()).ok()
     }
 
     /// The iCalendar part.

@@ -42,7 +42,7 @@ pub struct Delivery {
     pub event: Object,
     /// For a policy: the publisher's fields, such as `policy_id`, `start_date` and `end_date`.
     pub policy: Option<Object>,
-    /// For a policy: its approval status.
+    /// For a policy: its approval status. For mail, it includes the `stage`.
     pub approval: Option<Value>,
     /// For a policy: the publisher's fields exactly as published, including nulls.
     pub payload: Option<Object>,
