@@ -136,6 +136,20 @@ fn the_effective_export_has_no_unmarked_pending_date() {
 }
 
 #[test]
+fn calendars_say_that_a_retracted_proposal_is_a_draft() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let calendar = || run(core, "event export --effective").replace("\r\n ", "");
+    publish(core, "P", json!({ "start_date": "2090-07-01", "fasti:review": "proposal" }));
+
+    run(core, "policy retract P");
+    assert_has(&calendar(), "The policy is a draft.");
+
+    run(core, "policy propose P");
+    assert_has(&calendar(), "This proposal has not been approved.");
+}
+
+#[test]
 fn a_document_is_current_only_while_its_policy_is_adopted() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];

@@ -209,7 +209,7 @@ fn notes(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> Vec<String> {
 
 fn approval_notes(record: &PolicyRecord<'_>) -> Vec<String> {
     if record.lifecycle.shows_proposal() {
-        return vec!["This proposal has not been approved.".into()];
+        return vec![proposal_note(record.stage()).into()];
     }
     let Some(view) = record.reviewed() else { return Vec::new() };
     if record.lifecycle.shows_revocation() {
@@ -224,6 +224,15 @@ fn approval_notes(record: &PolicyRecord<'_>) -> Vec<String> {
         notes.push(pending_note(record, &view.changed_by));
     }
     notes
+}
+
+/// A retracted proposal keeps its label, so the note gives its stage. An office on release 0.6 that syncs the same
+/// calendar would import any new label into the policy's title.
+fn proposal_note(stage: PolicyStage) -> &'static str {
+    match stage {
+        PolicyStage::Draft => "This proposal is not open for approval. The policy is a draft.",
+        _ => "This proposal has not been approved.",
+    }
 }
 
 fn refusal_note(record: &PolicyRecord<'_>) -> String {
