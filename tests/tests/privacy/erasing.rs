@@ -89,6 +89,7 @@ fn what_is_held_of_a_person_is_told_and_erased() {
     let none = says(&core, &["report", "--person", "Kim Lee", "--to", "2024-01-01"]);
     assert!(none.contains("has no records about"), "{none}");
     assert!([&told, &none].iter().all(|text| text.contains("documents were not searched")));
+    assert!(told.contains("whether or not they were adopted"), "{told}");
     warns(&core, &["report", "--person", "Kim Lee", "--format", "csv"], "--json");
     let policy = json!({ "type": "policy_start", "payload": { "policy_id": "P1", "start_date": "2036-04-01" } });
     cluster.nodes[0].api().send("POST", "/v1/publish", &policy).unwrap();

@@ -15,6 +15,7 @@ use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{BOLD, clean, composed, pretty, signer, time, warning, warnings};
 
 const DOCUMENTS_NOTE: &str = "Attached documents were not searched.";
+const EDITS_NOTE: &str = "Edits of policies are listed whether or not they were adopted.";
 
 pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::Result<String> {
     if let Some(person) = &args.person {
@@ -90,7 +91,7 @@ fn about(
     if more {
         out.push_str("more results follow; request fewer days with --from and --to\n");
     }
-    Ok(out + &note)
+    Ok(format!("{out}{EDITS_NOTE}\n{note}"))
 }
 
 /// Shows a booking's times in UTC, and its resource by name. A bookable person keeps the ID, because other people are redacted.
