@@ -31,6 +31,7 @@ use crate::access::sockets::Sockets;
 use crate::access::streams::Streams;
 use crate::access::token_reads::TokenReads;
 use crate::access::tokens::Tokens;
+use crate::doctor::Check;
 use crate::duties::Duties;
 use crate::http::operation::Input;
 use crate::http::problem::Problem;
@@ -150,6 +151,8 @@ pub(crate) struct Shared {
     pub(crate) whole_reports: Arc<Mutex<()>>,
     pub(crate) duties: Duties,
     pub(crate) overdue: OverdueCounts,
+    /// The time and result of the last check of booking zones.
+    pub(crate) booking_zones: Mutex<Option<(Instant, Check)>>,
     /// Whether the node was catching up after a restore at the last check.
     pub(crate) is_catching_up: AtomicBool,
     pub(crate) started: Instant,
@@ -198,6 +201,7 @@ impl ServerState {
             whole_reports: Arc::default(),
             duties: Duties::default(),
             overdue: OverdueCounts::default(),
+            booking_zones: Mutex::default(),
             is_catching_up: AtomicBool::new(false),
             started: Instant::now(),
             node: handle,

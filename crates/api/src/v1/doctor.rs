@@ -1,7 +1,7 @@
 //! The diagnostic checks behind `fasti doctor` and the metric `fasti_check_status`.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::Json;
 use fasti_core::CommandError;
@@ -26,6 +26,8 @@ use crate::state::{AppState, ServerState};
 
 /// How often waiting work checks whether the disk has stalled.
 const STALL_POLL: Duration = Duration::from_millis(500);
+/// How long scrapes reuse the check of booking zones, which reads every upcoming booked event.
+const BOOKING_ZONES_AGE_MAX: Duration = Duration::from_secs(15 * 60);
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Diagnosis {
@@ -36,6 +38,8 @@ pub(crate) const DIAGNOSE: Doc = Doc::new("diagnose", "Check the node and sugges
     .details("The response is 200 even if checks fail. Later releases may add checks.");
 
 pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> {
+    // An operator who has just corrected a booking expects to see that.
+    *app.booking_zones.lock().await = None;
     Ok(Json(Diagnosis { checks: checks(&app).await }))
 }
 
@@ -117,7 +121,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         now: Timestamp::now().as_millisecond(),
     };
     let mut checks = doctor::run(&facts);
-    checks.push(doctor::booking_zones(&shifted_bookings(app).await));
+    checks.push(booking_zones(app).await);
     checks.push(crate::token_expiry::check(&app.node).await);
     checks.extend(super::documents::status::check(app).await);
     checks.extend(super::automerge::health::check(app));
@@ -128,15 +132,36 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
     checks
 }
 
-/// Asks for one resource at a time, so that writes can run in between.
-async fn shifted_bookings(app: &AppState) -> Vec<String> {
-    let mut shifted = Vec::new();
-    for resource in app.handle.ask(Resources).await.unwrap_or_default() {
-        shifted.extend(
-            app.handle.ask(ShiftedBookings { resource: resource.id }).await.unwrap_or_default(),
-        );
+/// Reuses a recent result, but never a failure to read the bookings.
+async fn booking_zones(app: &AppState) -> Check {
+    let last = app.booking_zones.lock().await.clone();
+    if let Some((checked_at, check)) = last
+        && checked_at.elapsed() < BOOKING_ZONES_AGE_MAX
+    {
+        return check;
     }
-    shifted
+
+    match shifted_bookings(app).await {
+        Ok(shifted) => {
+            let check = doctor::booking_zones(&shifted);
+            *app.booking_zones.lock().await = Some((Instant::now(), check.clone()));
+            check
+        }
+        Err(error) => Check::warning(
+            "booking_zones",
+            format!("The bookings could not be read: {error}."),
+            "Run `fasti doctor` again. If this persists, see the node's log.",
+        ),
+    }
+}
+
+/// Asks for one resource at a time, so that writes can run in between.
+async fn shifted_bookings(app: &AppState) -> Result<Vec<String>, CommandError> {
+    let mut shifted = Vec::new();
+    for resource in app.handle.ask(Resources).await? {
+        shifted.extend(app.handle.ask(ShiftedBookings { resource: resource.id }).await?);
+    }
+    Ok(shifted)
 }
 
 async fn unmatched_names(
