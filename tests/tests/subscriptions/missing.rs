@@ -55,6 +55,31 @@ fn a_late_system_is_named_until_its_replay() {
 }
 
 #[test]
+fn removing_a_subscription_returns_the_number_of_dropped_deliveries() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let system = WebhookSink::start().unwrap();
+    let api = core.api();
+    let (address, token) = api.address();
+
+    for queued in [0, 2] {
+        run(core, &format!("subscription add CRM {}", system.url()));
+        run(core, "subscription pause CRM");
+        for number in 0..queued {
+            run(
+                core,
+                &format!("policy publish policy_start --policy P{number} --start 2020-01-01"),
+            );
+        }
+
+        let request = ureq::delete(format!("{address}/v1/subscriptions/CRM"));
+        let response = request.header("authorization", format!("Bearer {token}")).call().unwrap();
+        let dropped = response.headers()["fasti-dropped-deliveries"].to_str().unwrap();
+        assert_eq!(dropped, queued.to_string());
+    }
+}
+
+#[test]
 fn systems_and_the_schedule_follow_a_meetings_room() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];

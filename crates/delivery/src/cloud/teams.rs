@@ -26,7 +26,6 @@ pub(super) fn with_instructions(text: &str, current_html: &str) -> Result<String
     Ok(format!("<html><body><div>{}</div>{instructions}</body></html>", text.replace('\n', "<br>")))
 }
 
-/// Text as the content of an HTML element.
 /// The `div` elements that contain both lines.
 fn instructions(html: &str) -> Option<&str> {
     let rules = between_rules(html)?;
