@@ -3,6 +3,7 @@
 //! Apps send these additions back with their edits, so each one can also be removed again.
 
 use fasti_base::error::Object;
+use fasti_calendar::ical::formatted;
 use fasti_events::policy_terms::Policy;
 use serde_json::{Value, json};
 
@@ -37,6 +38,36 @@ pub fn description(event: &Object, notes: &[String]) -> Option<String> {
     let sections = [notes.join("\n"), text.to_owned(), links.join("\n")];
     let sections: Vec<String> = sections.into_iter().filter(|text| !text.is_empty()).collect();
     Some(sections.join("\n\n")).filter(|shown| shown != member(event, "description"))
+}
+
+/// Stores the result of [`description`]. An ordinary event's formatted description gets the notes too, as one paragraph.
+///
+/// Internal: outside the compatibility promise.
+pub fn set_description(event: &mut Object, description: &str, notes: &[String]) {
+    if notes.is_empty() || event.contains_key(Policy::FIELD) {
+        event.insert("description".into(), json!(description));
+        return;
+    }
+    let line = notes.join(" ").replace(char::is_control, " ");
+    formatted::set_noted_text(event, description, &format!("{NOTE}{line}"));
+}
+
+/// An edited event without the notes of [`set_description`], in either form of its description.
+///
+/// Internal: outside the compatibility promise.
+pub fn without_notes(edited: &Object, shown: &Object, working_copy: &Object) -> Object {
+    let edited_text = member(edited, "description");
+    let shown_text = member(shown, "description");
+    let is_added_note = |line: &str| line.starts_with(NOTE) && !text(working_copy).contains(line);
+
+    let mut event = edited.clone();
+    if shown_text.lines().chain(edited_text.lines()).any(is_added_note) {
+        let own_text = without_additions(edited_text, shown_text, working_copy);
+        formatted::remove_note(&mut event, NOTE, |event| {
+            event.insert("description".into(), json!(own_text));
+        });
+    }
+    event
 }
 
 /// An edited title without the label that its editor was shown.

@@ -40,6 +40,27 @@ fn a_note_is_in_both_forms_of_each_occurrence_and_leaves_no_trace() {
 }
 
 #[test]
+fn a_proposals_note_is_in_both_forms_and_is_not_stored() {
+    for twin in TWINS {
+        let (cluster, own, other) = two_calendars(twin);
+        let node = &cluster.nodes[0];
+        node.call(&["policy", "propose", "e"]).unwrap();
+        let notes = || text(&other).replace("%20", " ").matches("has not been approved").count();
+        becomes(node, notes, 2_usize);
+        becomes(node, || text(&own).contains("has not been approved"), true);
+
+        let reword = |copy: &str| {
+            Some(copy.replace("\r\n ", "").replace("\n ", "").replace("Agenda", "Minutes"))
+        };
+        own.edit("e.ics", reword).unwrap();
+        becomes(node, || text(&other).matches("Minutes").count(), 2_usize);
+        assert!(text(&other).contains("joinme"), "{}", text(&other));
+        // A stored note would show beside the added one.
+        assert_eq!(notes(), 2, "{}", text(&other));
+    }
+}
+
+#[test]
 fn rewording_the_plain_text_drops_the_twin() {
     for twin in TWINS {
         let (cluster, own, other) = two_calendars(twin);

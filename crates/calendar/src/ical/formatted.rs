@@ -38,9 +38,14 @@ pub fn may_hold_twin(key: &str) -> bool {
 
 /// Puts a line before both forms of the description. An occurrence with a description of its own gets none.
 pub fn add_note(event: &mut Object, note: &str) {
-    let twins = Twin::all(event);
     let text = format!("{note}\n\n{}", description(event, ""));
-    event.insert(MEMBER.into(), json!(text.trim_end()));
+    set_noted_text(event, text.trim_end(), note);
+}
+
+/// Like [`add_note`], given the plain text that already has the note.
+pub fn set_noted_text(event: &mut Object, text: &str, note: &str) {
+    let twins = Twin::all(event);
+    event.insert(MEMBER.into(), json!(text));
 
     for mut twin in twins {
         if own_description(event, &twin.place).is_none() {

@@ -57,8 +57,9 @@ pub(crate) fn of_record(record: &PolicyRecord<'_>) -> Effective {
     let mut event = for_today(record, office);
     let mut parts = parts_at(record, office);
 
-    if let Some(description) = readable::description(&event, &notes(record, office)) {
-        event.to_mut().insert("description".into(), json!(description));
+    let notes = notes(record, office);
+    if let Some(description) = readable::description(&event, &notes) {
+        readable::set_description(event.to_mut(), &description, &notes);
     }
     if let Some(label) = label(record) {
         readable::add_label(event.to_mut(), label);

@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::level::Level;
+use fasti_calendar::ical::formatted;
 use fasti_calendar::three_way::{self, Outcome};
 use fasti_events::event::LeafExt as _;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
@@ -150,6 +151,8 @@ pub(super) fn rebase(
         }
     }
 
+    remove_notes_from_twins(before, after, working_copy, &mut edits)?;
+
     // Dragging the approved version must not inherit the length of a pending change.
     if SCHEDULE.iter().any(|name| edits.contains_key(*name)) {
         let differs = |name: &&str| before.get(*name) != working_copy.get(*name);
@@ -161,6 +164,31 @@ pub(super) fn rebase(
         }
     }
     Ok(target.correct(edits))
+}
+
+/// Keeps notes out of the edits of an ordinary event's formatted descriptions.
+fn remove_notes_from_twins(
+    before: &Object,
+    after: &Object,
+    working_copy: &Object,
+    edits: &mut FieldEdits,
+) -> Result<(), CommandError> {
+    let paths = Vec::from_iter(edits.keys().filter(|path| formatted::may_hold_twin(path)).cloned());
+    if paths.is_empty() || working_copy.contains_key(Policy::FIELD) {
+        return Ok(());
+    }
+
+    let old = event::flatten(&readable::without_notes(before, before, working_copy))?;
+    let new = event::flatten(&readable::without_notes(after, before, working_copy))?;
+    for path in paths {
+        let leaf = new.get(&path);
+        if leaf == old.get(&path) {
+            edits.remove(&path);
+        } else {
+            edits.insert(path, leaf.cloned());
+        }
+    }
+    Ok(())
 }
 
 /// `saved` with its edits of labels and notes reverted, if it has any and they are its only edits of those texts.
