@@ -189,3 +189,52 @@ test('a phone shows Approve and a successor without scrolling', async () => {
   await look(bea.page, 'reading-replaced');
   await bea.close();
 });
+
+test('editors find drafts and pending changes from anywhere, and readers find no draft', async () => {
+  await publish('SKETCH', { title: 'Boats', description: 'Rent a kayak.', 'fasti:review': 'draft' });
+  await publish('ASKED', { title: 'Lakes', description: 'Bring a kayak.', 'fasti:review': 'draft' });
+  await core.post('/v1/policies/ASKED/propose', {});
+  await publish('RIVER', { title: 'Rivers', description: 'Swim.' });
+  await update('RIVER', { description: 'Take a kayak.', 'fasti:review': 'proposal' });
+  await core.page.keyboard.press('/');
+  await core.page.keyboard.type('kayak');
+  await expect(core.page.getByRole('link', { name: '[Draft] Boats' })).toBeVisible();
+  await expect(core.page.getByRole('link', { name: '[Proposed] Lakes' })).toBeVisible();
+  await core.page.getByRole('link', { name: '[Change pending] Rivers' }).click();
+  await expect(core.page.locator('.prose')).toHaveText('Take a kayak.');
+
+  const rae = await core.user('Rae', 'reader');
+  await rae.button('Search').click();
+  await rae.page.getByRole('searchbox').fill('rent kayak');
+  await expect(rae.page.getByRole('dialog')).toContainText('No results');
+  await rae.close();
+});
+
+test('the list’s search ignores quotes and the kind of apostrophe', async () => {
+  await publish('CURLY', { description: 'The courier’s bill is paid **per** parcel.' });
+  await publish('PLAIN', { description: "The courier's bill is paid per parcel." });
+  await core.go('policies');
+  for (const words of ["courier's", 'courier’s', '"per parcel"']) {
+    await core.page.getByLabel('Search policies').fill(words);
+    await expect(core.page.getByText(/^2 policies as of/)).toContainText(words);
+  }
+});
+
+test('a start has its time only between the reader’s midnight and the network’s', async () => {
+  await publish('EAST', { title: 'Hot desks', start_date: '2080-01-04' });
+  const ken = await core.user('Ken', 'reader', { timezoneId: 'Asia/Tokyo' });
+  const flag = ken.page.getByRole('link', { name: 'Hot desks starts' });
+  const openTodayAt = async (moment: string) => {
+    await ken.page.clock.setFixedTime(moment);
+    await ken.go('today');
+    await ken.page.reload();
+  };
+
+  await openTodayAt('2080-01-04T01:30:00+09:00');
+  await expect(flag).toContainText(/Jan 4, 9:00\sAM GMT\+9/);
+  await flag.click();
+  await expect(ken.page.locator('.days')).toContainText(/In force: From Thu, Jan 4, 9:00\sAM GMT\+9/);
+  await openTodayAt('2080-01-04T09:30:00+09:00');
+  await expect(flag).toHaveText('Hot desks starts');
+  await ken.close();
+});

@@ -380,6 +380,10 @@ test('text from Word keeps its headings, lists and tables', async () => {
   await core.button('Preview').click();
   await paste('$50<sup>1</sup> per m<span style="font-size:0.6em;vertical-align:super">2</span> of CO<sub>2</sub><sup>Q</sup>, <s>not</s> <span style="text-decoration:line-through">ever</span> due', '$501 per m2 of CO2Q, not ever due');
   await expect(page.getByLabel('Text')).toHaveValue('$50¹ per m² of CO₂^(Q), [struck out: not] [struck out: ever] due');
+  await paste('<table><tr><td>Grade<td>US<td>JP<tr><td>A<td colspan=2>100<tr><td>B<td><p>5</p><p>6</p><td>7<br>8</table>', 'Grade\nA');
+  await expect(page.getByLabel('Text')).toHaveValue('| Grade | US | JP |\n| --- | --- | --- |\n| A | 100 | 100 |\n| B | 5; 6 | 7; 8 |\n\n');
+  await paste('<a href="mailto:hr@example.org?subject=Leave">HR</a> or <a href="mailto:it@example.org">it@example.org</a>', 'HR or it@example.org');
+  await expect(page.getByLabel('Text')).toHaveValue('HR (hr@example.org) or it@example.org');
   await paste('<ol type="a" start="2"><li>Meals<ol type="i" start="4"><li>Lunch</li><li><del>Wine</del></li></ol></li><li style="list-style-type:upper-alpha"><p>Fares</p></li></ol>', 'Meals\nLunch');
   await expect(page.getByLabel('Text')).toHaveValue('- b. Meals\n    - iv. Lunch\n    - v. [struck out: Wine]\n- C. Fares\n\n');
 });

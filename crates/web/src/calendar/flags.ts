@@ -3,6 +3,7 @@
 import type { PolicySpan as SpanInForce, PolicySpanList } from '../lib/answers';
 import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
+import { dayAfter } from '../lib/time';
 import type { Agenda } from '../lib/types';
 import { datesOf } from '../policies/dates';
 import { contentOf, isFirstProposal, isPolicy } from './effective';
@@ -36,10 +37,12 @@ export function policySpans(spans: SpanInForce[], events: Agenda['events'], isCu
   return [...others, ...spans.map(({ policy, title, disputed, from, until }) => ({ start: from, end: until ?? '', title: disputed ? label + title : title, href: href('policies', policy) }))];
 }
 
-export const flagsOf = (policies: PolicySpan[]): Flag[] =>
+const withMoment = (text: string, moment: string | undefined): string => (moment ? `${text} (${moment})` : text);
+
+export const flagsOf = (policies: PolicySpan[], midnightOf: (day: string) => string | undefined): Flag[] =>
   policies.flatMap(({ start, end, title, href }) => [
-    ...(start === '' ? [] : [{ day: start, text: t.calendar.begins(title), href }]),
-    ...(end === '' || end === start ? [] : [{ day: end, text: t.calendar.ends(title), href }]),
+    ...(start === '' ? [] : [{ day: start, text: withMoment(t.calendar.begins(title), midnightOf(start)), href }]),
+    ...(end === '' || end === start ? [] : [{ day: end, text: withMoment(t.calendar.ends(title), midnightOf(dayAfter(end))), href }]),
   ]);
 
 export const signOffFlags = (signOffs: PolicySpanList['sign_offs'] = []): Flag[] =>

@@ -8,6 +8,7 @@ import { reading } from '../lib/read.svelte';
 import { dayAfter, readersZone } from '../lib/time';
 import type { Agenda } from '../lib/types';
 import { uniqueBy } from '../lib/unique';
+import { readMidnight } from '../policies/midnight';
 import { entriesOf, occurrencesOf } from './entries';
 import { flagsOf, policySpans, signOffFlags } from './flags';
 import { rangeOf } from './free';
@@ -31,7 +32,8 @@ export function readSchedule(days: () => { from: string; to: string }, isMine: (
   const lacksFlags = $derived(unlisted > 0 && listed.every(({ from, until }) => from >= days().from || (until !== null && until < days().to)));
   const policies = $derived(policySpans(listed, agenda.value?.events ?? NONE, lacksFlags));
   const signOffs = $derived(spans.value?.sign_offs ?? NONE);
-  const flags = $derived([...signOffFlags(signOffs), ...flagsOf(policies)]);
+  const midnightOf = readMidnight(() => policies.length > 0);
+  const flags = $derived([...signOffFlags(signOffs), ...flagsOf(policies, midnightOf)]);
   return {
     get entries() { return entries; },
     get flags() { return flags; },

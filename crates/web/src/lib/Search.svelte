@@ -1,18 +1,20 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
   import { contentOf, isAmendment, isPolicy, isPolicyMeeting, labelOf, parentOf } from '../calendar/effective';
-  import { explain, get, withQuery } from './api';
+  import { explain, get, segment, withQuery } from './api';
   import Dialog from './Dialog.svelte';
   import { excerptOf, hasAllWords } from './matches';
   import Matches from './Matches.svelte';
   import { eventHref, href } from './route.svelte';
+  import { login } from './session.svelte';
   import { t } from './texts';
   import { atWall } from './time';
-  import type { ApprovalStatus, CalendarEvent } from './types';
+  import type { ApprovalStatus, CalendarEvent, Policy } from './types';
   import { uniqueBy } from './unique';
 
   let { close }: { close: () => void } = $props();
-  type Found = { uid: string; event: CalendarEvent; approval?: ApprovalStatus; id?: string; excerpt?: string };
+  type Found = { uid: string; event: CalendarEvent; approval?: ApprovalStatus; id?: string; excerpt?: string; isChange?: boolean };
+  type Results = { events: Found[]; next?: string | undefined };
   const PAUSE_MS = 150;
 
   let words = $state('');
@@ -27,9 +29,9 @@
     if (asked === '') return void (found = null);
     const stop = new AbortController();
     const timer = setTimeout(() => {
-      get<{ events: Found[]; next?: string }>(withQuery('/v1/search', { words: asked, version: 'effective' }), stop.signal)
+      search(asked, stop.signal)
         .then(({ events, next }) => {
-          found = distinct(events.map((one) => meant(labeled(one), asked))).map((one) => withExcerpt(one, asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
+          found = events.map((one) => withExcerpt(one, asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
           answered = asked;
           isCut = next !== undefined;
         })
@@ -40,6 +42,27 @@
       stop.abort();
     };
   });
+
+  /** What calendars show comes first. Editors also find the policies that only have the words in their working copy. */
+  async function search(asked: string, signal: AbortSignal): Promise<Results> {
+    const searchIn = (version: string) => get<Results>(withQuery('/v1/search', { words: asked, version }), signal);
+    const [effective, working] = await Promise.all([searchIn('effective'), login.mayEdit ? searchIn('working') : undefined]);
+    const shown = distinct(effective.events.map((one) => meant(labeled(one), asked)));
+
+    const listed = new Set(shown.map(({ event }) => policyOf(event)));
+    const others = working?.events.filter(({ event }) => isPolicy(event) && !listed.has(policyOf(event))) ?? [];
+    const policies = await Promise.all(others.map(({ uid }) => get<Policy>(`/v1/policies/${segment(uid)}`, signal)));
+    return { events: [...shown, ...policies.flatMap(unadopted)], next: effective.next ?? working?.next };
+  }
+
+  /** A draft or a pending change, labeled so that nobody takes it for the terms in force. */
+  function unadopted({ uid, content, terms, stage = 'draft', changed }: Policy): Found[] {
+    const isChange = terms?.standing !== 'draft';
+    if (isChange && !changed) return [];
+
+    const label = isChange ? t.policies.changed : t.policies.stages[stage];
+    return [{ uid, isChange, event: { ...content, title: `[${label}] ${content.title ?? uid}` } }];
+  }
 
   const isDeleted = (it: Found) => it.event.status === 'cancelled';
 
@@ -68,9 +91,10 @@
     return { ...result, excerpt: excerptOf(description, asked) };
   }
 
-  const to = ({ uid, event, id, excerpt }: Found) => {
+  const to = ({ uid, event, id, excerpt, isChange }: Found) => {
     const policy = policyOf(event);
     if (policy !== undefined) {
+      if (isChange) return href('policies', policy, 'proposed');
       // An amendment's passage is in the terms of its own day.
       const day = isAmendment(uid) ? [event.start!.slice(0, 10)] : [];
       return href('policies', policy, ...(excerpt ? [...day, 'find', answered] : []));

@@ -17,6 +17,7 @@
   import Details from './Details.svelte';
   import EndedWork from './EndedWork.svelte';
   import { forms } from './forms.svelte';
+  import { readMidnight } from './midnight';
   import { awaitsDecision, describeRequest } from './pending';
   import PeriodBadge from './PeriodBadge.svelte';
   import Periods from './Periods.svelte';
@@ -26,6 +27,7 @@
   import Reach from './Reach.svelte';
   import SignOff from './SignOff.svelte';
   import SignOffForm from './SignOffForm.svelte';
+  import { standingWord } from './status';
   import Terms from './Terms.svelte';
   import { daysOf } from './text';
 
@@ -58,6 +60,7 @@
   const adopted = $derived(adoptedContent(policy));
   const content = $derived(contentOn(adopted, day));
   const current = $derived(versions.find(({ current }) => current));
+  const midnightOf = readMidnight();
 
   const conflicts = readConflicts(() => (login.mayEdit ? policy.uid : undefined));
   const cards = $derived(conflicts.all.filter(({ kind }) => kind !== 'approval' || !signing).filter((conflict) => !isCoveredBy(conflict, conflicts.all)));
@@ -96,6 +99,10 @@
             {#if !isPast}<PolicyState {policy} standing={terms?.standing} isBrief />{/if}
             <span>{daysOf(content)}</span>
           {/if}
+          {#each terms?.timeline ?? [] as { from, standing } (from)}
+            {@const moment = midnightOf(from)}
+            {#if moment}<span>{standingWord(standing, policy.stage)}: {t.timeline.from(moment)}</span>{/if}
+          {/each}
           {#if current && !isPast}<a href={link(`v${current.number}`)}>{versionName(current)}</a>{/if}
           <a class="screen" href={link('history')}>{t.policies.history}</a>
         </p>

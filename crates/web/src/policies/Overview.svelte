@@ -1,6 +1,7 @@
 <!-- All policies on a day, filtered: as a list, a table by office or a timeline. -->
 <script lang="ts">
   import type { PolicySettings } from '../lib/answers';
+  import { hasAllWords } from '../lib/matches';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
@@ -10,6 +11,7 @@
   import { readOverview } from './overview.svelte';
   import PolicyList from './PolicyList.svelte';
   import { FILTERS, byUrgency, downloadCsv, matches } from './progress';
+  import { spelledWith } from './spellings';
   import Timeline from './Timeline.svelte';
 
   /** `tab` is the first part of the address. */
@@ -38,17 +40,21 @@
   /** Titles match at once. The node searches the texts when the user pauses. */
   const PAUSE_MS = 400;
   let searched = $state('');
-  const search = readOverview(() => viewpoint, () => searched);
+  const straight = $derived(spelledWith("'", searched));
+  const curly = $derived(spelledWith('’', searched));
+  const straightSearch = readOverview(() => viewpoint, () => straight);
+  const curlySearch = readOverview(() => viewpoint, () => (curly === straight ? '' : curly));
+  const searches = $derived(curly === straight ? [straightSearch] : [straightSearch, curlySearch]);
   $effect(() => {
     const words = chosen.words.trim();
     const timer = setTimeout(() => (searched = words), PAUSE_MS);
     return () => clearTimeout(timer);
   });
-  const isComplete = $derived(overview.isComplete && (chosen.words.trim() === '' || (searched === chosen.words.trim() && search.isComplete)));
-  const problem = $derived(overview.problem ?? (searched ? search.problem : null));
+  const isComplete = $derived(overview.isComplete && (chosen.words.trim() === '' || (searched === chosen.words.trim() && searches.every((search) => search.isComplete))));
+  const problem = $derived(overview.problem ?? (searched ? searches.find((search) => search.problem)?.problem : null));
   const isFound = $derived.by(() => {
-    const [words, inText] = [chosen.words.toLowerCase().split(/\s+/), new Set([...search.rows, ...search.drafts].map(({ policy }) => policy))];
-    return ({ policy, title }: { policy: string; title: string }) => inText.has(policy) || words.every((word) => `${policy} ${title}`.toLowerCase().includes(word));
+    const inText = new Set(searches.flatMap(({ rows, drafts }) => [...rows, ...drafts]).map(({ policy }) => policy));
+    return ({ policy, title }: { policy: string; title: string }) => inText.has(policy) || hasAllWords(`${policy} ${title}`, chosen.words);
   });
   const draftsIn = (filter: string) => overview.drafts.filter((draft) => !picked && isFound(draft) && (filter === 'all' || (filter === 'pending' && draft.state === 'proposed')));
   const drafts = $derived(draftsIn(chosen.filter));
@@ -82,7 +88,7 @@
     {#if picked !== '' && picked < today}<label><input type="checkbox" checked={isAsKnown} onchange={() => choose({ isAsKnown: !isAsKnown })} /> {t.review.asKnown}</label>{/if}
   </span>
   <span class="end">
-    {#if !overview.isLive}<button type="button" onclick={() => (overview.refresh(), search.refresh())}>{t.overview.refresh}</button>{/if}
+    {#if !overview.isLive}<button type="button" onclick={() => [overview, ...searches].forEach((read) => read.refresh())}>{t.overview.refresh}</button>{/if}
     <button type="button" disabled={!isComplete} onclick={() => print()}>{t.report.print}</button>
     <button type="button" disabled={!isComplete} onclick={() => downloadCsv(listed?.map(({ row }) => row) ?? rows, columns, day)}>{t.overview.export}</button>
   </span>

@@ -22,8 +22,9 @@
   async function paste(event: ClipboardEvent & { currentTarget: HTMLTextAreaElement }) {
     const [area, html, plain] = [event.currentTarget, event.clipboardData?.getData('text/html') ?? '', event.clipboardData?.getData('text/plain') ?? ''];
     const isBlocks = /<(h[1-6]|li|table|p)[\s>]/i.test(html) && plain.trim().includes('\n');
-    // Plain text would change the meaning of even one line that has raised, lowered or struck text.
-    if (!isBlocks && !/<(sup|sub|s|del|strike)[\s>]|<[^<>]*(line-through|vertical-align:\s*su)/i.test(html)) return;
+    // Plain text would change the meaning of even one line that has raised, lowered or struck text, or an address behind a name.
+    const hidesAddress = /href=["']?(mailto|tel):/i.test(html);
+    if (!isBlocks && !hidesAddress && !/<(sup|sub|s|del|strike)[\s>]|<[^<>]*(line-through|vertical-align:\s*su)/i.test(html)) return;
     event.preventDefault();
     const text = await import('./paste').then(({ markdownOf }) => markdownOf(html)).catch(() => plain);
     // Blank lines keep the pasted blocks apart from the text around them.

@@ -12,8 +12,7 @@ const oneLine = (text: string) => text.replace(/\s+/g, ' ').trim();
 const converter = new TurndownService({ headingStyle: 'atx', bulletListMarker: '-', emDelimiter: '*', hr: '---' })
   .remove(['script', 'title'])
   .addRule('image', { filter: 'img', replacement: (_, image) => image.getAttribute('alt') ?? '' })
-  // Bookmarks, and the links of a table of contents, lead nowhere outside their document.
-  .addRule('anchor', { filter: (node) => node.nodeName === 'A' && !/^https?:/i.test(node.getAttribute('href') ?? ''), replacement: (content) => content })
+  .addRule('anchor', { filter: (node) => node.nodeName === 'A' && !/^https?:/i.test(node.getAttribute('href') ?? ''), replacement: withAddress })
   // Google Docs wraps everything in a <b> of normal weight, and marks bold text with a style.
   .addRule('weight', {
     filter: (node) => /^(B|SPAN)$/.test(node.nodeName) && /(^|;)\s*font-weight/.test(styleOf(node)),
@@ -26,6 +25,20 @@ const converter = new TurndownService({ headingStyle: 'atx', bulletListMarker: '
   .addRule('clause', { filter: (node) => node.nodeName === 'LI' && node.hasAttribute('data-marker'), replacement: (content, node) => `- ${node.getAttribute('data-marker')} ${content.trim().replaceAll('\n', '\n    ')}\n` })
   .addRule('struck', { filter: (node) => node.hasAttribute('data-struck'), replacement: (content) => `[${t.authoring.struck}: ${content}]` })
   .addRule('table', { filter: 'table', replacement: (_, node) => table(node as HTMLTableElement) });
+
+/** Only web links are shown as links, so other addresses become text. Bookmarks lead nowhere outside their document. */
+function withAddress(content: string, link: HTMLElement): string {
+  const address = /^(?:mailto|tel):([^?]+)/i.exec(link.getAttribute('href') ?? '')?.[1];
+  if (!address || link.textContent?.includes(address)) return content;
+  return `${content} (${address})`;
+}
+
+/** A cell has only one line, so semicolons keep its paragraphs apart: 5 and 600 must not read as "5 600". */
+function cellText(cell: HTMLTableCellElement): string {
+  const lines = converter.turndown(cell).split('\n').map(oneLine).filter(Boolean);
+  const text = lines.join('\n').replace(/(?<![.,:;!?])\n/g, '; ');
+  return oneLine(text).replaceAll('|', '\\|');
+}
 
 /** Word has no list elements. Each item is a paragraph, with its level in a style and its marker as text. */
 function wordListItem(content: string, item: Element): string {
@@ -43,14 +56,14 @@ function wordListItem(content: string, item: Element): string {
 
 /** A Markdown table needs a header row, and has one line for each cell. */
 function table({ rows }: HTMLTableElement): string {
-  const cellsOf = (cell: HTMLTableCellElement) => [oneLine(converter.turndown(cell)).replaceAll('|', '\\|'), ...Array<string>(cell.colSpan - 1).fill('')];
+  const cellsOf = (cell: HTMLTableCellElement) => Array<string>(cell.colSpan).fill(cellText(cell));
   const grid = [...rows].map((row) => [...row.cells].map((cell) => ({ cell, texts: cellsOf(cell) })));
   const lines = grid.map((): string[] => []);
   for (const [index, row] of grid.entries()) {
     for (const { cell, texts } of row) {
       let column = 0;
       while (lines[index]![column] !== undefined) column += 1;
-      // Markdown has no merged cells, so each row that a cell spans repeats its value.
+      // Markdown has no merged cells, so each row and column that a cell spans repeats its value.
       for (const line of lines.slice(index, index + Math.max(1, cell.rowSpan))) texts.forEach((text, offset) => (line[column + offset] = text));
     }
   }
