@@ -369,7 +369,10 @@ export interface components {
             uid?: string | null;
             /** @description An event to write before booking. */
             event?: components["schemas"]["Event"] | null;
-            /** @description The time zone for an event without one. The default is UTC. */
+            /**
+             * @description The time zone for an all-day or floating event. The default is that of the event's first booking, or else the
+             *     resource's `time_zone`, or else UTC.
+             */
             zone?: string | null;
         };
         /** @description A booking of a resource for one occurrence. */
@@ -418,7 +421,7 @@ export interface components {
         /** @description An event's bookings after a change. */
         BookingList: {
             bookings: components["schemas"]["Booking"][];
-            /** @description The event's collisions, and warnings about its calendar's name. Absent if there are none. */
+            /** @description The event's collisions, and warnings about its calendar's name and its time zone. Absent if there are none. */
             warnings?: string[];
             /** @description Whether nothing was changed. Then the IDs of new bookings mean nothing. */
             dry_run?: boolean;
@@ -786,7 +789,7 @@ export interface components {
             blocks_approval: boolean;
             /** @description Whether an approver can settle it by approving one side. */
             awaits_approval?: boolean;
-            /** @description Whether the caller may do that. The four-eyes rule bars the authors of all sides. Like `may`, it is not checked for the node's token. */
+            /** @description Whether the caller may do that. The four-eyes rule bars the authors of all sides. */
             may_approve?: boolean;
             /** @description With `awaits_approval`: the ETag of the working copy that the card describes. */
             etag?: string;
