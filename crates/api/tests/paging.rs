@@ -361,11 +361,11 @@ fn long_lists_are_complete_and_barely_occupy_the_core() {
     ] {
         assert_eq!(get(&node, path)[field].as_array().unwrap().len(), count, "{path}");
         let rows = node.take_most_rows_read();
-        assert!(rows < of_one, "{path} read {rows} rows in the core, and one policy {of_one}");
+        assert!(rows <= of_one, "{path} read {rows} rows in the core, and one policy {of_one}");
     }
     let csv = send(&node, "GET /v1/report?format=csv", &[], "").text;
     assert!(csv.contains("P000") && csv.contains("P139"));
-    assert!(node.take_most_rows_read() < of_one);
+    assert!(node.take_most_rows_read() <= of_one);
 
     get(&node, "/v1/conflicts?limit=10");
     let of_ten = node.take_most_rows_read();

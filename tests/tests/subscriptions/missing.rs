@@ -43,7 +43,7 @@ fn a_late_system_is_named_until_its_replay() {
         run(austin, "subscription replay Ann's --since beginning"),
         "delivering 1 event again"
     );
-    shows(core, "status --policy P", "2 of 2 systems OFFICE");
+    shows(core, "status --policy P", "2 of 2 systems stage: published");
     shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
     assert_eq!(late.latest()["policy-P"]["start_date"], "2020-01-01");
 
