@@ -123,3 +123,46 @@ fn composed_and_decomposed_letters_match_each_other() {
         assert_eq!(uids(&node, query), ["a", "b"]);
     }
 }
+
+/// Publishes and approves a policy.
+fn adopt(node: &TestNode, id: &str, text: &str) {
+    let payload = json!({ "policy_id": id, "start_date": "2020-04-01", "title": "Rule", "description": text });
+    write(node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    write(node, &format!("POST /v1/policies/{id}/approve"), &json!({}));
+}
+
+fn encoded(words: &str) -> String {
+    let bytes: Vec<String> = words.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    bytes.concat()
+}
+
+fn overview_count(node: &TestNode, words: &str) -> usize {
+    let request = format!("GET /v1/report/overview?words={}", encoded(words));
+    send(node, &request, &[], "").json()["policies"].as_array().unwrap().len()
+}
+
+#[test]
+fn both_searches_ignore_latin_accents_but_not_the_marks_of_other_scripts() {
+    let node = TestNode::start();
+    write(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
+    adopt(&node, "P1", "Café resume Mu\u{308}ller Łódź İzmir Việt courier’s ガス мой ΟΔΟΣ");
+
+    let latin = ["cafe", "CAFÉ", "résumé", "muller", "lodz", "izmir", "viet", "courier's"];
+    for words in latin.into_iter().chain(["\"cafe - lodz\"", "ガス", "мой", "οδος"]) {
+        assert_eq!(uids(&node, &encoded(words)).len(), 1, "{words}");
+        assert_eq!(overview_count(&node, words), 1, "{words}");
+    }
+    for words in ["カス", "мои", "cafe tea"] {
+        assert_eq!(uids(&node, &encoded(words)), [""; 0], "{words}");
+        assert_eq!(overview_count(&node, words), 0, "{words}");
+    }
+}
+
+#[test]
+fn the_overview_finds_a_symbol_only_where_it_occurs() {
+    let node = TestNode::start();
+    write(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
+    adopt(&node, "P1", "See § 4.");
+    assert_eq!(overview_count(&node, "§"), 1);
+    assert_eq!(overview_count(&node, "€"), 0);
+}

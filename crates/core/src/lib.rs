@@ -69,6 +69,7 @@ pub mod internal {
         CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
         PolicyReadiness,
     };
+    pub use crate::query::reader::plain;
 }
 
 /// The requests that keep a restore from reviving access. Internal: outside the compatibility promise.

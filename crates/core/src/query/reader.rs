@@ -25,7 +25,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex, Subject};
-pub use search::{SearchIndex, SearchQuery};
+pub use search::{SearchIndex, SearchQuery, plain};
 pub use users::{Commitments, Snapshot};
 
 use self::times::times_of;

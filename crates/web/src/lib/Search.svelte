@@ -79,7 +79,7 @@
 
   /** Of a series the one that says the words, if the others don't. */
   function meant({ uid, event: { recurrenceOverrides = {}, ...event } }: Found, asked: string): Found {
-    const says = (it: CalendarEvent) => asked.toLowerCase().split(/\s+/).every((word) => `${it.title} ${it.description}`.toLowerCase().includes(word));
+    const says = (it: CalendarEvent) => hasAllWords(`${it.title} ${it.description}`, asked);
     const each = Object.entries(recurrenceOverrides).map(([id, own]) => ({ uid, id, event: { ...event, recurrenceRules: [], start: id, ...own } }));
     return (!says(event) && each.find((it) => says(it.event))) || { uid, event };
   }

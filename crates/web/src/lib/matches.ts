@@ -1,4 +1,4 @@
-// Finds a search's words in a text. Like the node, it ignores case and punctuation, so "1000" matches "1,000".
+// Finds a search's words in a text. Like the node, it ignores case, punctuation and Latin accents, so "1000" matches "1,000".
 
 export interface Run {
   text: string;
@@ -6,6 +6,8 @@ export interface Run {
 }
 
 const PUNCTUATION = '[^\\p{L}\\p{N}\\s]*';
+/** Letters that Unicode does not decompose. */
+const BASE_LETTERS: Record<string, string> = { đ: 'd', ħ: 'h', ı: 'i', ł: 'l', ø: 'o' };
 const CHARS_BEFORE = 60;
 const EXCERPT_CHARS = 180;
 
@@ -14,8 +16,14 @@ export function runsOf(text: string, words: string): Run[] {
   const patterns = patternsOf(words);
   if (patterns.length === 0) return [{ text, isMatch: false }];
 
-  const parts = text.normalize().split(new RegExp(`(${patterns.join('|')})`, 'iu'));
-  return parts.map((part, index) => ({ text: part, isMatch: index % 2 === 1 }));
+  const composed = text.normalize();
+  const parts = withoutAccents(text).split(new RegExp(`(${patterns.join('|')})`, 'iu'));
+  let end = 0;
+  return parts.map((part, index) => {
+    const start = end;
+    end += part.length;
+    return { text: composed.slice(start, end), isMatch: index % 2 === 1 };
+  });
 }
 
 /** The passages with the most words. Having them as a phrase counts as one more. Empty if no passage has a word. */
@@ -49,10 +57,18 @@ export function excerptOf(markdown: string, words: string): string {
 
 /** One regular expression for each word. It has only the word's letters and digits, so nothing needs escaping. */
 function patternsOf(words: string): string[] {
-  return words.normalize().split(/\s+/).flatMap((word) => word.match(/[\p{L}\p{N}]/gu)?.join(PUNCTUATION) ?? []);
+  return withoutAccents(words).split(/\s+/).flatMap((word) => word.match(/[\p{L}\p{N}]/gu)?.join(PUNCTUATION) ?? []);
 }
 
-const contains = (text: string, pattern: string): boolean => new RegExp(pattern, 'iu').test(text.normalize());
+/** Removes Latin accents. Each letter keeps its position in the composed text. */
+function withoutAccents(text: string): string {
+  return text.normalize().replace(/[^ -~]/g, (letter) => {
+    const base = letter.toLowerCase().normalize('NFD')[0]!;
+    return /[a-z]/.test(base) ? base : (BASE_LETTERS[base] ?? letter);
+  });
+}
+
+const contains = (text: string, pattern: string): boolean => new RegExp(pattern, 'iu').test(withoutAccents(text));
 
 export function withoutMarkup(line: string): string {
   return line

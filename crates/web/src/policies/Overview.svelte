@@ -11,7 +11,6 @@
   import { readOverview } from './overview.svelte';
   import PolicyList from './PolicyList.svelte';
   import { FILTERS, byUrgency, downloadCsv, matches } from './progress';
-  import { spelledWith } from './spellings';
   import Timeline from './Timeline.svelte';
 
   /** `tab` is the first part of the address. */
@@ -40,20 +39,16 @@
   /** Titles match at once. The node searches the texts when the user pauses. */
   const PAUSE_MS = 400;
   let searched = $state('');
-  const straight = $derived(spelledWith("'", searched));
-  const curly = $derived(spelledWith('’', searched));
-  const straightSearch = readOverview(() => viewpoint, () => straight);
-  const curlySearch = readOverview(() => viewpoint, () => (curly === straight ? '' : curly));
-  const searches = $derived(curly === straight ? [straightSearch] : [straightSearch, curlySearch]);
+  const search = readOverview(() => viewpoint, () => searched);
   $effect(() => {
     const words = chosen.words.trim();
     const timer = setTimeout(() => (searched = words), PAUSE_MS);
     return () => clearTimeout(timer);
   });
-  const isComplete = $derived(overview.isComplete && (chosen.words.trim() === '' || (searched === chosen.words.trim() && searches.every((search) => search.isComplete))));
-  const problem = $derived(overview.problem ?? (searched ? searches.find((search) => search.problem)?.problem : null));
+  const isComplete = $derived(overview.isComplete && (chosen.words.trim() === '' || (searched === chosen.words.trim() && search.isComplete)));
+  const problem = $derived(overview.problem ?? (searched ? search.problem : null));
   const isFound = $derived.by(() => {
-    const inText = new Set(searches.flatMap(({ rows, drafts }) => [...rows, ...drafts]).map(({ policy }) => policy));
+    const inText = new Set([...search.rows, ...search.drafts].map(({ policy }) => policy));
     return ({ policy, title }: { policy: string; title: string }) => inText.has(policy) || hasAllWords(`${policy} ${title}`, chosen.words);
   });
   const draftsIn = (filter: string) => overview.drafts.filter((draft) => !picked && isFound(draft) && (filter === 'all' || (filter === 'pending' && draft.state === 'proposed')));
@@ -88,7 +83,7 @@
     {#if picked !== '' && picked < today}<label><input type="checkbox" checked={isAsKnown} onchange={() => choose({ isAsKnown: !isAsKnown })} /> {t.review.asKnown}</label>{/if}
   </span>
   <span class="end">
-    {#if !overview.isLive}<button type="button" onclick={() => [overview, ...searches].forEach((read) => read.refresh())}>{t.overview.refresh}</button>{/if}
+    {#if !overview.isLive}<button type="button" onclick={() => [overview, search].forEach((read) => read.refresh())}>{t.overview.refresh}</button>{/if}
     <button type="button" disabled={!isComplete} onclick={() => print()}>{t.report.print}</button>
     <button type="button" disabled={!isComplete} onclick={() => downloadCsv(listed?.map(({ row }) => row) ?? rows, columns, day)}>{t.overview.export}</button>
   </span>

@@ -10,6 +10,7 @@ use fasti_core::command::{
     ReportDetail,
 };
 use fasti_core::domain::{Policy, Status};
+use fasti_core::internal::plain;
 use fasti_core::policy::{DutyState, Standing};
 use fasti_core::{EntryHash, OfficeId};
 use jiff::Timestamp;
@@ -268,12 +269,23 @@ impl Overview {
     }
 }
 
-/// `words` is in lowercase.
+/// Whether the fields have all words, either as typed or in [`plain`] form. `words` is in lowercase.
 fn has_words(words: &str, fields: [&str; 3]) -> bool {
-    words.is_empty() || {
-        let text = fields.join(" ").to_lowercase();
-        words.split_whitespace().all(|word| text.contains(word))
+    if words.is_empty() {
+        return true;
     }
+    let text = fields.join(" ").to_lowercase();
+    if contains_all(&text, words) {
+        return true;
+    }
+
+    // A search such as "§" has no plain form, and must not match everything.
+    let words = plain(words);
+    !words.trim().is_empty() && contains_all(&plain(&text), &words)
+}
+
+fn contains_all(text: &str, words: &str) -> bool {
+    words.split_whitespace().all(|word| text.contains(word))
 }
 
 /// The report's heads, a dot and the last UID.

@@ -13,7 +13,8 @@ use fasti_events::privacy::BUSY;
 use self::index::Candidate;
 pub use self::index::SearchIndex;
 use self::prefilter::Prefilter;
-use self::text::{Searchable, plain};
+use self::text::Searchable;
+pub use self::text::plain;
 use super::Reader;
 use crate::model::lists::Page;
 use crate::model::{EventText, EventView, Version};
@@ -23,7 +24,7 @@ use crate::state::calendars::rows::{EffectiveRow, Stored, effective_key};
 /// One page of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct SearchQuery<'a> {
-    /// Each word must be part of a word in the event, ignoring case and punctuation.
+    /// Each word must be part of a word in the event, ignoring case, punctuation and Latin accents.
     pub words: &'a str,
     /// A local date-time. Later and recurring events come before earlier ones.
     pub now: &'a str,

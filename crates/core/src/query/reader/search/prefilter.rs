@@ -1,6 +1,6 @@
 //! Rules out events that cannot match a search, from their JSON text and without parsing it.
 
-use fasti_base::names::compose;
+use super::text::plain;
 
 /// Maps ASCII letters to lowercase, keeps digits, and maps other bytes to zero.
 const FOLDED: [u8; 256] = {
@@ -21,12 +21,12 @@ pub(super) struct Prefilter<'a> {
 }
 
 impl<'a> Prefilter<'a> {
-    /// The words have only lowercase letters and digits.
+    /// The words are in the form that [`plain`] returns.
     pub(super) fn new(words: impl Iterator<Item = &'a String>) -> Self {
         Self { words: words.map(String::as_str).collect(), buffer: Vec::new() }
     }
 
-    /// False only if no string in the JSON contains one of the words, ignoring case and punctuation.
+    /// False only if no string in the JSON contains one of the words, ignoring case, punctuation and Latin accents.
     pub(super) fn may_match(&mut self, json: &str) -> bool {
         self.buffer.clear();
         let mut rest = json;
@@ -46,10 +46,8 @@ impl<'a> Prefilter<'a> {
 
     fn push(&mut self, text: &str) {
         if !text.is_ascii() {
-            let text = compose(text);
-            let letters = text.chars().filter(|letter| letter.is_alphanumeric());
-            for letter in letters.flat_map(char::to_lowercase) {
-                self.buffer.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
+            for word in plain(text).split_whitespace() {
+                self.buffer.extend_from_slice(word.as_bytes());
             }
             return;
         }
@@ -78,8 +76,8 @@ mod tests {
     #[test]
     fn only_events_that_lack_a_word_are_ruled_out() {
         assert!(may_match(&["standup", "q3"], r#"{"title":"Stand-up","description":"Q3"}"#));
-        assert!(may_match(&["übergabe"], r#"{"title":"ÜBER-GABE"}"#));
-        assert!(may_match(&["übergabe"], r#"{"title":"\u00dcbergabe"}"#));
+        assert!(may_match(&["ubergabe"], r#"{"title":"ÜBER-GABE"}"#));
+        assert!(may_match(&["ubergabe"], r#"{"title":"\u00dcbergabe"}"#));
         assert!(may_match(&["oneil"], r#"{"title":"O\"Ne\bil"}"#));
         assert!(may_match(&["cnew"], r#"{"title":"C:\\new"}"#));
         assert!(!may_match(&["standup", "q4"], r#"{"title":"Stand-up\nQ3"}"#));

@@ -7,6 +7,7 @@ use fasti_events::people::identifiers;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
+use unicode_normalization::UnicodeNormalization as _;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -71,11 +72,33 @@ impl Searchable {
     }
 }
 
-/// Without case and punctuation, so that "standup" finds "Stand-up".
-pub(super) fn plain(text: &str) -> String {
+/// The form in which searches compare text: without case, punctuation and Latin accents.
+///
+/// "standup" finds "Stand-up", and "cafe" finds "Café". The web UI's `matches.ts` has the same rule.
+pub fn plain(text: &str) -> String {
     let text = compose(text);
-    let letters = text.chars().filter(|letter| letter.is_alphanumeric() || letter.is_whitespace());
-    letters.flat_map(char::to_lowercase).collect()
+    let lowercase = text.chars().flat_map(char::to_lowercase);
+    let letters = lowercase.filter(|letter| letter.is_alphanumeric() || letter.is_whitespace());
+    letters.map(fold).collect()
+}
+
+/// A lowercase letter without its Latin accents. In other scripts, a mark makes another letter: "が" is not "か".
+fn fold(letter: char) -> char {
+    if letter.is_ascii() {
+        return letter;
+    }
+    match std::iter::once(letter).nfd().next().unwrap_or(letter) {
+        base @ 'a'..='z' => base,
+        // Unicode does not decompose these.
+        'đ' => 'd',
+        'ħ' => 'h',
+        'ı' => 'i',
+        'ł' => 'l',
+        'ø' => 'o',
+        // Both are the lowercase of "Σ".
+        'ς' => 'σ',
+        _ => letter,
+    }
 }
 
 fn members(object: &Value) -> impl Iterator<Item = &Value> {
