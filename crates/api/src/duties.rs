@@ -95,6 +95,9 @@ pub struct Duties {
     policies: Mutex<PolicyIndex>,
 }
 
+// The public API includes this trait. A panic while reading a policy's notices only leaves their cell empty.
+impl std::panic::UnwindSafe for Duties {}
+
 impl Duties {
     /// Up to `limit` duties after a cursor, which is empty for the first page. Sign-offs come first, by due date.
     ///
