@@ -36,6 +36,11 @@ test('the page, the list, the report and its CSV agree after each transition', a
 
       await core.go(`policies/${policy}`);
       await expect(statusIn(page.locator('article header'))).toHaveText(brief);
+
+      await core.go('network');
+      const marks = [stage!, ...open].filter((word) => !['Published', 'Approved'].includes(word));
+      const option = page.getByLabel('Watch a policy').locator(`option[value="policy-${policy}"]`);
+      await expect(option).toContainText(marks.length > 0 ? `(${marks.join(', ')})` : /^[^(]+$/);
       if (listing === 'none') return;
 
       await core.go('policies');
@@ -63,5 +68,13 @@ test('the page, the list, the report and its CSV agree after each transition', a
   expect(pastList).toMatch(/adopted later, on \d{4}-\d\d-\d\d\."\r\n/);
   await core.go('policies');
   await look(page, 'lifecycle', true);
+
+  // With over 100 policies, a search fills the Network view's list.
+  const others = Array.from({ length: 100 }, (_, index) => ({ type: 'policy_start', payload: { policy_id: `P${index}`, start_date: '2020-01-01' } }));
+  await core.post('/v1/publish', others);
+  run('publish policy_start --policy Z --title Zoning --start 2020-01-01 --draft');
+  await core.go('network');
+  await page.getByLabel('Search policies').fill('zoning');
+  await expect(page.getByRole('option', { name: 'Zoning (Draft)' })).toBeAttached();
   await core.close();
 });
