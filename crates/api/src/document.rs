@@ -13,6 +13,7 @@ use std::time::Instant;
 use axum::body::Bytes;
 use fasti_core::CommandError;
 use fasti_document::{Editor, Error, Host, Owner, Source};
+use sha2::{Digest as _, Sha256};
 use tokio::sync::{oneshot, watch};
 
 use self::content::Content;
@@ -122,6 +123,16 @@ impl PolicyDocument {
         let _ = self.jobs.try_send(kind(job));
         result.await.map_err(|_| unavailable("the node is busy or shutting down"))?
     }
+}
+
+/// A document ID as automerge-repo expects it: a version 4 UUID in Base58Check.
+pub(crate) fn id_from_digest(digest: &[u8; 32]) -> String {
+    let mut uuid = digest[..16].to_vec();
+    uuid[6] = (uuid[6] & 0x0f) | 0x40;
+    uuid[8] = (uuid[8] & 0x3f) | 0x80;
+
+    let checksum = Sha256::digest(Sha256::digest(&uuid));
+    bs58::encode([&uuid[..], &checksum[..4]].concat()).into_string()
 }
 
 pub(crate) fn url(id: &str) -> String {

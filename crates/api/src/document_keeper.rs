@@ -46,6 +46,8 @@ const JOBS_MAX: usize = 1024;
 pub struct DocumentKeeper {
     host: NodeHost,
     is_durable: bool,
+    /// Whether the store has a document, or a client has asked for one. Until then, none is built.
+    is_in_use: bool,
     jobs: mpsc::Receiver<Job>,
     updates: Arc<watch::Sender<()>>,
     error: watch::Sender<Option<String>>,
@@ -60,8 +62,8 @@ pub struct DocumentKeeper {
 }
 
 impl DocumentKeeper {
-    /// Creates a keeper and the handle to its document. Without a store, the document is in memory, and is updated only
-    /// when clients need it.
+    /// Creates a keeper and the handle to its document, which is built on first use. Without a store, the document is in
+    /// memory, and is updated only when clients need it.
     pub fn new(node: &Handle, store: Option<Box<dyn DocumentStore>>) -> (Self, PolicyDocument) {
         let (sender, jobs) = mpsc::sync_channel(JOBS_MAX);
         let updates = Arc::new(watch::Sender::new(()));
@@ -83,6 +85,7 @@ impl DocumentKeeper {
             Self {
                 host,
                 is_durable,
+                is_in_use: false,
                 jobs,
                 updates,
                 error,
@@ -111,6 +114,8 @@ impl DocumentKeeper {
 
     /// Blocks until [`PolicyDocument::stop`], or until the last [`PolicyDocument`] is dropped.
     pub fn run(mut self) {
+        self.is_in_use = self.has_stored_document();
+
         let mut queue = VecDeque::new();
         loop {
             if queue.is_empty() {
@@ -129,11 +134,19 @@ impl DocumentKeeper {
         }
     }
 
+    /// Destroys anything else in the store, such as a copy of another node's file, because it would miss later erasures.
+    fn has_stored_document(&mut self) -> bool {
+        let stored = catch_unwind(AssertUnwindSafe(|| self.host.store.load(&mut |_| {})));
+        // After any failure, the first update rebuilds the document or reports the error.
+        !matches!(stored, Ok(Ok(None))) || self.destroy().is_err()
+    }
+
     /// Runs some jobs after one update, and stores their changes in one write.
     fn run_jobs(&mut self, queue: &mut VecDeque<Job>) {
         let (end, duration) = self.last_update;
         let is_asked = queue.iter().any(|job| matches!(job, Job::Current(_) | Job::Urgent(_)))
             && (self.content.is_ok() || end.elapsed() >= duration * PAUSE_FACTOR);
+        self.is_in_use |= is_asked;
         if is_asked || self.time_to_update().is_zero() && !self.postpones() {
             self.update();
         }
@@ -167,8 +180,9 @@ impl DocumentKeeper {
 
     fn time_to_update(&self) -> Duration {
         let ((end, duration), has_clients) = (self.last_update, self.updates.receiver_count() > 0);
+        let is_maintained = self.is_durable && self.is_in_use;
         let pause = match self.content {
-            _ if !self.is_durable && !has_clients => return IDLE_INTERVAL,
+            _ if !is_maintained && !has_clients => return IDLE_INTERVAL,
             Err(_) => (duration * PAUSE_FACTOR).max(IDLE_INTERVAL),
             Ok(_) if has_clients => (duration * PAUSE_FACTOR).clamp(LIVE_INTERVAL, IDLE_INTERVAL),
             Ok(_) => IDLE_INTERVAL,

@@ -20,6 +20,7 @@ use self::compat::CoreEnd;
 use self::queue::{Queue, QueuedCall};
 use crate::document::{self, PolicyDocument};
 use crate::inventory::DocumentInventory;
+use crate::network_document::NetworkDocument;
 use crate::readers::{Pool, ReaderThreads};
 use crate::services::Services;
 
@@ -52,6 +53,7 @@ pub struct Handle {
     records_index: Arc<Mutex<RecordsIndex>>,
     services: Arc<Services>,
     document: Option<PolicyDocument>,
+    network_document: Option<NetworkDocument>,
     inventory: Option<Arc<DocumentInventory>>,
 }
 
@@ -85,6 +87,7 @@ impl Handle {
             records_index: Arc::default(),
             services,
             document: None,
+            network_document: None,
             inventory: None,
         };
         (handle, appended)
@@ -106,6 +109,12 @@ impl Handle {
         Self { document: Some(document), ..self }
     }
 
+    /// Serves the network's Automerge document.
+    #[must_use]
+    pub fn with_network_document(self, document: NetworkDocument) -> Self {
+        Self { network_document: Some(document), ..self }
+    }
+
     /// Stores policies' documents in this inventory.
     #[must_use]
     pub fn with_inventory(self, inventory: Arc<DocumentInventory>) -> Self {
@@ -124,6 +133,16 @@ impl Handle {
     /// [`CommandError::Unavailable`] if the node keeps none.
     pub fn document(&self) -> Result<&PolicyDocument, CommandError> {
         self.document
+            .as_ref()
+            .ok_or_else(|| document::unavailable("it is disabled (--no-automerge)"))
+    }
+
+    /// The Automerge document that all offices share.
+    ///
+    /// # Errors
+    /// [`CommandError::Unavailable`] if the node keeps none.
+    pub fn network_document(&self) -> Result<&NetworkDocument, CommandError> {
+        self.network_document
             .as_ref()
             .ok_or_else(|| document::unavailable("it is disabled (--no-automerge)"))
     }

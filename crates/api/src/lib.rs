@@ -49,6 +49,8 @@ mod http;
 mod inventory;
 mod listing;
 mod named_documents;
+mod network_document;
+mod network_keeper;
 mod openapi;
 mod overdue;
 mod page;
@@ -81,6 +83,7 @@ pub use handle::compat::{CoreEnd, Request};
 pub use http::entry_log::ENTRY_LOG;
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
+pub use network_document::{NetworkDocument, NetworkState, NetworkStatus, Unserved};
 pub use readers::ReaderThreads;
 pub use routes::openapi_description;
 #[cfg(feature = "testing")]
@@ -90,10 +93,12 @@ pub use services::{Backups, Metric, MetricKind, Record};
 pub use state::Guard;
 pub use v1::report::{dated_text as dated_report_text, text as report_text};
 
-/// The channel to Fasti's own engine.
+/// The channel to Fasti's own engine, and the thread of the network's Automerge document.
 ///
 /// Internal: outside the compatibility promise.
 pub mod internal {
     pub use crate::handle::EngineEnd;
     pub use crate::handle::queue::QueuedCall;
+    pub use crate::network_document::{MemoryNetworkStore, NetworkStore};
+    pub use crate::network_keeper::NetworkKeeper;
 }

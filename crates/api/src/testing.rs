@@ -30,6 +30,8 @@ use tokio::sync::{broadcast, mpsc, oneshot};
 
 pub use self::in_memory::{AutomergeConnection, InMemoryServer};
 use crate::handle::queue::QueuedCall;
+use crate::network_document::MemoryNetworkStore;
+use crate::network_keeper::NetworkKeeper;
 use crate::{Backups, Guard, Handle, Metric, MetricKind, Node, Record, Request, SignOn};
 
 /// A running test node. Dropping it stops it.
@@ -154,7 +156,9 @@ impl TestNode {
         let handle = serve_core(Arc::clone(&state));
         let (keeper, document) = crate::DocumentKeeper::new(&handle, None);
         std::thread::spawn(|| keeper.run());
-        let handle = handle.with_document(document);
+        let (keeper, network) = NetworkKeeper::new(&handle, MemoryNetworkStore::default());
+        std::thread::spawn(|| keeper.on_demand().run());
+        let handle = handle.with_document(document).with_network_document(network);
         let dir = tempfile::tempdir().unwrap();
         let inventory = crate::DocumentInventory::open(dir.path().into()).unwrap();
         let handle = handle.with_inventory(Arc::new(inventory));

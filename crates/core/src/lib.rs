@@ -61,15 +61,19 @@ pub use write::handlers::network::found::{check_name, found, found_at_level};
 ///
 /// Internal: outside the compatibility promise.
 pub mod internal {
+    pub use fasti_replication::log::read::count as entry_count;
+
     pub use crate::machine::step::Output;
     pub use crate::model::bookings::{ResourceZones, ShiftedBookings};
     pub use crate::model::command::call::{Call, Response};
+    pub use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
     pub use crate::model::{ApproveSide, ApprovedSide};
     pub use crate::model::{
         CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
         PolicyReadiness,
     };
     pub use crate::query::reader::plain;
+    pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};
 }
 
 /// The requests that keep a restore from reviving access. Internal: outside the compatibility promise.

@@ -588,6 +588,12 @@ impl Core {
         for (at, uid) in outbox.take_confirmed(log, calendars) {
             receipts.push(log, calendars, pages, (Claim::Confirmed, &uid, at), now.monotonic);
         }
+        for uid in calendars.receipts_mut().take_erased_policies() {
+            receipts.push_erased(log, calendars, pages, &uid, now.monotonic);
+        }
+        if let Some(join) = calendars.receipts_mut().take_join() {
+            receipts.push_join(log, join, now.monotonic);
+        }
         ack_keeper.update(log.graph(), &self.gossip.latest, calendars.acknowledgments_mut(), pages);
     }
 
@@ -605,7 +611,7 @@ impl Core {
             return;
         }
         let Self { log, calendars, gossip, pages, gate, receipts, notes, .. } = self;
-        let batch = ReceiptQueue::peek(log, calendars, pages);
+        let batch = receipts.peek(log, calendars, pages);
         if !batch.receipt.is_empty() && !gate.try_open(log, gossip, now) {
             return;
         }

@@ -23,6 +23,7 @@ mod history;
 pub(crate) mod lists;
 mod members;
 mod merges;
+pub(crate) mod network_document;
 mod plans;
 mod policies;
 pub(crate) mod read_plan;

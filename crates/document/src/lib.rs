@@ -34,6 +34,7 @@
 //! | `overlay`, `pending` | The user's own values in a text document |
 //! | `update`, `assignments` | Change values without hiding the edits that are on their way |
 //! | `json`, `paths`, `diff`, `merge` | Read, compare and merge values |
+//! | [`network`] | The document that all offices share. It is independent of the others. |
 
 mod actors;
 mod ancestors;
@@ -52,6 +53,7 @@ mod keystrokes;
 mod legacy;
 mod library;
 mod merge;
+pub mod network;
 mod operations;
 mod outcomes;
 mod overlay;

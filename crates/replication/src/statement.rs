@@ -246,6 +246,9 @@ pub const BOOKING_KINDS: [u16; 2] = [8, 9];
 /// The kinds of approvals.
 const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 
+/// The kind of [`Erase`].
+pub const ERASE: u16 = 15;
+
 /// The kind of [`Activate`], the first one that Fasti 0.1 does not know.
 pub(crate) const ACTIVATE: u16 = 18;
 /// The kind of [`FourEyes`].

@@ -21,6 +21,7 @@ mod http;
 mod introductions;
 mod joins;
 mod keeper;
+mod network_file;
 mod node;
 mod notices;
 mod open;

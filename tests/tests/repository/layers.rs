@@ -49,7 +49,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         &[
             "actors ancestors diff error json merge outcomes paths",
             "history keystrokes pending update versions wire",
-            "catalog operations overlay replay shared",
+            "catalog network operations overlay replay shared",
             "assignments check intent legacy read_only",
             "edits",
             "answers",
@@ -132,10 +132,10 @@ const LAYERS: &[(&str, &[&str])] = &[
         "api",
         &[
             "conflict document files http readers services yielding",
-            "doctor inventory",
+            "doctor inventory network_document",
             "handle",
             "client token_expiry",
-            "document_keeper duties listing named_documents overdue resources",
+            "document_keeper duties listing named_documents network_keeper overdue resources",
             "editing",
             "access",
             "state",

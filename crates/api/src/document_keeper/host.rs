@@ -6,9 +6,8 @@ use std::time::Instant;
 use fasti_core::command::{PlanPolicyCalendar, PolicyCalendarPlan};
 use fasti_core::{CommandError, Disk};
 use fasti_document::{Error, Host, WorkingCopy};
-use sha2::{Digest as _, Sha256};
 
-use crate::document::DocumentStore;
+use crate::document::{DocumentStore, id_from_digest};
 use crate::handle::Handle;
 
 pub(super) struct NodeHost {
@@ -39,14 +38,10 @@ impl Host for NodeHost {
             .map(|(terms, is_adopted)| WorkingCopy { terms: terms.into(), is_draft: !is_adopted }))
     }
 
-    /// A version 4 UUID in Base58Check, as automerge-repo expects.
     fn new_id(&mut self) -> Result<String, Error> {
-        let mut uuid = [0; 16];
-        getrandom::fill(&mut uuid).map_err(|error| Error::Host(error.to_string().into()))?;
-        uuid[6] = (uuid[6] & 0x0f) | 0x40;
-        uuid[8] = (uuid[8] & 0x3f) | 0x80;
-        let checksum = Sha256::digest(Sha256::digest(uuid));
-        Ok(bs58::encode([&uuid[..], &checksum[..4]].concat()).into_string())
+        let mut random = [0; 32];
+        getrandom::fill(&mut random).map_err(|error| Error::Host(error.to_string().into()))?;
+        Ok(id_from_digest(&random))
     }
 
     fn now(&self) -> Instant {

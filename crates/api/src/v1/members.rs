@@ -24,6 +24,7 @@ use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Created, NoContent};
+use crate::network_document::NetworkStatus;
 use crate::state::AppState;
 
 /// A day: a ticket is a key, and keys that lie around get lost.
@@ -193,6 +194,10 @@ pub(crate) struct NodeStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DocumentStatus")]
     documents: Option<DocumentStatus>,
+    /// The network's Automerge document. Absent if it is disabled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "NetworkStatus")]
+    automerge: Option<NetworkStatus>,
     /// Present if the request names a policy.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PolicyReach")]
@@ -245,6 +250,11 @@ pub(crate) async fn status(
     }
     Ok(Json(NodeStatus {
         documents: documents::read(&app, &core.members).await.ok(),
+        automerge: app
+            .node
+            .network_document()
+            .ok()
+            .map(|document| document.status_at(core.entries)),
         core,
         not_admitted: app.handle.services().health.not_admitted(),
         not_ready: app.handle.services().health.unready(),

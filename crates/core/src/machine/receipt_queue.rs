@@ -2,17 +2,25 @@
 //!
 //! The queue is committed together with the entries that it names, so a crash loses no receipt. It waits while the node
 //! cannot write, for example until level 2 is activated.
+//!
+//! The network's Automerge document needs two further kinds of receipt, which may repeat an earlier one or name the office's
+//! own entry. One [shows that an erased event was a policy](erased_entries). The other joins concurrent edits, whose merge
+//! needs an entry that descends from them all.
 
 use fasti_base::disk::{Pages, Table, decoded};
 use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
 use fasti_base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use fasti_replication::bodies::receipts::{Claim, RECEIPT_ENTRIES_MAX, RECEIPTS, Receipt};
+use fasti_replication::log::entry::About;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::{Draft, Replica};
 use fasti_replication::statement::Statement;
 use serde::{Deserialize, Serialize};
 
+use crate::model::network_document::JoinEntries;
 use crate::state::CalendarState;
+use crate::state::rules::erased_entries;
 
 /// Followed by the hash of a policy's UID, which an erasure need not destroy.
 const PREFIX: &[u8] = b"receipts/due/";
@@ -28,6 +36,8 @@ const QUEUED_MAX: usize = 64;
 pub(super) struct ReceiptQueue {
     /// `None` if the queue is empty.
     due: Option<Instant>,
+    /// It is not stored, because its sender repeats it until the entries are joined.
+    join: Option<JoinEntries>,
     rng: Rng,
 }
 
@@ -52,7 +62,7 @@ impl ReceiptQueue {
             due = key.starts_with(PREFIX).then_some(now);
             false
         });
-        Self { due, rng: Rng(seed) }
+        Self { due, join: None, rng: Rng(seed) }
     }
 
     /// When the next receipt is due, if the log would accept it.
@@ -94,7 +104,37 @@ impl ReceiptQueue {
         entries.push(at);
         entries.drain(..entries.len().saturating_sub(QUEUED_MAX));
         pages.put_as(Table::Meta, &key, &row);
+        self.schedule(log, now);
+    }
 
+    /// Queues a receipt for one of an erased policy's entries, unless any office has named one.
+    pub(super) fn push_erased(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        pages: &mut Pages,
+        uid: &str,
+        now: Instant,
+    ) {
+        let policy = calendars.documents().about(uid);
+        if erased_entries::unnamed(log, calendars, &policy).is_none() {
+            return;
+        }
+
+        // Even an empty row makes `peek` examine the policy's erasures.
+        let key = [PREFIX, &policy.0].concat();
+        let row: Row = pages.read_as(Table::Meta, &key).unwrap_or_default();
+        pages.put_as(Table::Meta, &key, &row);
+        self.schedule(log, now);
+    }
+
+    /// Makes sure that some entry soon descends from all of these.
+    pub(super) fn push_join(&mut self, log: &Replica, join: JoinEntries, now: Instant) {
+        self.join = Some(join);
+        self.schedule(log, now);
+    }
+
+    fn schedule(&mut self, log: &Replica, now: Instant) {
         if self.due.is_none() {
             let jitter = (JITTER_PER_MEMBER * log.roster().members().len() as u64).min(JITTER_MAX);
             self.due = Some(now.after(DELAY_MIN + self.rng.below(jitter)));
@@ -102,15 +142,17 @@ impl ReceiptQueue {
     }
 
     /// The first rows of the queue. The receipt is empty if none of them needs one anymore.
-    pub(super) fn peek(log: &Replica, calendars: &CalendarState, pages: &Pages) -> Batch {
+    pub(super) fn peek(&self, log: &Replica, calendars: &CalendarState, pages: &Pages) -> Batch {
         let mut keys = Vec::new();
         let mut all = Row::default();
         let mut is_last = true;
+        let erased_count_max = |rows: usize| if log.erasures().all().is_empty() { 0 } else { rows };
         pages.each(Table::Meta, PREFIX, |key, row| {
             if !key.starts_with(PREFIX) {
                 return false;
             }
-            let longest_list = all.stored.len().max(all.confirmed.len());
+            let stored_max = all.stored.len() + erased_count_max(keys.len() + 1);
+            let longest_list = stored_max.max(all.confirmed.len());
             if longest_list + QUEUED_MAX > RECEIPT_ENTRIES_MAX {
                 is_last = false;
                 return false;
@@ -123,17 +165,20 @@ impl ReceiptQueue {
             true
         });
 
-        let hashes = |claim, entries: Vec<Index>| {
-            let needed = entries.into_iter().filter(|at| is_needed(log, calendars, claim, *at));
-            let mut hashes: Vec<_> = needed.map(|at| log.graph().node(at).hash).collect();
-            hashes.sort();
-            hashes.dedup();
-            hashes
-        };
-        let receipt = Receipt {
-            stored: hashes(Claim::Stored, all.stored),
-            confirmed: hashes(Claim::Confirmed, all.confirmed),
-        };
+        all.stored.retain(|at| is_needed(log, calendars, Claim::Stored, *at));
+        all.confirmed.retain(|at| is_needed(log, calendars, Claim::Confirmed, *at));
+
+        let policies = keys.iter().filter_map(|key| key[PREFIX.len()..].try_into().ok()).map(About);
+        all.stored
+            .extend(policies.filter_map(|policy| erased_entries::unnamed(log, calendars, &policy)));
+
+        // Any receipt descends from all stored entries, so it joins them too.
+        if all.stored.is_empty() && all.confirmed.is_empty() {
+            all.stored.extend(self.join.as_ref().and_then(|join| entry_for_join(log, join)));
+        }
+
+        let receipt =
+            Receipt { stored: hashes(log, &all.stored), confirmed: hashes(log, &all.confirmed) };
         Batch { receipt, keys, is_last }
     }
 
@@ -151,6 +196,7 @@ impl ReceiptQueue {
         }
         if is_last {
             self.due = None;
+            self.join = None;
         }
         if receipt.is_empty() {
             return Ok(());
@@ -169,4 +215,29 @@ fn is_needed(log: &Replica, calendars: &CalendarState, claim: Claim, at: Index) 
     log.is_accepted(at)
         && !(claim == Claim::Stored && is_own(at))
         && !calendars.receipts().naming(at, claim).into_iter().any(is_own)
+}
+
+/// The entry that a receipt names only to join concurrent ones. `None` if another entry has joined them.
+fn entry_for_join(log: &Replica, join: &JoinEntries) -> Option<Index> {
+    let graph = log.graph();
+    if join.entries.iter().chain(&join.nameable).any(|at| *at >= graph.len()) {
+        return None;
+    }
+
+    let joins_all = |tip: Index| join.entries.iter().all(|at| graph.is_ancestor(*at, &[tip]));
+    if graph.tips().any(joins_all) {
+        return None;
+    }
+
+    // A short proof would list a receipt for an office's own entry, so another office's is preferred.
+    let accepted = join.nameable.iter().copied().filter(|at| log.is_accepted(*at));
+    accepted.min_by_key(|at| graph.author(*at) == log.office())
+}
+
+/// Sorted, and without repetitions.
+fn hashes(log: &Replica, entries: &[Index]) -> Vec<EntryHash> {
+    let mut hashes = Vec::from_iter(entries.iter().map(|at| log.graph().node(*at).hash));
+    hashes.sort();
+    hashes.dedup();
+    hashes
 }

@@ -53,6 +53,7 @@ pub use crate::model::members::{
     AcceptIntroduction, FormerAddresses, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
 };
 pub use crate::model::merges::MergedValues;
+use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
 pub use crate::model::read_plan::{
     EndedWork, PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan,
     PolicyOutline, PolicyRange, ReadPlan, ReadScope, SeparateRejection,
@@ -223,6 +224,8 @@ commands! {
     ReadPlan(Box<ReadPlan>) for PlanRead;
     /// The plan.
     PolicyCalendarPlan(Box<PolicyCalendarPlan>) for PlanPolicyCalendar;
+    /// The plan.
+    NetworkPlan(Box<NetworkPlan>) for PlanNetworkDocument;
     /// Sorted by ID.
     SelectedConflicts(Vec<ConflictRef>) for SelectConflicts;
     /// One slice.
@@ -271,7 +274,8 @@ commands! {
     /// The request succeeded.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
-        SetAccess, SaveMailReceipt, SaveSyncToken, SaveTestResult, Unsubscribe, CheckCalendarHold, CheckAdmission;
+        SetAccess, SaveMailReceipt, SaveSyncToken, SaveTestResult, Unsubscribe, CheckCalendarHold, CheckAdmission,
+        JoinEntries;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.

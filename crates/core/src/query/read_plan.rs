@@ -6,6 +6,7 @@ use fasti_policy as policy;
 
 use super::viewer::Context;
 use super::views::{conflict_values, terms};
+use crate::model::network_document::{NetworkPlan, PlanNetworkDocument};
 use crate::model::read_plan::{
     FoldedDecisions, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope,
     full_batch,
@@ -73,6 +74,20 @@ impl ReadPlan {
                 ReadScope::Range(PolicyRange::default()),
                 Vec::from_iter(uids),
             ),
+        }
+    }
+
+    pub(crate) fn of_network_document(cx: Context<'_>, query: &PlanNetworkDocument) -> NetworkPlan {
+        let graph = cx.log.graph();
+        let erasures = cx.log.erasures();
+        let uids = query.policies.iter().map(|id| policy::uid(id)).collect();
+
+        NetworkPlan {
+            length: graph.len(),
+            first_missing_body: erasures.missing().first().copied(),
+            deferred: graph.deferred.range(..query.position).count() as u64,
+            erasures: erasures.all().len() as u64,
+            plan: Self::of_events(cx, ReadScope::Range(PolicyRange::default()), uids),
         }
     }
 

@@ -12,6 +12,7 @@ mod effects;
 mod excerpt;
 mod gather;
 mod legacy;
+pub(crate) mod network;
 mod offices;
 mod outline;
 mod past;

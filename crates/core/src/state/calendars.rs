@@ -616,6 +616,9 @@ impl StateMachine for CalendarState {
             Update::ErasureChanged { subject, cause } => {
                 if let Some(uid) = self.uid_of(graph, &subject) {
                     self.merge_queue.rebuild(&uid, cause);
+                    if policy::candidate_id(&uid).is_some() {
+                        self.receipts.note_erased_policy(&uid);
+                    }
                 }
             }
             Update::RolesChanged { offices, cause } => {

@@ -5,6 +5,7 @@ pub(crate) mod bookings;
 pub(crate) mod collisions;
 pub(crate) mod conflicts;
 pub(crate) mod effective;
+pub(crate) mod erased_entries;
 pub(crate) mod expiry;
 pub(crate) mod four_eyes;
 pub(crate) mod history;

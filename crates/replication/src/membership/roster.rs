@@ -59,6 +59,17 @@ impl Member {
         self.admissions.values().next().map_or("", |first| &first.name)
     }
 
+    /// Its name according to an entry and that entry's ancestors. No later entry changes it.
+    pub fn name_at(&self, graph: &Graph, at: Index) -> &str {
+        let is_known = |entry: Index| graph.is_ancestor(entry, &[at]);
+        if let Some((_, name)) = self.renames.values().rfind(|(rename, _)| is_known(*rename)) {
+            return name;
+        }
+
+        let admission = self.admissions.values().find(|admission| is_known(admission.at));
+        admission.map_or("", |admission| &admission.name)
+    }
+
     /// Its earliest removal, by the authors' clocks.
     pub fn removal(&self) -> Option<&Removal> {
         self.removals.values().min_by_key(|it| (it.time, it.by))
@@ -247,7 +258,7 @@ impl Roster {
     }
 
     /// Whether this entry is an effective removal, key replacement or demotion.
-    pub(crate) fn is_effective(&self, at: Index) -> bool {
+    pub fn is_effective(&self, at: Index) -> bool {
         let mut removals = self.removed.values().flat_map(|member| member.removals.values());
         removals.any(|removal| removal.at == at)
             || self.replacements.contains_key(&at)

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use fasti_api::internal::{NetworkKeeper, NetworkStore as _};
 use fasti_api::services::Demo;
 use fasti_api::{
     Client, DocumentInventory, DocumentKeeper, DocumentStore as _, Handle, ReaderThreads,
@@ -27,6 +28,7 @@ use super::entry_log::EntryLog;
 use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::introductions::{self, Introducer};
+use super::network_file::NetworkFile;
 use super::open::{self, Opened};
 use super::renewal::Renewal;
 use super::requests::Requests;
@@ -162,7 +164,7 @@ struct Parts {
     /// Closed when the engine's thread ends, and true if it did not panic.
     engine_finished: watch::Receiver<bool>,
     renewal: Option<Renewal>,
-    document_thread: Option<JoinHandle<()>>,
+    document_threads: Vec<JoinHandle<()>>,
 }
 
 impl Parts {
@@ -200,8 +202,8 @@ impl Parts {
         let inventory = DocumentInventory::open(config.dir.join(documents::FOLDER));
         let inventory = Arc::new(inventory.map_err(StartError::System)?);
         let handle = handle.with_inventory(Arc::clone(&inventory));
-        let (handle, document_thread) =
-            spawn_document(config, handle).map_err(StartError::System)?;
+        let (handle, document_threads) =
+            spawn_documents(config, handle).map_err(StartError::System)?;
         let handle = Client::new(&handle.with_reader_threads(readers), Viewer::Office);
         let runtime = tokio::runtime::Handle::current();
         let effects = EffectRunner {
@@ -251,7 +253,7 @@ impl Parts {
             handle,
             engine_finished,
             renewal: None,
-            document_thread,
+            document_threads,
         })
     }
 
@@ -336,16 +338,10 @@ impl Parts {
         let finished = self.engine_finished.wait_for(|finished| *finished).await.is_ok();
         // Closes the connections to external systems while their runtime still exists.
         self.deliverer.subscriptions(&[]);
-        if let Some((thread, document)) =
-            self.document_thread.zip(self.handle.document().ok().cloned())
-        {
-            // The open store keeps another node away from the document's file.
-            let stop = move || {
-                document.stop();
-                thread.join()
-            };
-            let _ = tokio::task::spawn_blocking(stop).await;
-        }
+        // The open store keeps another node away from the documents' files.
+        let handle = self.handle.clone();
+        let threads = self.document_threads;
+        let _ = tokio::task::spawn_blocking(move || stop_documents(&handle, threads)).await;
         if let Some(renewal) = self.renewal {
             // A compaction that outlived the node could remove the next node's temporary file.
             let _ = tokio::task::spawn_blocking(|| renewal.stop()).await;
@@ -366,23 +362,45 @@ fn spawn_engine(engine: Engine) -> Result<watch::Receiver<bool>, StartError> {
     Ok(receiver)
 }
 
-/// Starts the Automerge document's thread, and adds the document to the handle.
-fn spawn_document(
+/// Starts the threads of the office's and the network's Automerge documents, and adds both documents to the handle.
+fn spawn_documents(
     config: &Config,
     handle: Handle,
-) -> std::io::Result<(Handle, Option<JoinHandle<()>>)> {
-    let mut file = DocumentFile::new(&config.dir);
+) -> std::io::Result<(Handle, Vec<JoinHandle<()>>)> {
+    let mut office_file = DocumentFile::new(&config.dir);
+    let mut network_file = NetworkFile::new(&config.dir);
     if !config.automerge {
-        // It would miss later erasures.
-        file.destroy()?;
-        return Ok((handle, None));
+        // They would miss later erasures.
+        office_file.destroy()?;
+        network_file.destroy()?;
+        return Ok((handle, Vec::new()));
     }
-    let (keeper, document) = DocumentKeeper::new(&handle, Some(Box::new(file)));
+
+    let (office_keeper, office) = DocumentKeeper::new(&handle, Some(Box::new(office_file)));
+    let (network_keeper, network) = NetworkKeeper::new(&handle, network_file);
+    let threads = vec![
+        spawn_named("automerge", || office_keeper.run())?,
+        spawn_named("derivation", || network_keeper.run())?,
+    ];
+    Ok((handle.with_document(office).with_network_document(network), threads))
+}
+
+fn spawn_named(name: &str, run: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
     let span = Span::current();
-    let thread = std::thread::Builder::new()
-        .name("automerge".into())
-        .spawn(move || span.in_scope(|| keeper.run()))?;
-    Ok((handle.with_document(document), Some(thread)))
+    std::thread::Builder::new().name(name.into()).spawn(move || span.in_scope(run))
+}
+
+/// Blocks until the documents' threads have ended.
+fn stop_documents(handle: &Handle, threads: Vec<JoinHandle<()>>) {
+    if let Ok(office) = handle.document() {
+        office.stop();
+    }
+    if let Ok(network) = handle.network_document() {
+        network.stop();
+    }
+    for thread in threads {
+        let _ = thread.join();
+    }
 }
 
 /// Backups and peers' fetches can occupy every core, so the engine, the network and users' reads take priority over them.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, LazyLock, Mutex};
 
+use fasti_api::internal::{MemoryNetworkStore, NetworkKeeper};
 use fasti_api::services::{
     ByteStream, CheckStep, InvalidTarget, Pending, ServiceError, Services, Targets,
 };
@@ -40,6 +41,7 @@ pub(crate) struct Storage {
     office: Office,
     pub(crate) rows: Arc<Memory>,
     documents: Documents,
+    pub(crate) network_document: MemoryNetworkStore,
     users: Mutex<Option<Vec<u8>>>,
     feeds: Mutex<Option<Vec<u8>>>,
 }
@@ -82,7 +84,13 @@ impl Node {
             fasti_core::mutation::set_caching(is_caching);
             keeper.run();
         });
-        let handle = handle.with_document(document);
+        let (keeper, network_document) =
+            NetworkKeeper::new(&handle, storage.network_document.clone());
+        std::thread::spawn(move || {
+            fasti_core::mutation::set_caching(is_caching);
+            keeper.on_demand().run();
+        });
+        let handle = handle.with_document(document).with_network_document(network_document);
         Self { core, storage, handle, api, deliverer, reports, callers: BTreeMap::new() }
     }
 }
@@ -100,6 +108,7 @@ impl Storage {
             office,
             rows: Arc::default(),
             documents: Documents::default(),
+            network_document: MemoryNetworkStore::default(),
             users: Mutex::default(),
             feeds: Mutex::default(),
         }

@@ -1,13 +1,20 @@
 //! Requests for reports and proofs, and for the plans from which reader threads evaluate policies.
 
 use fasti_base::actor::Actor;
+use fasti_base::level::Feature;
+use fasti_replication::bodies::receipts::RECEIPTS;
 
 use super::Dispatcher;
 use crate::model::command::{
     EvidenceQuery, Handled, Handler, PlanPolicyCalendar, PlanRead, ReadPlan, ReceiptProofQuery,
     ReportQuery,
 };
+use crate::model::network_document::{JoinEntries, PlanNetworkDocument};
 use crate::query::report;
+
+/// It needs receipts, which join concurrent edits and show that an erased event was a policy.
+const NETWORK_DOCUMENT: Feature =
+    Feature { name: "the network's Automerge document", level: RECEIPTS.level };
 
 impl Handler<PlanRead> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: PlanRead) -> Handled<PlanRead> {
@@ -18,6 +25,24 @@ impl Handler<PlanRead> for Dispatcher<'_> {
 impl Handler<PlanPolicyCalendar> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: PlanPolicyCalendar) -> Handled<PlanPolicyCalendar> {
         Ok(ReadPlan::of_calendar(self.context(actor), &query.ids).into())
+    }
+}
+
+impl Handler<PlanNetworkDocument> for Dispatcher<'_> {
+    fn handle(
+        &mut self,
+        actor: &Actor,
+        query: PlanNetworkDocument,
+    ) -> Handled<PlanNetworkDocument> {
+        self.log.levels().require(self.log.graph(), NETWORK_DOCUMENT)?;
+        Ok(ReadPlan::of_network_document(self.context(actor), &query).into())
+    }
+}
+
+impl Handler<JoinEntries> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, request: JoinEntries) -> Handled<JoinEntries> {
+        self.calendars.receipts_mut().request_join(request);
+        Ok(())
     }
 }
 

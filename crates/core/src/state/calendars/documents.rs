@@ -465,6 +465,16 @@ impl Documents {
         ScheduleWrites::new(self.edits(graph, uid), merged)
     }
 
+    /// Like [`Self::schedule`], among the included edits.
+    pub(crate) fn schedule_among<'a>(
+        &'a self,
+        graph: &'a Graph,
+        uid: &str,
+        includes: impl Fn(Index) -> bool + 'a,
+    ) -> ScheduleWrites<'a> {
+        ScheduleWrites::read(self.edits_among(graph, uid, includes))
+    }
+
     /// Whether the newest edit's schedule shows in place of the merged one.
     pub(crate) fn hides_schedule(&self, graph: &Graph, uid: &str) -> bool {
         self.look(graph, uid, |open| {

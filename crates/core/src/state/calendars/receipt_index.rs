@@ -8,6 +8,8 @@ use fasti_base::disk::{Pages, Table};
 use fasti_replication::bodies::receipts::{Claim, Receipt};
 use fasti_replication::log::graph::{Graph, Index};
 
+use crate::model::network_document::JoinEntries;
+
 const PREFIX: &[u8] = b"receipts/index/";
 
 #[derive(Clone)]
@@ -15,11 +17,15 @@ pub(crate) struct ReceiptIndex {
     pages: Pages,
     /// The entries of this step that may need a receipt, with their policies' UIDs.
     new_versions: Vec<(Index, String)>,
+    /// The UIDs of the policies that were erased in this step.
+    erased_policies: Vec<String>,
+    /// The last request of this step.
+    join: Option<JoinEntries>,
 }
 
 impl ReceiptIndex {
     pub(super) fn new(pages: Pages) -> Self {
-        Self { pages, new_versions: Vec::new() }
+        Self { pages, new_versions: Vec::new(), erased_policies: Vec::new(), join: None }
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -43,6 +49,22 @@ impl ReceiptIndex {
 
     pub(super) fn note_version(&mut self, at: Index, uid: &str) {
         self.new_versions.push((at, uid.to_owned()));
+    }
+
+    pub(crate) fn take_erased_policies(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.erased_policies)
+    }
+
+    pub(super) fn note_erased_policy(&mut self, uid: &str) {
+        self.erased_policies.push(uid.to_owned());
+    }
+
+    pub(crate) fn take_join(&mut self) -> Option<JoinEntries> {
+        self.join.take()
+    }
+
+    pub(crate) fn request_join(&mut self, request: JoinEntries) {
+        self.join = Some(request);
     }
 
     pub(super) fn insert(&mut self, graph: &Graph, at: Index, receipt: &Receipt) {

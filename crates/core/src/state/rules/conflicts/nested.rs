@@ -42,7 +42,7 @@ pub(crate) fn listed(scope: Scope<'_>, uid: &str, path: &str) -> Option<Nested> 
 }
 
 /// An event's conflicts of this kind, except those inside another. Reads its history.
-pub(super) fn find(scope: Scope<'_>, uid: &str) -> Vec<Nested> {
+pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Nested> {
     let edits = scope.calendars.documents().edits(scope.log.graph(), uid).only(scope.includes);
     let writes = edits.open_writes();
 
@@ -78,7 +78,7 @@ pub(crate) fn whole_value(fields: &Flat, path: &str) -> Value {
 
 impl Nested {
     /// The whole values, starting with the one that shows. The object's leaf is only for display and comparison.
-    pub(super) fn sides(&self, scope: Scope<'_>, uid: &str) -> Vec<Side> {
+    pub(crate) fn sides(&self, scope: Scope<'_>, uid: &str) -> Vec<Side> {
         let object_side = scope.fields(uid, |at| !self.replaces_object(scope, at));
         let object = whole_value(&object_side.unwrap_or_default(), &self.path);
 

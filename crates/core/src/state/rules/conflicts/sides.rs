@@ -43,6 +43,12 @@ pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) 
     with_replaced(scope, &known, path, known.variants(path))
 }
 
+/// A field's values among the entries in a scope.
+pub(crate) fn within(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
+    let edits = scope.calendars.documents().edits(scope.log.graph(), uid).only(scope.includes);
+    with_replaced(scope, &edits, path, edits.variants(path))
+}
+
 /// The sides that no later one of the same author follows.
 pub(super) fn latest_by_author(
     Scope { log, calendars, .. }: Scope<'_>,

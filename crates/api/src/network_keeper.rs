@@ -1,0 +1,373 @@
+//! The thread that derives the network's Automerge document from the log, and runs clients' jobs on it.
+//!
+//! An *update* reads the log up to its current end, in short rounds. Jobs are answered between rounds, so even a long
+//! rebuild delays no write and no shutdown.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `timing` | When an update begins |
+//! | `derivation`, `round` | From the log to stored changes |
+//! | `loaded` | From stored changes to an Automerge document |
+//! | `log` | The adapters for `fasti_document::network` |
+
+mod derivation;
+mod loaded;
+mod log;
+mod round;
+mod timing;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use fasti_document::network::Position;
+use tokio::sync::watch;
+
+use self::derivation::{Derivation, Step};
+use self::loaded::Loaded;
+use self::timing::{Due, Timing, Update};
+use crate::document::{self, SavedDocument, unavailable};
+use crate::handle::Handle;
+use crate::network_document::{
+    Job, NetworkDocument, NetworkState, NetworkStatus, NetworkStore, Read, Served, Unserved, Work,
+};
+
+/// More than the server has connections.
+const JOBS_MAX: usize = 1024;
+/// How long a job waits for an update, before it is told the progress instead.
+const JOB_WAIT_MAX: Duration = Duration::from_secs(20);
+/// The pause between rounds while the engine is merging events.
+const BLOCKED_PAUSE: Duration = Duration::from_millis(50);
+/// How long the document stays in memory after its last use.
+const LOADED_TIME: Duration = Duration::from_secs(60);
+
+/// Owns the network's Automerge document, and keeps it up to date. Call [`Self::run`] on a thread of its own.
+pub struct NetworkKeeper {
+    derivation: Derivation,
+    jobs: mpsc::Receiver<Job>,
+    updates: Arc<watch::Sender<()>>,
+    status: watch::Sender<NetworkStatus>,
+    /// Whether it also updates the document while no client needs it.
+    is_continuous: bool,
+    timing: Timing,
+    state: State,
+    running: Option<RunningUpdate>,
+    /// The jobs that wait for the next update.
+    queued: Vec<Read>,
+    loaded: Option<Loaded>,
+    last_use: Instant,
+}
+
+enum State {
+    /// No update has finished for the current ID.
+    Building,
+    Ready {
+        held_back: Option<String>,
+    },
+    Failed(Unserved),
+}
+
+struct RunningUpdate {
+    began: Instant,
+    /// The log's length when it began.
+    length: Position,
+    /// The jobs that arrived before that.
+    jobs: Vec<Read>,
+    /// The time to wait before its next round.
+    pause: Duration,
+}
+
+impl NetworkKeeper {
+    /// Creates a keeper and the handle to its document.
+    pub fn new(node: &Handle, store: impl NetworkStore) -> (Self, NetworkDocument) {
+        let (sender, jobs) = mpsc::sync_channel(JOBS_MAX);
+        let reason = "the node has just started".to_owned();
+        let keeper = Self {
+            derivation: Derivation::new(node.clone(), Box::new(store)),
+            jobs,
+            updates: Arc::new(watch::Sender::new(())),
+            status: watch::Sender::new(NetworkStatus::new(NetworkState::Building, Some(reason))),
+            is_continuous: true,
+            timing: Timing::new(),
+            state: State::Building,
+            running: None,
+            queued: Vec::new(),
+            loaded: None,
+            last_use: Instant::now(),
+        };
+        let document = NetworkDocument {
+            jobs: sender,
+            updates: Arc::clone(&keeper.updates),
+            status: keeper.status.subscribe(),
+        };
+        (keeper, document)
+    }
+
+    /// For tests and simulations: it reads the log only for clients.
+    #[cfg(feature = "testing")]
+    #[must_use]
+    pub fn on_demand(self) -> Self {
+        Self { is_continuous: false, ..self }
+    }
+
+    /// Blocks until [`NetworkDocument::stop`], or until the last [`NetworkDocument`] is dropped.
+    pub fn run(mut self) {
+        while self.receive_jobs() {
+            if self.running.is_none() && self.is_update_due() {
+                self.begin_update();
+            }
+            if let Some(update) = self.running.take() {
+                self.run_round(update);
+            }
+            self.answer_early();
+            self.unload_if_unused();
+        }
+    }
+
+    /// Waits for a job or for the next poll. Returns false when the thread must end.
+    fn receive_jobs(&mut self) -> bool {
+        let timeout = match &self.running {
+            Some(update) => update.pause,
+            None if self.queued.is_empty() => self.timing.poll_interval(self.has_clients()),
+            None => Duration::ZERO,
+        };
+        let first = match self.jobs.recv_timeout(timeout) {
+            Ok(job) => job,
+            Err(RecvTimeoutError::Timeout) => return true,
+            Err(RecvTimeoutError::Disconnected) => return false,
+        };
+
+        for job in std::iter::once(first).chain(self.jobs.try_iter().take(JOBS_MAX)) {
+            match job {
+                Job::Read(read) if self.queued.len() < JOBS_MAX => self.queued.push(read),
+                // Its caller learns that the node is busy.
+                Job::Read(_) => {}
+                Job::Refresh => self.timing.note_watcher(),
+                Job::Stop => return false,
+            }
+        }
+        true
+    }
+
+    fn is_update_due(&mut self) -> bool {
+        let is_ready = matches!(self.state, State::Ready { .. });
+        if self.queued.iter().any(|job| job.needs_update || !is_ready) {
+            return true;
+        }
+
+        let has_clients = self.has_clients();
+        if !self.is_continuous && !has_clients {
+            return false;
+        }
+        let Ok(length) = self.derivation.log_length() else { return false };
+        match self.timing.poll(length, has_clients) {
+            Due::No => false,
+            Due::Yes => true,
+            Due::AfterErasure => self.derivation.has_new_erasure(),
+        }
+    }
+
+    fn begin_update(&mut self) {
+        self.derivation.begin_update();
+        self.running = Some(RunningUpdate {
+            began: Instant::now(),
+            length: self.derivation.log_length().unwrap_or_default(),
+            jobs: std::mem::take(&mut self.queued),
+            pause: Duration::ZERO,
+        });
+    }
+
+    fn run_round(&mut self, mut update: RunningUpdate) {
+        let step = catch_unwind(AssertUnwindSafe(|| self.derivation.run_round()))
+            .unwrap_or_else(|_| Err(self.derivation.discard("internal error")));
+
+        match step {
+            Ok(Step::Done(held_back)) => {
+                return self.finish_update(update, State::Ready { held_back });
+            }
+            Err(reason) => return self.finish_update(update, State::Failed(reason)),
+            Ok(Step::Restarted) => self.set_state(State::Building),
+            Ok(Step::Advanced) => update.pause = Duration::ZERO,
+            Ok(Step::Blocked) => update.pause = BLOCKED_PAUSE,
+        }
+
+        if !matches!(self.state, State::Ready { .. }) {
+            self.set_state(State::Building);
+        }
+        self.running = Some(update);
+    }
+
+    fn finish_update(&mut self, update: RunningUpdate, state: State) {
+        let needs_retry = match &state {
+            State::Ready { held_back } => held_back.is_some(),
+            // The other reasons end only with a new entry.
+            State::Failed(reason) => matches!(reason, Unserved::Unavailable(_)),
+            State::Building => true,
+        };
+        self.set_state(state);
+        self.timing.note_update(Update {
+            began: update.began,
+            ended: Instant::now(),
+            length: update.length,
+            needs_retry,
+        });
+
+        for job in update.jobs {
+            self.answer(job.work);
+        }
+    }
+
+    /// Answers the jobs that need not wait for an update to end, or that have waited too long.
+    fn answer_early(&mut self) {
+        let is_ready = matches!(self.state, State::Ready { .. });
+        let has_id = self.running.is_some() && self.derivation.document().is_some();
+
+        let mut answerable =
+            Vec::from_iter(self.queued.extract_if(.., |job| is_ready && !job.needs_update));
+        let mut overdue = Vec::from_iter(self.queued.extract_if(.., |job| is_overdue(job)));
+        if let Some(update) = &mut self.running {
+            let needs_only_id = |job: &mut Read| has_id && matches!(job.work, Work::Id(_));
+            answerable.extend(update.jobs.extract_if(.., needs_only_id));
+            answerable.extend(update.jobs.extract_if(.., |job| is_ready && !job.needs_update));
+            overdue.extend(update.jobs.extract_if(.., |job| is_overdue(job)));
+        }
+
+        // During a rebuild, the ID is as current as the last round.
+        if !is_ready && has_id {
+            answerable.extend(self.queued.extract_if(.., |job| matches!(job.work, Work::Id(_))));
+        }
+
+        for job in answerable {
+            self.answer(job.work);
+        }
+        for job in overdue {
+            job.work.refuse(self.building());
+        }
+    }
+
+    fn answer(&mut self, work: Work) {
+        if let State::Failed(reason) = &self.state {
+            return work.refuse(reason.clone());
+        }
+        let Some((id, _)) = self.derivation.document() else { return work.refuse(self.building()) };
+        let id = id.to_owned();
+
+        let work = match work {
+            Work::Id(reply) => return drop(reply.send(Ok(id))),
+            other => other,
+        };
+        let mut loaded = match self.take_loaded() {
+            Ok(loaded) => loaded,
+            Err(reason) => {
+                self.set_state(State::Failed(reason.clone()));
+                self.timing = Timing::new();
+                return work.refuse(reason);
+            }
+        };
+
+        let run = || match work {
+            Work::Id(reply) => drop(reply.send(Ok(id))),
+            Work::Save(reply) => {
+                let saved = SavedDocument { url: document::url(&id), bytes: loaded.save() };
+                let _ = reply.send(Ok(saved));
+            }
+            Work::Run(task) => task(Ok(Served { id: &id, automerge: &mut loaded.automerge })),
+        };
+        // A panic may have left the document inconsistent, so the next job loads it again.
+        if catch_unwind(AssertUnwindSafe(run)).is_ok() {
+            self.loaded = Some(loaded);
+        }
+        self.last_use = Instant::now();
+    }
+
+    /// The document with all released changes.
+    fn take_loaded(&mut self) -> Result<Loaded, Unserved> {
+        let release = self.derivation.document().map(|(_, release)| release.clone());
+        let release = release.ok_or_else(|| unavailable("it is not built yet"))?;
+
+        let earlier = self.loaded.take();
+        let rows = &mut self.derivation.rows;
+        let load = || match earlier {
+            Some(mut loaded) => loaded.advance(rows, &release).map(|_| loaded),
+            None => Loaded::new(rows, &release),
+        };
+        match catch_unwind(AssertUnwindSafe(load)) {
+            Ok(Ok(loaded)) => Ok(loaded),
+            Ok(Err(error)) => Err(self.derivation.discard(error)),
+            Err(_) => Err(self.derivation.discard("internal error")),
+        }
+    }
+
+    fn unload_if_unused(&mut self) {
+        if self.has_clients() {
+            self.last_use = Instant::now();
+        }
+        if self.last_use.elapsed() >= LOADED_TIME {
+            self.loaded = None;
+        }
+    }
+
+    /// Publishes a state, and tells the clients if it concerns them.
+    fn set_state(&mut self, state: State) {
+        self.state = state;
+        if !matches!(self.state, State::Ready { .. }) {
+            self.loaded = None;
+        }
+
+        let new = self.describe();
+        let old = self.status.send_replace(new.clone());
+        if old.document != new.document || old.heads != new.heads {
+            self.updates.send_replace(());
+        }
+
+        // An update also fails when the node stops.
+        if let State::Failed(Unserved::Unavailable(error)) = &self.state
+            && old.reason != new.reason
+            && self.derivation.has_engine()
+        {
+            tracing::warn!(%error, "cannot update the network's Automerge document; retrying");
+        }
+    }
+
+    fn describe(&self) -> NetworkStatus {
+        let mut status = match &self.state {
+            State::Ready { held_back: None } => NetworkStatus::new(NetworkState::Current, None),
+            State::Ready { held_back } => {
+                NetworkStatus::new(NetworkState::HeldBack, held_back.clone())
+            }
+            State::Building => {
+                let done = self.derivation.position();
+                let progress = format!("{done} of {} entries are done", self.derivation.target());
+                NetworkStatus::new(NetworkState::Building, Some(progress))
+            }
+            State::Failed(reason) => {
+                return NetworkStatus::new(NetworkState::Unavailable, Some(reason.to_string()));
+            }
+        };
+
+        status.entries = self.derivation.position().into();
+        if let Some((id, release)) = self.derivation.document() {
+            status.document = Some(document::url(id));
+            if status.state != NetworkState::Building {
+                status.heads = release.heads.iter().map(hex::encode).collect();
+            }
+        }
+        status
+    }
+
+    fn building(&self) -> Unserved {
+        Unserved::Building {
+            done: self.derivation.position().into(),
+            total: self.derivation.target().into(),
+        }
+    }
+
+    fn has_clients(&self) -> bool {
+        self.updates.receiver_count() > 0
+    }
+}
+
+fn is_overdue(job: &Read) -> bool {
+    job.queued.elapsed() >= JOB_WAIT_MAX
+}

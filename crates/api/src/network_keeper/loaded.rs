@@ -1,0 +1,85 @@
+//! The network's document in Automerge's memory. The derivation does not need it, so it is loaded only for clients.
+
+use automerge::Automerge;
+use axum::body::Bytes;
+use fasti_document::Error;
+use fasti_document::network::{Release, RowBatch, RowSource as _, read_change};
+
+use super::log::StoredRows;
+
+/// The key of a saved document, which loads several times faster than its changes apply.
+const SAVED: &[u8] = b"saved";
+
+/// Applying changes takes memory in proportion to the batch, and time in proportion to the document for each batch.
+/// So a batch has this many operations, or a fraction of the document's if that is more.
+const BATCH_OPERATIONS_MIN: u64 = 50_000;
+const BATCHES_PER_DOCUMENT: u64 = 16;
+
+pub(super) struct Loaded {
+    pub(super) automerge: Automerge,
+    change_count: u32,
+    /// The result of [`Self::save`], until the next change.
+    saved: Option<Bytes>,
+}
+
+impl Loaded {
+    pub(super) fn new(rows: &mut StoredRows, release: &Release) -> Result<Self, Error> {
+        let mut automerge = Automerge::new();
+        if let Some(bytes) = rows.row(SAVED)? {
+            automerge = Automerge::load(&bytes)?;
+        }
+        let change_count = automerge::ReadDoc::stats(&automerge).num_changes as u32;
+        let mut loaded = Self { automerge, change_count, saved: None };
+
+        // The next load then starts from here.
+        if loaded.advance(rows, release)? >= BATCH_OPERATIONS_MIN {
+            let row = RowBatch::from([(SAVED.to_vec(), loaded.save().to_vec())]);
+            rows.0.put(row).map_err(|error| Error::Host(error.into()))?;
+        }
+        Ok(loaded)
+    }
+
+    /// Applies the released changes that it lacks, and returns their number of operations.
+    pub(super) fn advance(
+        &mut self,
+        rows: &mut StoredRows,
+        release: &Release,
+    ) -> Result<u64, Error> {
+        if self.change_count == release.change_count {
+            return Ok(0);
+        }
+        self.saved = None;
+
+        let batch_max = BATCH_OPERATIONS_MIN.max(release.operation_count / BATCHES_PER_DOCUMENT);
+        let mut applied = 0;
+        while self.change_count < release.change_count {
+            applied += self.apply_batch(rows, release.change_count, batch_max)?;
+        }
+
+        let heads = self.automerge.get_heads().into_iter().map(|hash| hash.0);
+        if release.heads == heads.collect() { Ok(applied) } else { Err(Error::Damaged) }
+    }
+
+    pub(super) fn save(&mut self) -> Bytes {
+        self.saved.get_or_insert_with(|| self.automerge.save().into()).clone()
+    }
+
+    fn apply_batch(
+        &mut self,
+        rows: &mut StoredRows,
+        change_count: u32,
+        operations_max: u64,
+    ) -> Result<u64, Error> {
+        let mut batch = Vec::new();
+        let mut operations = 0;
+        while self.change_count < change_count && operations < operations_max {
+            let change = read_change(rows, self.change_count)?;
+            operations += change.len() as u64;
+            batch.push(change);
+            self.change_count += 1;
+        }
+
+        self.automerge.apply_changes(batch)?;
+        Ok(operations)
+    }
+}

@@ -1,0 +1,60 @@
+//! Gives the derivation in `fasti-document` its two inputs: the core's log, and the stored rows.
+
+use fasti_core::internal::NetworkLog;
+use fasti_document::Error;
+use fasti_document::network::{
+    Adopted, Authorship, Clock, Entry, Log, Place, Position, Rival, RowSource, Subject,
+};
+
+use crate::network_document::NetworkStore;
+
+pub(super) struct SnapshotLog<'a>(pub(super) NetworkLog<'a>);
+
+pub(super) struct StoredRows(pub(super) Box<dyn NetworkStore>);
+
+impl SnapshotLog<'_> {
+    pub(super) fn entry(&self, at: Position) -> Entry {
+        let node = self.0.node(at);
+        Entry {
+            place: Place { branch: node.branch, nth: node.nth },
+            parents: node.parents.to_vec(),
+            policy: self.0.policy_of(at),
+        }
+    }
+}
+
+impl Log for SnapshotLog<'_> {
+    fn clock(&self, at: Position) -> Clock {
+        self.0.clock(at)
+    }
+
+    fn authorship(&self, at: Position) -> Authorship {
+        let node = self.0.node(at);
+        let author = self.0.author(at);
+        Authorship {
+            hash: node.hash.0,
+            chain: author.chain,
+            time: node.time,
+            office: author.office,
+            person: author.person,
+            reason: author.reason,
+            is_approval: author.is_approval,
+        }
+    }
+
+    fn subject(&self, policy: &str) -> Subject {
+        self.0.subject(policy)
+    }
+
+    fn adopted(&self, policy: &str, heads: &[Position]) -> Option<Adopted> {
+        let adopted = self.0.adopted(policy, heads)?;
+        let rivals = adopted.rivals.into_iter().map(|(path, value)| Rival { path, value });
+        Some(Adopted { members: adopted.members, rivals: rivals.collect() })
+    }
+}
+
+impl RowSource for StoredRows {
+    fn row(&mut self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
+        self.0.get(key).map_err(|error| Error::Host(error.into()))
+    }
+}

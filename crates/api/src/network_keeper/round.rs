@@ -1,0 +1,221 @@
+//! One round of the derivation: the work on one snapshot of the log.
+//!
+//! The engine's plan has the decisions about only some policies. So a round ends at the first entry that needs another
+//! policy, and names the policies for the next plan.
+
+use std::collections::BTreeSet;
+
+use fasti_core::EntryHash;
+use fasti_core::command::PLANNED_POLICIES_MAX;
+use fasti_core::internal::{Generation, NetworkPlan};
+use fasti_document::Error;
+use fasti_document::network::{Deriver, FORMAT, MissingMerges, Position, Progress, RowBatch};
+use serde::{Deserialize, Serialize};
+
+use super::log::{SnapshotLog, StoredRows};
+use crate::document;
+
+/// The limit on the document's operations. A loaded document takes about 100 bytes for each, in every client too.
+pub(super) const OPERATIONS_MAX: u64 = 10_000_000;
+
+/// These three limits keep a round short, and bound the rows that it holds in memory.
+const ROUND_ENTRIES_MAX: Position = 8192;
+const ROUND_POLICY_ENTRIES_MAX: usize = 256;
+const ROUND_OPERATIONS_MAX: u64 = 1_000_000;
+
+/// How far the derivation has come. It is stored with the rows.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Checkpoint {
+    pub(super) id: String,
+    generation: Generation,
+    /// Identifies the database. A restored one may have its entries in another order.
+    numbering: u64,
+    /// The number of entries that were read.
+    pub(super) position: Position,
+    last_entry: Option<EntryHash>,
+    /// The number of deferred entries among them, which were skipped.
+    deferred: u64,
+    /// `None` after an erasure, until a receipt gives the document a new ID.
+    pub(super) progress: Option<Progress>,
+}
+
+pub(super) struct Round<'a> {
+    pub(super) log: SnapshotLog<'a>,
+    pub(super) plan: &'a NetworkPlan,
+    /// The IDs of the plan's policies.
+    pub(super) planned: &'a BTreeSet<String>,
+    pub(super) numbering: u64,
+    /// The number of entries to read.
+    pub(super) target: Position,
+}
+
+/// What to store after a round, and how to go on.
+pub(super) struct Outcome {
+    pub(super) checkpoint: Checkpoint,
+    pub(super) rows: RowBatch,
+    /// Whether all earlier rows must be destroyed first.
+    pub(super) replaces_rows: bool,
+    pub(super) next: Next,
+}
+
+pub(super) enum Next {
+    /// Run another round, with a plan for these policies.
+    Continue(BTreeSet<String>),
+    /// Try again when the engine has merged its events.
+    AwaitMerging,
+    AwaitErasureReceipt,
+    TooLarge,
+    Done(MissingMerges),
+}
+
+impl Round<'_> {
+    pub(super) fn run(
+        &self,
+        stored: Option<&Checkpoint>,
+        rows: &mut StoredRows,
+    ) -> Result<Outcome, Error> {
+        let log = self.log.0;
+        let stored = stored.filter(|checkpoint| self.continues(checkpoint));
+        let generation = log.generation(stored.map(|checkpoint| &checkpoint.generation));
+        let id = document::id_from_digest(&log.digest(&generation, FORMAT));
+
+        let Some(stored) = stored.filter(|checkpoint| checkpoint.id == id) else {
+            return Ok(self.start(id, generation, rows));
+        };
+        let mut checkpoint = Checkpoint { generation, ..stored.clone() };
+        let Some(progress) = checkpoint.progress.take() else {
+            return Ok(Outcome::without_rows(checkpoint, Next::AwaitErasureReceipt));
+        };
+
+        let mut deriver = Deriver::new(&self.log, rows, progress);
+        for subject in log.erased_since(&stored.generation) {
+            if deriver.has_policy(&subject)? {
+                let outcome = Outcome::without_rows(checkpoint, Next::AwaitErasureReceipt);
+                return Ok(Outcome { replaces_rows: true, ..outcome });
+            }
+        }
+
+        let next = match log.is_merging() {
+            true => Next::AwaitMerging,
+            false => self.derive(&mut deriver, &mut checkpoint)?,
+        };
+        let (progress, rows) = deriver.finish()?;
+        checkpoint.progress = Some(progress);
+        Ok(Outcome { checkpoint, rows, replaces_rows: false, next })
+    }
+
+    /// Whether a checkpoint was made from the start of this very log.
+    fn continues(&self, checkpoint: &Checkpoint) -> bool {
+        checkpoint.numbering == self.numbering
+            && checkpoint.deferred == self.plan.deferred
+            && checkpoint.position <= self.plan.length
+            && checkpoint.last_entry == self.entry_before(checkpoint.position)
+    }
+
+    fn start(&self, id: String, generation: Generation, stored: &mut StoredRows) -> Outcome {
+        let (progress, rows) = Progress::start(&id, stored);
+        let checkpoint = Checkpoint {
+            id,
+            generation,
+            numbering: self.numbering,
+            position: 0,
+            last_entry: None,
+            deferred: 0,
+            progress: Some(progress),
+        };
+        Outcome { checkpoint, rows, replaces_rows: true, next: Next::Continue(BTreeSet::new()) }
+    }
+
+    fn derive(
+        &self,
+        deriver: &mut Deriver<'_>,
+        checkpoint: &mut Checkpoint,
+    ) -> Result<Next, Error> {
+        let unplanned = self.add_entries(deriver, checkpoint)?;
+        checkpoint.last_entry = self.entry_before(checkpoint.position);
+
+        if deriver.progress().derived().operation_count > OPERATIONS_MAX {
+            return Ok(Next::TooLarge);
+        }
+        if checkpoint.position < self.end() {
+            return Ok(Next::Continue(self.with_upcoming(unplanned, checkpoint.position)));
+        }
+
+        let unjoined = deriver.progress().unjoined_policies();
+        if !unjoined.is_subset(self.planned) {
+            return Ok(Next::Continue(unjoined.clone()));
+        }
+        Ok(Next::Done(deriver.missing_merges()?))
+    }
+
+    /// Adds entries until the round is full. If one needs a policy that the plan lacks, returns all that it needs.
+    fn add_entries(
+        &self,
+        deriver: &mut Deriver<'_>,
+        checkpoint: &mut Checkpoint,
+    ) -> Result<BTreeSet<String>, Error> {
+        let operations = |deriver: &Deriver<'_>| deriver.progress().derived().operation_count;
+        let operations_max = OPERATIONS_MAX.min(operations(deriver) + ROUND_OPERATIONS_MAX);
+        let mut policy_entries = 0;
+
+        for at in checkpoint.position..self.window_end(checkpoint.position) {
+            if policy_entries >= ROUND_POLICY_ENTRIES_MAX || operations(deriver) > operations_max {
+                break;
+            }
+
+            if self.log.0.is_deferred(at) {
+                checkpoint.deferred += 1;
+            } else {
+                let entry = self.log.entry(at);
+                let joined = deriver.joined_by(at, &entry)?;
+
+                let mut needed = joined.clone();
+                needed.extend(entry.policy.clone());
+                if !needed.is_subset(self.planned) {
+                    return Ok(needed);
+                }
+
+                deriver.add(at, &entry, &joined)?;
+                policy_entries += usize::from(entry.policy.is_some());
+            }
+            checkpoint.position = at + 1;
+        }
+        Ok(BTreeSet::new())
+    }
+
+    /// Adds the policies of the next round's entries, as far as a plan has room.
+    fn with_upcoming(
+        &self,
+        mut policies: BTreeSet<String>,
+        position: Position,
+    ) -> BTreeSet<String> {
+        let upcoming =
+            (position..self.window_end(position)).filter_map(|at| self.log.0.policy_of(at));
+        for policy in upcoming.take(ROUND_POLICY_ENTRIES_MAX) {
+            if policies.len() >= PLANNED_POLICIES_MAX {
+                break;
+            }
+            policies.insert(policy);
+        }
+        policies
+    }
+
+    fn end(&self) -> Position {
+        let readable = self.plan.first_missing_body.unwrap_or(self.plan.length);
+        readable.min(self.target)
+    }
+
+    fn window_end(&self, position: Position) -> Position {
+        self.end().min(position.saturating_add(ROUND_ENTRIES_MAX))
+    }
+
+    fn entry_before(&self, position: Position) -> Option<EntryHash> {
+        position.checked_sub(1).map(|at| self.log.0.node(at).hash)
+    }
+}
+
+impl Outcome {
+    fn without_rows(checkpoint: Checkpoint, next: Next) -> Self {
+        Self { checkpoint, rows: RowBatch::new(), replaces_rows: false, next }
+    }
+}

@@ -1,0 +1,45 @@
+//! Tells whether an erasure destroyed a policy, in a way on which all offices agree.
+//!
+//! The network's Automerge document gets a new ID then, but keeps it when ordinary events expire. An office that joins later
+//! has only digests of the erased entries, so it cannot tell the two apart. Receipts can, because they name only entries
+//! about policies. If no receipt names an erased policy's entries, an office that knew the policy signs one.
+
+use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::log::entry::About;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
+use crate::state::CalendarState;
+
+/// The entries about one event that an erasure voids. Their verdicts may not say so yet.
+pub(crate) fn voided(
+    log: &Replica,
+    calendars: &CalendarState,
+    erasure: Index,
+    subject: &About,
+) -> Vec<Index> {
+    let mut entries = calendars.documents().past(subject);
+    entries.retain(|at| !log.graph().is_ancestor(erasure, &[*at]));
+    entries
+}
+
+/// Whether an accepted receipt names one of these entries.
+pub(crate) fn has_receipt(log: &Replica, calendars: &CalendarState, entries: &[Index]) -> bool {
+    let receipts = entries.iter().flat_map(|at| {
+        [Claim::Stored, Claim::Confirmed].map(|claim| calendars.receipts().naming(*at, claim))
+    });
+    receipts.flatten().any(|receipt| log.is_accepted(receipt))
+}
+
+/// An entry that a new receipt must name, because an erasure voids this policy's entries and no receipt names any.
+pub(crate) fn unnamed(log: &Replica, calendars: &CalendarState, policy: &About) -> Option<Index> {
+    if log.erasures().all().is_empty() {
+        return None;
+    }
+
+    let erasures = calendars.documents().erased_by(policy).into_iter();
+    erasures.filter(|erasure| log.is_accepted(*erasure)).find_map(|erasure| {
+        let entries = voided(log, calendars, erasure, policy);
+        if has_receipt(log, calendars, &entries) { None } else { entries.first().copied() }
+    })
+}

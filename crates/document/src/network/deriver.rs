@@ -1,0 +1,500 @@
+//! Takes the log's entries in any causal order, and turns them into the changes of the network's document.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use automerge::{Change, ObjType};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
+
+use super::encoder::{Encoder, Header, Target};
+use super::history::{Added, ChangeRef, EntryRef, History, PolicyChange, State, StepKind};
+use super::log::{Authorship, Clock, Entry, Log, Place, Position, Subject};
+use super::markers::Markers;
+use super::operation::{Actor, OpId};
+use super::planner::{ChangeKind, Plan, Planner};
+use super::rows::{RowBatch, RowSource, Rows};
+use super::wanted;
+use crate::error::Error;
+use crate::paths::POLICIES;
+
+/// The state between two [`Deriver`]s. Store it atomically with their rows.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Progress {
+    /// The first change, which creates the map of policies.
+    genesis: ChangeRef,
+    derived: Release,
+    released: Release,
+    /// The number of changes of each office's actor.
+    sequences: BTreeMap<Actor, u64>,
+    /// The policies with concurrent steps from which no single entry descends.
+    unjoined: BTreeSet<String>,
+    edit_changes: Markers<EditMarker>,
+    merge_changes: Markers<ChangeRef>,
+    /// The policy of each step that is concurrent with an earlier one. Only those can need a merge.
+    concurrent_steps: Markers<String>,
+}
+
+/// A state of the document: its first changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Release {
+    /// The number of changes. See [`read_change`](super::read_change).
+    pub change_count: u32,
+    /// The number of operations in them.
+    pub operation_count: u64,
+    /// The hashes of the changes without a dependent.
+    pub heads: BTreeSet<[u8; 32]>,
+}
+
+/// The merges that no entry has yielded yet. Any entry that descends from `to_join` yields them all.
+#[derive(Clone, Debug, Default)]
+pub struct MissingMerges {
+    /// The IDs of their policies.
+    pub policies: Vec<String>,
+    /// The last entries about those policies.
+    pub last_entries: Vec<Position>,
+    /// Those entries, and the sources of earlier merges.
+    pub to_join: Vec<Position>,
+}
+
+/// Derives changes from one state of the log. Drop it and its [`Progress`] after an error.
+pub struct Deriver<'a> {
+    log: &'a dyn Log,
+    rows: Rows<'a>,
+    progress: Progress,
+    /// The policies that it has read, by ID.
+    histories: BTreeMap<String, History>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct EditMarker {
+    place: Place,
+    change: ChangeRef,
+}
+
+/// The entry that is being added.
+struct Source {
+    at: Position,
+    place: Place,
+    clock: Clock,
+}
+
+/// A merge change's name and inputs, which do not depend on the entry that yields it.
+struct Merge {
+    actor: Actor,
+    dependencies: Vec<ChangeRef>,
+    /// Sorted by hash.
+    entries: Vec<EntryRef>,
+}
+
+impl Progress {
+    /// An empty document, and the rows to store with it. The first change's message is the document's ID.
+    pub fn start(id: &str, rows: &mut dyn RowSource) -> (Self, RowBatch) {
+        let mut encoder = Encoder::new(policies_map().actor, policies_map().counter);
+        encoder.make(Target::Root(POLICIES), ObjType::Map);
+        let message = json!({ "document": id }).to_string();
+        let change =
+            encoder.finish(Header { sequence: 1, dependencies: Vec::new(), time: 0, message });
+
+        let mut rows = Rows::new(rows);
+        let mut release = Release::default();
+        release.add(&mut rows, &change);
+
+        let progress = Self {
+            genesis: reference(&change, 0),
+            derived: release.clone(),
+            released: release,
+            sequences: BTreeMap::new(),
+            unjoined: BTreeSet::new(),
+            edit_changes: Markers::new(b'e'),
+            merge_changes: Markers::new(b'm'),
+            concurrent_steps: Markers::new(b'x'),
+        };
+        (progress, rows.into_unstored())
+    }
+
+    /// The latest state in which no merge was missing. Clients get only this one.
+    pub fn released(&self) -> &Release {
+        &self.released
+    }
+
+    /// The state with all changes, including those that are held back.
+    pub fn derived(&self) -> &Release {
+        &self.derived
+    }
+
+    /// The policies that [`Deriver::missing_merges`] reads.
+    pub fn unjoined_policies(&self) -> &BTreeSet<String> {
+        &self.unjoined
+    }
+}
+
+impl<'a> Deriver<'a> {
+    /// Continues a derivation.
+    pub fn new(log: &'a dyn Log, rows: &'a mut dyn RowSource, progress: Progress) -> Self {
+        Self { log, rows: Rows::new(rows), progress, histories: BTreeMap::new() }
+    }
+
+    /// The state so far.
+    pub fn progress(&self) -> &Progress {
+        &self.progress
+    }
+
+    /// Whether an added entry was about this policy, even a pending one.
+    ///
+    /// # Errors
+    /// If a row cannot be read.
+    pub fn has_policy(&mut self, subject: &Subject) -> Result<bool, Error> {
+        History::exists(&mut self.rows, subject)
+    }
+
+    /// The policies whose concurrent edits an entry may join. With its own policy, these are all that [`Self::add`] reads.
+    ///
+    /// # Errors
+    /// If a row cannot be read.
+    pub fn joined_by(&mut self, at: Position, entry: &Entry) -> Result<BTreeSet<String>, Error> {
+        let index = &self.progress.concurrent_steps;
+        if entry.parents.len() < 2 || index.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+
+        // If no parent has seen all steps, then two concurrent ones are each unknown to some parent.
+        let clock = self.log.clock(at);
+        let mut known_to_all = clock.clone();
+        for parent in &entry.parents {
+            lower(&mut known_to_all, &self.log.clock(*parent));
+        }
+        Ok(index.between(&mut self.rows, &known_to_all, &clock)?.into_iter().collect())
+    }
+
+    /// Adds the next entry, whose parents have all been added. `joined` is the result of [`Self::joined_by`].
+    ///
+    /// # Errors
+    /// If a row cannot be read.
+    pub fn add(
+        &mut self,
+        at: Position,
+        entry: &Entry,
+        joined: &BTreeSet<String>,
+    ) -> Result<(), Error> {
+        if joined.is_empty() && entry.policy.is_none() {
+            return Ok(());
+        }
+        let source = Source { at, place: entry.place, clock: self.log.clock(at) };
+
+        for policy in joined {
+            self.with_history(policy, &source, |deriver, history| {
+                let mut parents = entry.parents.iter().map(|parent| deriver.log.clock(*parent));
+                if parents.any(|parent| history.sees_as_much(&parent, &source.clock)) {
+                    return Ok(());
+                }
+                deriver.add_merge(policy, history, &source)
+            })?;
+        }
+        if let Some(policy) = &entry.policy {
+            self.with_history(policy, &source, |deriver, history| {
+                deriver.add_entry(policy, history, &source)
+            })?;
+        }
+
+        self.release_if_joined();
+        Ok(())
+    }
+
+    /// Finds the merges that hold changes back. Without any, all changes are released.
+    ///
+    /// # Errors
+    /// If a row cannot be read.
+    pub fn missing_merges(&mut self) -> Result<MissingMerges, Error> {
+        let mut missing = MissingMerges::default();
+        for policy in self.progress.unjoined.clone() {
+            let history = self.take_history(&policy)?;
+            let state = history.current_state();
+            self.histories.insert(policy.clone(), history);
+
+            let merge = self.merge_of(&policy, &state);
+            if self.plan_merge(&policy, &state, &merge).is_none() {
+                // Concurrent pending edits, for example, change nothing that clients see.
+                self.progress.unjoined.remove(&policy);
+                continue;
+            }
+
+            missing.last_entries.extend(state.last_entries.iter().map(|entry| entry.at));
+            missing.to_join.extend(state.last_changes.iter().map(|change| change.source));
+            missing.policies.push(policy);
+        }
+        missing.to_join.extend(&missing.last_entries);
+
+        self.release_if_joined();
+        Ok(missing)
+    }
+
+    /// The new state, and the rows to store with it.
+    ///
+    /// # Errors
+    /// If a row cannot be encoded.
+    pub fn finish(mut self) -> Result<(Progress, RowBatch), Error> {
+        for history in self.histories.into_values() {
+            history.store(&mut self.rows)?;
+        }
+        Ok((self.progress, self.rows.into_unstored()))
+    }
+
+    /// Runs one step on a policy's history as the source entry sees it, and notes whether that entry joins all its steps.
+    fn with_history(
+        &mut self,
+        policy: &str,
+        source: &Source,
+        step: impl FnOnce(&mut Self, &mut History) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let mut history = self.take_history(policy)?;
+        history.rewind_to(&mut self.rows, &source.clock)?;
+
+        step(self, &mut history)?;
+
+        if history.is_all_seen_by(&source.clock) {
+            self.progress.unjoined.remove(policy);
+        }
+        self.histories.insert(policy.to_owned(), history);
+        Ok(())
+    }
+
+    fn take_history(&mut self, policy: &str) -> Result<History, Error> {
+        match self.histories.remove(policy) {
+            Some(history) => Ok(history),
+            None => History::load(&mut self.rows, self.log.subject(policy), policies_map()),
+        }
+    }
+
+    /// Adds an entry about a policy, with its edit change if it alters the adopted content.
+    fn add_entry(
+        &mut self,
+        policy: &str,
+        history: &mut History,
+        source: &Source,
+    ) -> Result<(), Error> {
+        let author = self.log.authorship(source.at);
+        let entry = EntryRef { at: source.at, hash: author.hash };
+        let actor = digest_prefix(&[b"fasti/actor/1\0", &author.chain]);
+        let dependencies = self.nearest_changes(&source.clock)?;
+
+        let seen = history.state_at(&source.clock);
+        let encoder = encoder_after(actor, &dependencies);
+        let planner = Planner::new(&seen.table, ChangeKind::Edit, encoder);
+        let change = self.plan(planner, policy, &[entry]).map(|plan| {
+            let sequence = self.progress.sequences.entry(actor).or_default();
+            *sequence += 1;
+            let header = Header {
+                sequence: *sequence,
+                dependencies: hashes(&dependencies),
+                time: author.time.div_euclid(1000),
+                message: edit_message(&author),
+            };
+            self.commit(plan, header, source.at)
+        });
+
+        let added = history.add(StepKind::Entry(entry), source.place, &source.clock, seen, change);
+        if let Some(change) = added.change {
+            let marker = EditMarker { place: source.place, change };
+            self.progress.edit_changes.add(&mut self.rows, source.place, marker)?;
+        }
+        self.note_concurrency(policy, source, &added)
+    }
+
+    /// Adds the merge of the policy's steps that an entry sees, unless Automerge's own result is right.
+    fn add_merge(
+        &mut self,
+        policy: &str,
+        history: &mut History,
+        source: &Source,
+    ) -> Result<(), Error> {
+        let seen = history.state_at(&source.clock);
+        let merge = self.merge_of(policy, &seen);
+
+        let added = match history.repeat_merge(merge.actor, source.place) {
+            Some(known) => known,
+            None => {
+                let Some(plan) = self.plan_merge(policy, &seen, &merge) else { return Ok(()) };
+                let change = Some(self.commit(plan, merge.header(), source.at));
+                let kind = StepKind::Merge(merge.actor);
+                history.add(kind, source.place, &source.clock, seen, change)
+            }
+        };
+
+        if let Some(change) = added.change {
+            self.progress.merge_changes.add(&mut self.rows, source.place, change)?;
+        }
+        self.note_concurrency(policy, source, &added)
+    }
+
+    fn note_concurrency(
+        &mut self,
+        policy: &str,
+        source: &Source,
+        step: &Added,
+    ) -> Result<(), Error> {
+        if !step.is_concurrent {
+            return Ok(());
+        }
+        self.progress.unjoined.insert(policy.to_owned());
+        self.progress.concurrent_steps.add(&mut self.rows, source.place, policy.to_owned())
+    }
+
+    /// An edit change's dependencies: the last edit changes among its entry's ancestors, and the merges after those.
+    fn nearest_changes(&mut self, clock: &Clock) -> Result<Vec<ChangeRef>, Error> {
+        let mut candidates = self.progress.edit_changes.last_in(&mut self.rows, clock)?;
+        candidates.sort_by_key(|marker| Reverse(marker.change.source));
+
+        let mut nearest = Vec::new();
+        let mut covered = Clock::new();
+        for EditMarker { place, change } in candidates {
+            if !place.is_in(&covered) {
+                raise(&mut covered, &self.log.clock(change.source));
+                nearest.push(change);
+            }
+        }
+        nearest.extend(self.progress.merge_changes.between(&mut self.rows, &covered, clock)?);
+
+        if nearest.is_empty() {
+            nearest.push(self.progress.genesis);
+        }
+        Ok(nearest)
+    }
+
+    fn merge_of(&self, policy: &str, state: &State) -> Merge {
+        let mut entries = state.last_entries.clone();
+        entries.sort_by_key(|entry| entry.hash);
+
+        let mut dependencies = state.last_changes.clone();
+        if dependencies.is_empty() {
+            dependencies.push(self.progress.genesis);
+        }
+
+        let actor = digest_prefix(&[
+            b"fasti/merge/1\0",
+            &self.log.subject(policy),
+            &entry_hashes(&entries),
+            &hashes(&dependencies).concat(),
+        ]);
+        Merge { actor, dependencies, entries }
+    }
+
+    fn plan_merge(&self, policy: &str, state: &State, merge: &Merge) -> Option<Plan> {
+        let encoder = encoder_after(merge.actor, &merge.dependencies);
+        self.plan(Planner::new(&state.table, ChangeKind::Merge, encoder), policy, &merge.entries)
+    }
+
+    /// Plans the content that a policy has after its last entries, which are sorted by hash.
+    fn plan(&self, planner: Planner<'_>, policy: &str, last_entries: &[EntryRef]) -> Option<Plan> {
+        let heads = Vec::from_iter(last_entries.iter().map(|entry| entry.at));
+        let content = self.log.adopted(policy, &heads).map(wanted::of_policy);
+
+        // Six bytes fit into a JavaScript number.
+        let digest = Sha256::digest(entry_hashes(last_entries));
+        let version = digest[..6].iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
+
+        planner.policy(policies_map(), policy, content.as_ref(), version)
+    }
+
+    fn commit(&mut self, plan: Plan, header: Header, source: Position) -> PolicyChange {
+        let change = plan.encoder.finish(header);
+        self.progress.derived.add(&mut self.rows, &change);
+        PolicyChange { reference: reference(&change, source), operations: plan.operations }
+    }
+
+    fn release_if_joined(&mut self) {
+        if self.progress.unjoined.is_empty() {
+            self.progress.released = self.progress.derived.clone();
+        }
+    }
+}
+
+impl Release {
+    fn add(&mut self, rows: &mut Rows<'_>, change: &Change) {
+        rows.put_change(self.change_count, change);
+        self.change_count += 1;
+        self.operation_count += change.len() as u64;
+
+        for dependency in change.deps() {
+            self.heads.remove(&dependency.0);
+        }
+        self.heads.insert(change.hash().0);
+    }
+}
+
+impl Merge {
+    fn header(&self) -> Header {
+        let entries = Vec::from_iter(self.entries.iter().map(|entry| hex::encode(entry.hash)));
+        Header {
+            sequence: 1,
+            dependencies: hashes(&self.dependencies),
+            time: self.dependencies.iter().map(|change| change.time).max().unwrap_or_default(),
+            message: json!({ "merges": entries }).to_string(),
+        }
+    }
+}
+
+/// The ID of `doc.policies`.
+fn policies_map() -> OpId {
+    OpId { counter: 1, actor: digest_prefix(&[b"fasti/actor/1\0"]) }
+}
+
+/// Automerge requires a change's counters to exceed those of its dependencies.
+fn encoder_after(actor: Actor, dependencies: &[ChangeRef]) -> Encoder {
+    let highest = dependencies.iter().map(|change| change.last_counter).max();
+    Encoder::new(actor, highest.unwrap_or_default() + 1)
+}
+
+fn reference(change: &Change, source: Position) -> ChangeRef {
+    ChangeRef {
+        hash: change.hash().0,
+        last_counter: change.max_op(),
+        time: change.timestamp(),
+        source,
+    }
+}
+
+fn edit_message(author: &Authorship) -> String {
+    let mut message = json!({ "entry": hex::encode(author.hash), "office": author.office });
+    if let Some(person) = &author.person {
+        message["person"] = json!(person);
+    }
+    if let Some(reason) = &author.reason {
+        message["reason"] = json!(reason);
+    }
+    if author.is_approval {
+        message["approved"] = json!(true);
+    }
+    message.to_string()
+}
+
+/// Sorted, and without repetitions.
+fn hashes(changes: &[ChangeRef]) -> Vec<[u8; 32]> {
+    BTreeSet::from_iter(changes.iter().map(|change| change.hash)).into_iter().collect()
+}
+
+fn entry_hashes(entries: &[EntryRef]) -> Vec<u8> {
+    entries.iter().flat_map(|entry| entry.hash).collect()
+}
+
+fn digest_prefix(parts: &[&[u8]]) -> Actor {
+    let mut actor = Actor::default();
+    actor.copy_from_slice(&Sha256::digest(parts.concat())[..size_of::<Actor>()]);
+    actor
+}
+
+/// Makes a clock include another one.
+fn raise(clock: &mut Clock, other: &Clock) {
+    for (branch, count) in other {
+        let own = clock.entry(*branch).or_default();
+        *own = (*own).max(*count);
+    }
+}
+
+/// Limits a clock to the entries that another one includes too.
+fn lower(clock: &mut Clock, other: &Clock) {
+    for (branch, count) in clock {
+        *count = (*count).min(other.get(branch).copied().unwrap_or_default());
+    }
+}

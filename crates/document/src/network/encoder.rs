@@ -1,0 +1,166 @@
+//! Writes one change in Automerge's format, and numbers its operations.
+
+use std::num::NonZeroU64;
+
+use automerge::legacy::{self, ElementId, Key, ObjectId, Op, OpType};
+use automerge::{ActorId, Change, ChangeHash, ExpandedChange, ObjType, ScalarValue};
+use serde_json::Value;
+
+use super::operation::{Actor, OpId};
+use crate::json;
+use crate::update::Strings;
+
+pub(super) struct Encoder {
+    /// The ID of the change's first operation.
+    first: OpId,
+    operations: Vec<Op>,
+}
+
+/// Where an operation puts its value.
+#[derive(Clone, Copy)]
+pub(super) enum Target<'a> {
+    /// A key of the document's root.
+    Root(&'a str),
+    Member {
+        map: OpId,
+        key: &'a str,
+        replaces: &'a [OpId],
+    },
+    /// A new element of a list or text, after another one or at the start.
+    Element {
+        sequence: OpId,
+        after: Option<OpId>,
+    },
+}
+
+/// A change's metadata.
+pub(super) struct Header {
+    /// The change's number among its actor's, from 1.
+    pub(super) sequence: u64,
+    pub(super) dependencies: Vec<[u8; 32]>,
+    /// Unix time in seconds.
+    pub(super) time: i64,
+    pub(super) message: String,
+}
+
+impl Encoder {
+    pub(super) fn new(actor: Actor, first_counter: u64) -> Self {
+        Self { first: OpId { counter: first_counter, actor }, operations: Vec::new() }
+    }
+
+    pub(super) fn operation_count(&self) -> usize {
+        self.operations.len()
+    }
+
+    /// The ID that the next operation gets.
+    pub(super) fn next_id(&self) -> OpId {
+        self.first.plus(self.operations.len() as u64)
+    }
+
+    /// Creates an empty object.
+    pub(super) fn make(&mut self, target: Target<'_>, kind: ObjType) -> OpId {
+        self.push(target, OpType::Make(kind))
+    }
+
+    /// Writes a whole value. An object's members follow in the order of their keys.
+    pub(super) fn put(&mut self, target: Target<'_>, value: &Value, strings: Strings) -> OpId {
+        match value {
+            Value::String(characters) if strings == Strings::Text => {
+                let text = self.make(target, ObjType::Text);
+                self.insert(text, None, characters);
+                text
+            }
+            Value::Array(items) => {
+                let list = self.make(target, ObjType::List);
+                let mut after = None;
+                for item in items {
+                    after =
+                        Some(self.put(Target::Element { sequence: list, after }, item, strings));
+                }
+                list
+            }
+            Value::Object(members) => {
+                let map = self.make(target, ObjType::Map);
+                let mut members = Vec::from_iter(members);
+                members.sort_by_key(|(key, _)| *key);
+                for (key, member) in members {
+                    self.put(Target::Member { map, key, replaces: &[] }, member, strings);
+                }
+                map
+            }
+            scalar => self.push(target, OpType::Put(json::scalar(scalar))),
+        }
+    }
+
+    pub(super) fn remove(&mut self, map: OpId, key: &str, replaces: &[OpId]) {
+        self.push(Target::Member { map, key, replaces }, OpType::Delete);
+    }
+
+    /// Writes one operation for each Unicode scalar value.
+    pub(super) fn insert(&mut self, text: OpId, mut after: Option<OpId>, characters: &str) {
+        for character in characters.chars() {
+            let action = OpType::Put(ScalarValue::from(character));
+            after = Some(self.push(Target::Element { sequence: text, after }, action));
+        }
+    }
+
+    pub(super) fn delete(&mut self, text: OpId, character: OpId) {
+        self.operations.push(Op {
+            action: OpType::Delete,
+            obj: ObjectId::Id(legacy_id(text)),
+            key: Key::Seq(ElementId::Id(legacy_id(character))),
+            pred: vec![legacy_id(character)].into(),
+            insert: false,
+        });
+    }
+
+    pub(super) fn finish(self, header: Header) -> Change {
+        let mut deps = Vec::from_iter(header.dependencies.into_iter().map(ChangeHash));
+        deps.sort_unstable();
+
+        Change::from(ExpandedChange {
+            operations: self.operations,
+            actor_id: ActorId::from(self.first.actor),
+            hash: None,
+            seq: header.sequence,
+            start_op: NonZeroU64::new(self.first.counter).unwrap_or(NonZeroU64::MIN),
+            time: header.time,
+            message: Some(header.message),
+            deps,
+            extra_bytes: Vec::new(),
+            author: None,
+        })
+    }
+
+    fn push(&mut self, target: Target<'_>, action: OpType) -> OpId {
+        let id = self.next_id();
+        self.operations.push(match target {
+            Target::Root(key) => Op {
+                action,
+                obj: ObjectId::Root,
+                key: Key::Map(key.into()),
+                pred: Vec::new().into(),
+                insert: false,
+            },
+            Target::Member { map, key, replaces } => Op {
+                action,
+                obj: ObjectId::Id(legacy_id(map)),
+                key: Key::Map(key.into()),
+                pred: replaces.iter().copied().map(legacy_id).collect(),
+                insert: false,
+            },
+            Target::Element { sequence, after } => Op {
+                action,
+                obj: ObjectId::Id(legacy_id(sequence)),
+                key: Key::Seq(after.map(legacy_id).map_or(ElementId::Head, ElementId::Id)),
+                pred: Vec::new().into(),
+                insert: true,
+            },
+        });
+        id
+    }
+}
+
+fn legacy_id(id: OpId) -> legacy::OpId {
+    legacy::OpId(id.counter, ActorId::from(id.actor))
+}

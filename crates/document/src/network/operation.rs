@@ -1,0 +1,42 @@
+//! Automerge's operations in a compact form, in which a run of characters is one operation.
+
+use serde::{Deserialize, Serialize};
+
+/// An Automerge actor: one office's log, or one merge change.
+pub(super) type Actor = [u8; 16];
+
+/// Identifies an operation, and the object or character that it creates. Of concurrent values, the highest ID shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct OpId {
+    pub(super) counter: u64,
+    pub(super) actor: Actor,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Operation {
+    /// Adds a value to a key of a map. Values that it does not replace stay, as a conflict.
+    Put { map: OpId, key: String, id: OpId, value: NewValue, replaces: Vec<OpId> },
+    /// Removes some of a key's values.
+    Remove { map: OpId, key: String, replaces: Vec<OpId> },
+    /// Inserts characters with consecutive IDs, after another character or at the start.
+    Insert { text: OpId, after: Option<OpId>, first: OpId, characters: String },
+    /// Deletes characters with consecutive IDs.
+    Delete { text: OpId, first: OpId, count: u64 },
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum NewValue {
+    /// An empty map, which later operations fill.
+    Map,
+    /// An empty text, which later operations fill.
+    Text,
+    /// A value that is only ever replaced whole, as canonical JSON.
+    Whole(Vec<u8>),
+}
+
+impl OpId {
+    /// The ID of a later operation in the same change.
+    pub(super) fn plus(self, offset: u64) -> Self {
+        Self { counter: self.counter + offset, actor: self.actor }
+    }
+}

@@ -1,0 +1,258 @@
+//! Finds the operations of one change: the difference between a policy's [`Table`] and its adopted content.
+
+use std::collections::BTreeSet;
+
+use automerge::ObjType;
+use fasti_events::event::canonical;
+use serde_json::Value;
+
+use super::encoder::{Encoder, Target};
+use super::operation::{NewValue, OpId, Operation};
+use super::table::Table;
+use super::wanted::{Members, Wanted};
+use super::words;
+use crate::update::Strings;
+
+/// The member that every change of a policy writes.
+const VERSION: &str = "version";
+
+/// A text is spliced if it has this many bytes before and after. Shorter ones, such as dates, are replaced whole.
+const LONG_TEXT_BYTES: usize = 256;
+
+/// Each character is an operation, which takes about 200 bytes while it is encoded. Beyond this number of operations, a
+/// change therefore writes its strings as scalars.
+const TEXT_OPERATIONS_MAX: usize = 500_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ChangeKind {
+    Edit,
+    /// It never splices. Two offices can merge different sets of edits at once. If both spliced "200" into "Pay  dollars",
+    /// the text would read "Pay 200200 dollars".
+    Merge,
+}
+
+/// The operations of one change, in both forms.
+pub(super) struct Plan {
+    pub(super) encoder: Encoder,
+    pub(super) operations: Vec<Operation>,
+}
+
+pub(super) struct Planner<'a> {
+    table: &'a Table,
+    kind: ChangeKind,
+    plan: Plan,
+}
+
+/// A key of a map.
+#[derive(Clone, Copy)]
+struct Slot<'a> {
+    map: OpId,
+    key: &'a str,
+}
+
+impl<'a> Planner<'a> {
+    pub(super) fn new(table: &'a Table, kind: ChangeKind, encoder: Encoder) -> Self {
+        Self { table, kind, plan: Plan { encoder, operations: Vec::new() } }
+    }
+
+    /// Makes a policy show `content`, or removes it. `None` if it shows that already.
+    pub(super) fn policy(
+        mut self,
+        policies: OpId,
+        id: &str,
+        content: Option<&Members>,
+        version: u64,
+    ) -> Option<Plan> {
+        let slot = Slot { map: policies, key: id };
+        match content {
+            None => self.set(slot, None),
+            Some(members) => {
+                let policy = self.map_in(slot);
+                for (key, wanted) in members {
+                    self.set(Slot { map: policy, key }, Some(wanted));
+                }
+                self.set_version(policy, version);
+            }
+        }
+
+        if self.plan.operations.is_empty() { None } else { Some(self.plan) }
+    }
+
+    /// Concurrent changes always conflict in `version`, which tells a client that its copy lacks their merge.
+    fn set_version(&mut self, policy: OpId, version: u64) {
+        let has_changed = !self.plan.operations.is_empty();
+        let has_conflict = self.table.values(policy, VERSION).len() > 1;
+        if has_changed || has_conflict {
+            self.set_values(Slot { map: policy, key: VERSION }, &version.into(), &[]);
+        }
+    }
+
+    fn set(&mut self, slot: Slot<'_>, wanted: Option<&Wanted>) {
+        match wanted {
+            None => self.remove(slot, self.live_except(slot, &[])),
+            Some(Wanted::Values { shown, rivals }) => self.set_values(slot, shown, rivals),
+            Some(Wanted::Map(members)) => {
+                let map = self.map_in(slot);
+                let mut keys = BTreeSet::from_iter(self.table.keys(map));
+                keys.extend(members.keys().map(String::as_str));
+                for key in keys {
+                    self.set(Slot { map, key }, members.get(key));
+                }
+            }
+        }
+    }
+
+    /// Leaves one map in a slot: its highest one, or a new one.
+    fn map_in(&mut self, slot: Slot<'_>) -> OpId {
+        let live = self.live_except(slot, &[]);
+        match live.iter().copied().rfind(|id| self.table.is_map(*id)) {
+            Some(map) => {
+                self.remove(slot, self.live_except(slot, &[map]));
+                map
+            }
+            None => {
+                let map = self.plan.encoder.make(slot.target(&live), ObjType::Map);
+                self.record_put(slot, map, NewValue::Map, live);
+                map
+            }
+        }
+    }
+
+    /// Leaves exactly these values in a slot, with `shown` on top.
+    fn set_values(&mut self, slot: Slot<'_>, shown: &Value, rivals: &[Value]) {
+        let mut kept = Vec::new();
+        let mut missing = Vec::new();
+        for rival in rivals {
+            match self.find(slot, rival) {
+                Some(id) => kept.push(id),
+                None => missing.push(rival),
+            }
+        }
+
+        if missing.is_empty()
+            && let Some(top) = self.reuse(slot, shown, &kept)
+        {
+            kept.push(top);
+            self.remove(slot, self.live_except(slot, &kept));
+            return;
+        }
+
+        // The shown value comes last, so that it gets the highest ID.
+        for rival in missing {
+            self.put(slot, rival, Vec::new());
+        }
+        self.put(slot, shown, self.live_except(slot, &kept));
+    }
+
+    /// An existing value above the rivals that equals `shown`, if necessary after a splice.
+    fn reuse(&mut self, slot: Slot<'_>, shown: &Value, rivals: &[OpId]) -> Option<OpId> {
+        if let Some(equal) = self.find(slot, shown)
+            && rivals.iter().all(|rival| *rival < equal)
+        {
+            return Some(equal);
+        }
+
+        let top = *self.table.values(slot.map, slot.key).last()?;
+        if self.kind == ChangeKind::Merge || rivals.contains(&top) {
+            return None;
+        }
+        self.splice(top, shown.as_str()?)?;
+        Some(top)
+    }
+
+    /// The highest live value that equals this one. Every merge keeps that same one, so concurrent merges commute.
+    fn find(&self, slot: Slot<'_>, value: &Value) -> Option<OpId> {
+        let json = Some(canonical(value));
+        let live = self.table.values(slot.map, slot.key);
+        live.iter().copied().rfind(|id| self.table.json(*id) == json)
+    }
+
+    /// Turns a text into another by words. `None`, without any operation, if it must be replaced whole.
+    fn splice(&mut self, text: OpId, new: &str) -> Option<()> {
+        let current = self.table.text(text)?;
+        let old = current.string();
+        let are_long = old.len().min(new.len()) >= LONG_TEXT_BYTES;
+        if !are_long || !self.has_room(old.len() + new.len()) {
+            return None;
+        }
+
+        let ids = current.ids();
+        for splice in words::splices(&old, new)? {
+            let predecessor = ids[..splice.range.start].last().copied();
+            self.insert(text, predecessor, &splice.inserted);
+            self.delete(text, &ids[splice.range]);
+        }
+        Some(())
+    }
+
+    fn put(&mut self, slot: Slot<'_>, value: &Value, replaces: Vec<OpId>) {
+        let json = canonical(value);
+        let strings = if self.has_room(json.len()) { Strings::Text } else { Strings::Scalar };
+
+        match value {
+            Value::String(characters)
+                if strings == Strings::Text && characters.len() >= LONG_TEXT_BYTES =>
+            {
+                let text = self.plan.encoder.make(slot.target(&replaces), ObjType::Text);
+                self.record_put(slot, text, NewValue::Text, replaces);
+                self.insert(text, None, characters);
+            }
+            _ => {
+                let id = self.plan.encoder.put(slot.target(&replaces), value, strings);
+                self.record_put(slot, id, NewValue::Whole(json), replaces);
+            }
+        }
+    }
+
+    fn record_put(&mut self, slot: Slot<'_>, id: OpId, value: NewValue, replaces: Vec<OpId>) {
+        let key = slot.key.to_owned();
+        self.plan.operations.push(Operation::Put { map: slot.map, key, id, value, replaces });
+    }
+
+    fn remove(&mut self, slot: Slot<'_>, replaces: Vec<OpId>) {
+        if replaces.is_empty() {
+            return;
+        }
+        self.plan.encoder.remove(slot.map, slot.key, &replaces);
+
+        let key = slot.key.to_owned();
+        self.plan.operations.push(Operation::Remove { map: slot.map, key, replaces });
+    }
+
+    fn insert(&mut self, text: OpId, after: Option<OpId>, characters: &str) {
+        if characters.is_empty() {
+            return;
+        }
+        let first = self.plan.encoder.next_id();
+        self.plan.encoder.insert(text, after, characters);
+
+        let characters = characters.to_owned();
+        self.plan.operations.push(Operation::Insert { text, after, first, characters });
+    }
+
+    fn delete(&mut self, text: OpId, characters: &[OpId]) {
+        for character in characters {
+            self.plan.encoder.delete(text, *character);
+        }
+        for run in characters.chunk_by(|left, right| left.plus(1) == *right) {
+            let count = run.len() as u64;
+            self.plan.operations.push(Operation::Delete { text, first: run[0], count });
+        }
+    }
+
+    fn live_except(&self, slot: Slot<'_>, kept: &[OpId]) -> Vec<OpId> {
+        let mut live = self.table.values(slot.map, slot.key).to_vec();
+        live.retain(|id| !kept.contains(id));
+        live
+    }
+
+    fn has_room(&self, bytes: usize) -> bool {
+        self.plan.encoder.operation_count() + bytes <= TEXT_OPERATIONS_MAX
+    }
+}
+
+impl<'a> Slot<'a> {
+    fn target(self, replaces: &'a [OpId]) -> Target<'a> {
+        Target::Member { map: self.map, key: self.key, replaces }
+    }
+}

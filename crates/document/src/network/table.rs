@@ -1,0 +1,124 @@
+//! One policy's part of the Automerge document: its objects, and the IDs that a new operation must name.
+//!
+//! Operations can be applied in any causal order, with the same result as in Automerge.
+
+use std::collections::BTreeMap;
+
+use fasti_events::event::canonical;
+use serde::{Deserialize, Serialize};
+
+use super::operation::{NewValue, OpId, Operation};
+use super::text::Text;
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Table {
+    objects: BTreeMap<OpId, Object>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+enum Object {
+    /// Each key's live values, ascending.
+    Map(BTreeMap<String, Vec<OpId>>),
+    Text(Text),
+    /// Canonical JSON.
+    Whole(Vec<u8>),
+}
+
+impl Table {
+    /// A table without the policy. `policies` is the map that would contain it.
+    pub(super) fn new(policies: OpId) -> Self {
+        Self { objects: BTreeMap::from([(policies, Object::Map(BTreeMap::new()))]) }
+    }
+
+    /// The concurrent values of a key. The last one shows.
+    pub(super) fn values(&self, map: OpId, key: &str) -> &[OpId] {
+        self.members(map).and_then(|members| members.get(key)).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn keys(&self, map: OpId) -> impl Iterator<Item = &str> {
+        self.members(map).into_iter().flat_map(BTreeMap::keys).map(String::as_str)
+    }
+
+    /// Whether a value is a map whose keys are edited one by one.
+    pub(super) fn is_map(&self, id: OpId) -> bool {
+        self.members(id).is_some()
+    }
+
+    /// `None` unless the value is a text that can be spliced.
+    pub(super) fn text(&self, id: OpId) -> Option<&Text> {
+        match self.objects.get(&id)? {
+            Object::Text(text) => Some(text),
+            Object::Map(_) | Object::Whole(_) => None,
+        }
+    }
+
+    /// A value as canonical JSON. `None` for a [map](Self::is_map).
+    pub(super) fn json(&self, id: OpId) -> Option<Vec<u8>> {
+        match self.objects.get(&id)? {
+            Object::Map(_) => None,
+            Object::Text(text) => Some(canonical(&text.string().into())),
+            Object::Whole(json) => Some(json.clone()),
+        }
+    }
+
+    pub(super) fn apply(&mut self, operation: &Operation) {
+        match operation {
+            Operation::Put { map, key, id, value, replaces } => {
+                let object = match value {
+                    NewValue::Map => Object::Map(BTreeMap::new()),
+                    NewValue::Text => Object::Text(Text::default()),
+                    NewValue::Whole(json) => Object::Whole(json.clone()),
+                };
+                self.objects.insert(*id, object);
+                self.replace(*map, key, replaces, Some(*id));
+            }
+            Operation::Remove { map, key, replaces } => self.replace(*map, key, replaces, None),
+            Operation::Insert { text, after, first, characters } => {
+                if let Some(Object::Text(text)) = self.objects.get_mut(text) {
+                    text.insert(*after, *first, characters);
+                }
+            }
+            Operation::Delete { text, first, count } => {
+                if let Some(Object::Text(text)) = self.objects.get_mut(text) {
+                    text.delete(*first, *count);
+                }
+            }
+        }
+    }
+
+    /// Drops replaced objects and deleted characters. Only for a state that all later operations have seen.
+    pub(super) fn compact(&mut self, policies: OpId) {
+        let mut live = BTreeMap::new();
+        let mut pending = vec![policies];
+        while let Some(id) = pending.pop() {
+            let Some(mut object) = self.objects.remove(&id) else { continue };
+            match &mut object {
+                Object::Map(members) => pending.extend(members.values().flatten()),
+                Object::Text(text) => text.drop_tombstones(),
+                Object::Whole(_) => {}
+            }
+            live.insert(id, object);
+        }
+        self.objects = live;
+    }
+
+    fn members(&self, map: OpId) -> Option<&BTreeMap<String, Vec<OpId>>> {
+        match self.objects.get(&map)? {
+            Object::Map(members) => Some(members),
+            Object::Text(_) | Object::Whole(_) => None,
+        }
+    }
+
+    fn replace(&mut self, map: OpId, key: &str, old: &[OpId], new: Option<OpId>) {
+        let Some(Object::Map(members)) = self.objects.get_mut(&map) else { return };
+
+        let mut values = members.remove(key).unwrap_or_default();
+        values.retain(|value| !old.contains(value));
+        values.extend(new);
+        values.sort_unstable();
+
+        if !values.is_empty() {
+            members.insert(key.to_owned(), values);
+        }
+    }
+}
