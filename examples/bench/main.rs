@@ -28,6 +28,7 @@ mod machine;
 mod memory;
 mod nats;
 mod network;
+mod network_document;
 mod pages;
 mod proofs;
 mod settle;
@@ -155,6 +156,8 @@ enum What {
     Lists,
     /// Memory and propagation with 5,000 policies, with and without the Automerge document
     Automerge,
+    /// The network's document with 500 and 5,000 policies of ten edits each: memory, a rebuild, a first sync and drafts
+    NetworkDocument,
     /// An Automerge client's edit at another office, and memory with 32 editors and 5,000 policies
     Editors,
     /// Memory with 1,000 policies that each have a 2 MB document: idle, and with 20 readers of the report
@@ -203,6 +206,13 @@ fn compare(args: &Args) -> anyhow::Result<Value> {
     }
     if args.wants(What::Lists) {
         figures[0]["lists"] = lists::measure(&versions[0], versions.get(1)).context("lists")?;
+    }
+    if args.wants(What::NetworkDocument) {
+        let sizes = [args.policies / 10, args.policies].into_iter();
+        let sizes =
+            sizes.map(|size| network_document::measure(&versions[0], versions.get(1), size as u64));
+        figures[0]["network_document"] =
+            sizes.collect::<anyhow::Result<_>>().context("network-document")?;
     }
     if args.wants(What::NatsLatency) {
         let sizes = args.receivers().into_iter().map(|count| nats::latency(&versions, count));

@@ -6,10 +6,12 @@
 //!
 //! In production, each office runs one node on its own machine: use `Config::new` and a permanent directory.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use automerge::Automerge;
 use fasti_runtime::embed::command::{Condition, ConflictsQuery, Patch, Resolve, Status};
 use fasti_runtime::embed::{self, Config, Node, PolicyEvent, Role, Since};
 use serde_json::{Value, json};
@@ -49,6 +51,7 @@ async fn main() -> Result<()> {
         .await?;
     until_in_sync(&[&core, &denver, &boston]).await?;
     show(&all, &uid).await?;
+    ensure!(austin.heads().await? != core.heads().await?, "both sides have the same heads");
 
     println!("4. Austin reconnects, and edits to different fields merge");
     austin.node.disconnect_from([]);
@@ -106,6 +109,13 @@ impl Office {
         Ok(())
     }
 
+    /// The heads of its Automerge document, abbreviated.
+    async fn heads(&self) -> Result<String> {
+        let document = Automerge::load(&self.node.network_automerge().await?.bytes)?;
+        let heads = document.get_heads().into_iter().map(|hash| format!("{:.8}", hash.to_string()));
+        Ok(Vec::from_iter(heads).join(" "))
+    }
+
     /// Applies a JSON Merge Patch. It succeeds without any other office.
     async fn edit(&self, uid: &str, patch: Value) -> Result<()> {
         let patch = serde_json::from_value(patch)?;
@@ -114,29 +124,40 @@ impl Office {
     }
 }
 
-/// Prints and returns each office's copy of a policy.
+/// Prints each office's heads and its copy of a policy, and returns the copies.
 async fn show(offices: &[&Office], uid: &str) -> Result<Vec<Value>> {
     let mut copies = Vec::new();
-    for Office { name, node } in offices {
+    for office in offices {
+        let Office { name, node } = office;
+        let heads = office.heads().await?;
         let event = json!(node.event(uid).await?.context("the policy is missing")?.event);
         let text = |field: &str| event[field].as_str().unwrap_or_default();
         let budget = &event["fasti:policy"]["payload"]["budget"];
-        println!("   {name:<7} {:<21} {budget}  {}", text("title"), text("description"));
+        println!(
+            "   {name:<7} heads {heads}  {:<21} {budget}  {}",
+            text("title"),
+            text("description")
+        );
         copies.push(event);
     }
     Ok(copies)
 }
 
-/// Waits until these offices hold the same entries, and have merged them.
+/// Waits until these offices hold the same entries, have merged them, and have the same Automerge document.
 async fn until_in_sync(offices: &[&Office]) -> Result<()> {
     until(async || {
         let mut statuses = Vec::new();
+        let mut heads = BTreeSet::new();
         for office in offices {
             statuses.push(office.node.request(Status).await?);
+            heads.insert(office.heads().await?);
         }
-        Ok(statuses
-            .iter()
-            .all(|status| status.frontier == statuses[0].frontier && status.merging == 0))
+
+        let have_same_entries =
+            statuses.iter().all(|status| status.frontier == statuses[0].frontier);
+        let are_merged = statuses.iter().all(|status| status.merging == 0);
+        // After concurrent edits, each office keeps its own heads until a receipt has joined those edits.
+        Ok(have_same_entries && are_merged && heads.len() == 1)
     })
     .await
 }

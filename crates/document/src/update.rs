@@ -14,7 +14,7 @@ use crate::diff::{self, Step};
 use crate::json::{self, Size};
 
 /// This key is left out, because the JavaScript library would make its value the object's prototype.
-const PROTOTYPE: &str = "__proto__";
+pub(crate) const PROTOTYPE: &str = "__proto__";
 /// A change ends with the policy that brings it to this many operations or bytes, because the checks decode whole changes.
 const CHANGE_OPERATIONS: usize = 256;
 const CHANGE_BYTES: usize = 32 << 10;

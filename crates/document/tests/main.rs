@@ -5,6 +5,7 @@ mod crossings;
 mod histories;
 mod interpretation;
 mod library;
+mod network;
 mod pending;
 mod refusals;
 mod support;

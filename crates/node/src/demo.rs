@@ -5,6 +5,7 @@ mod acts;
 mod client;
 pub(crate) mod controls;
 mod document;
+mod heads;
 mod meeting;
 mod menu;
 mod partition;

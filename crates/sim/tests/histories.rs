@@ -20,6 +20,7 @@ mod known;
 mod long_text;
 mod mutations;
 mod network;
+mod network_document;
 mod node;
 mod oracles;
 mod passages;

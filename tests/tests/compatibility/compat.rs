@@ -5,6 +5,7 @@ mod deliveries;
 mod imports;
 mod interface;
 mod merges;
+mod network_document;
 pub(crate) mod policies;
 mod release;
 

@@ -3,6 +3,7 @@
 
 mod editing;
 mod live;
+mod shared_heads;
 
 use std::path::Path;
 use std::process::Command;

@@ -3,13 +3,14 @@
 
 use fasti_tests::{Cluster, fasti, fasti_with_faults};
 
-const STORY: [&str; 10] = [
+const STORY: [&str; 11] = [
     "1. Publish \"Youth Sports Funding\"",
     "confirmed by 4 of 4 systems",
-    "Boston 2024-04-15 Clubs and schools may apply. Grants cover equipment.",
-    "Austin 2024-05-01 Clubs may apply. Grants cover equipment and travel.",
+    "2024-04-15 Clubs and schools may apply. Grants cover equipment. Austin",
+    "2024-05-01 Clubs may apply. Grants cover equipment and travel.",
     "✔ every office shows 2024-05-01 and \"Clubs and schools may apply. Grants cover equipment and travel.\"",
-    "the node answers in the document: applied ✔ every office has a budget of 300000",
+    "✔ every office's Automerge document has the heads",
+    "Seattle answers: applied the client at Denver has received the change ✔ every office has a budget of 300000",
     "Denver's workshop settled settled Boston's workshop displaced displaced",
     "✔ 0 acknowledged writes were lost",
     "8. Sign off at Denver",
@@ -37,8 +38,22 @@ fn the_story_has_eight_steps_and_the_readme_quotes_it() {
     let readme = include_str!("../../../README.md");
     let excerpt = readme.split("```text\n").find(|block| block.starts_with("3. ")).unwrap();
     for line in excerpt.lines().take_while(|line| *line != "```") {
-        assert!(output.lines().any(|shown| shown == line), "no {line:?} in\n{output}");
+        let is_shown = output.lines().any(|shown| without_hashes(shown) == without_hashes(line));
+        assert!(is_shown, "no {line:?} in\n{output}");
     }
+
+    let heads_of = |office: &str, day: &str| {
+        let row = output.lines().find(|line| line.trim().starts_with(office) && line.contains(day));
+        row.unwrap().split_whitespace().nth(1).unwrap()
+    };
+    assert_ne!(heads_of("Boston", "2024-04-15"), heads_of("Austin", "2024-05-01"));
+}
+
+/// Every run has other hashes, of which the demo shows eight digits.
+fn without_hashes(line: &str) -> String {
+    let is_hash =
+        |word: &&str| word.len() == 8 && word.chars().all(|digit| digit.is_ascii_hexdigit());
+    Vec::from_iter(line.split_whitespace().filter(|word| !is_hash(word))).join(" ")
 }
 
 #[test]

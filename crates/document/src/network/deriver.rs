@@ -18,6 +18,7 @@ use super::rows::{RowBatch, RowSource, Rows};
 use super::wanted;
 use crate::error::Error;
 use crate::paths::POLICIES;
+use crate::update::PROTOTYPE;
 
 /// The state between two [`Deriver`]s. Store it atomically with their rows.
 #[derive(Clone, Serialize, Deserialize)]
@@ -387,6 +388,9 @@ impl<'a> Deriver<'a> {
 
     /// Plans the content that a policy has after its last entries, which are sorted by hash.
     fn plan(&self, planner: Planner<'_>, policy: &str, last_entries: &[EntryRef]) -> Option<Plan> {
+        if policy == PROTOTYPE {
+            return None;
+        }
         let heads = Vec::from_iter(last_entries.iter().map(|entry| entry.at));
         let content = self.log.adopted(policy, &heads).map(wanted::of_policy);
 

@@ -6,6 +6,7 @@ use fasti_events::event::canonical;
 use serde_json::{Map, Value};
 
 use super::log::{Adopted, Rival};
+use crate::update::PROTOTYPE;
 
 pub(super) type Members = BTreeMap<String, Wanted>;
 
@@ -21,7 +22,9 @@ pub(super) enum Wanted {
 
 /// The members of a policy, in the same order on every node.
 pub(super) fn of_policy(adopted: Adopted) -> Members {
-    let Adopted { members, mut rivals } = adopted;
+    let Adopted { mut members, mut rivals } = adopted;
+    members.values_mut().for_each(remove_prototypes);
+    rivals.iter_mut().for_each(|rival| remove_prototypes(&mut rival.value));
 
     // An outer path sorts first, so a conflict about a whole object hides the conflicts inside it.
     rivals.sort_by_cached_key(|rival| (rival.path.clone(), canonical(&rival.value)));
@@ -33,6 +36,17 @@ pub(super) fn of_policy(adopted: Adopted) -> Members {
         }
     }
     policy
+}
+
+fn remove_prototypes(value: &mut Value) {
+    match value {
+        Value::Object(members) => {
+            members.shift_remove(PROTOTYPE);
+            members.values_mut().for_each(remove_prototypes);
+        }
+        Value::Array(items) => items.iter_mut().for_each(remove_prototypes),
+        _ => {}
+    }
 }
 
 fn from_json(object: Map<String, Value>) -> Members {

@@ -129,6 +129,21 @@ impl Api {
         check(path, answer)
     }
 
+    /// Submits a draft's changes through the result of `POST /v1/automerge/urls?network=true&edit=true`, and returns the outcomes.
+    ///
+    /// # Errors
+    /// If the node refuses the draft.
+    pub fn submit_draft(&self, url: &Value, draft: &str, changes: &[u8]) -> anyhow::Result<Value> {
+        let submit = url["submit"].as_str().context("the URL is not for drafts")?;
+        let document = url["document"].as_str().context("the URL has no document")?;
+        let request = format!("{submit}&document={document}&draft={draft}");
+
+        let mut response = self.agent.post(request).send(changes)?;
+        let text = response.body_mut().read_to_string()?;
+        anyhow::ensure!(response.status().is_success(), "the draft was refused: {text}");
+        Ok(serde_json::from_str(&text)?)
+    }
+
     /// Publishes a policy's start.
     ///
     /// # Errors

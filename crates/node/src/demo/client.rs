@@ -33,9 +33,9 @@ struct Frame {
 }
 
 impl Client {
-    /// Creates an editing URL at a node, and connects to it.
+    /// Creates a URL for the network's document at a node, and connects to it.
     pub(crate) fn connect(api: &Api) -> anyhow::Result<Self> {
-        let url = api.send("POST", "/v1/automerge/urls?edit=true", &Value::Null)?;
+        let url = api.send("POST", "/v1/automerge/urls?network=true", &Value::Null)?;
         let host = api.address().0.trim_start_matches("http://");
         let stream = TcpStream::connect(host)?;
         stream.set_read_timeout(Some(TIMEOUT))?;
@@ -48,13 +48,19 @@ impl Client {
         Ok(client)
     }
 
-    /// Syncs until the document has a value at a JSON pointer, and returns it.
-    pub(crate) fn sync_until(&mut self, pointer: &str) -> anyhow::Result<Value> {
+    /// Syncs until the document has an expected value at a JSON pointer, and returns it.
+    pub(crate) fn sync_until(
+        &mut self,
+        pointer: &str,
+        is_expected: fn(&Value) -> bool,
+    ) -> anyhow::Result<Value> {
         loop {
             if let Some(message) = self.document.generate_sync_message(&mut self.state) {
                 self.send("sync", message.encode())?;
             }
-            if let Some(value) = json!(AutoSerde::from(&self.document)).pointer(pointer) {
+            if let Some(value) = json!(AutoSerde::from(&self.document)).pointer(pointer)
+                && is_expected(value)
+            {
                 return Ok(value.clone());
             }
             let message = sync::Message::decode(&self.receive()?.data)?;

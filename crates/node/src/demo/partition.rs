@@ -6,6 +6,7 @@ use anyhow::{Context as _, ensure};
 use serde_json::json;
 
 use super::acts::{PATH, POLICY, text};
+use super::heads;
 use super::room::reconnect;
 use super::show::{Show, millis, millis_fact};
 use crate::cluster::{Cluster, Node, wait_for};
@@ -30,13 +31,13 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
         (here, "2024-04-15", "Clubs and schools may apply. Grants cover equipment."),
         (there, NEWER_DATE, "Clubs may apply. Grants cover equipment and travel."),
     ];
-    let mut rows = vec![["office", "starts", "text"].map(String::from).to_vec()];
+    let mut rows = vec![["office", "heads", "starts", "text"].map(String::from).to_vec()];
     for (node, date, description) in edits {
         let payload =
             json!({ "policy_id": POLICY, "start_date": date, "description": description });
         let body = json!({ "type": "policy_update", "payload": payload });
         node.api().send("POST", "/v1/publish", &body)?;
-        rows.push([vec![node.name.clone()], shown(node)?.to_vec()].concat());
+        rows.push([vec![node.name.clone(), heads::of(node)?], shown(node)?.to_vec()].concat());
     }
     show.table(&rows);
     show.aside(&format!("{} edited after {}, without knowing of its edit", there.name, here.name));
@@ -52,6 +53,7 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
         ensure!(shown == [NEWER_DATE, MERGED], "{} shows {shown:?}", node.name);
     }
     show.verdict(true, &format!("every office shows {NEWER_DATE} and {MERGED:?}"));
+    heads::show_equal(show, cluster)?;
     resolve(show, cluster, &here.name)
 }
 

@@ -185,7 +185,7 @@ impl Content {
         content
     }
 
-    fn object(&mut self, document: &AutoCommit, id: &ObjId, path: &str) -> Value {
+    pub(crate) fn object(&mut self, document: &AutoCommit, id: &ObjId, path: &str) -> Value {
         let mut member = |key: Prop| {
             let (path, mut all) = (format!("{path}/{key}"), document.get_all(id, key).unwrap());
             self.conflicts.extend((all.len() > 1).then(|| path.clone()));

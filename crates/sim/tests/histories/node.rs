@@ -128,6 +128,17 @@ impl Storage {
         copy
     }
 
+    /// A copy of the whole disk, which its node takes for the original.
+    pub(crate) fn copy(&self) -> Self {
+        let mut writes = Vec::new();
+        self.each_row(|table, key, row| {
+            writes.push(Write { table, key: key.to_vec(), value: Some(row.to_vec()) });
+        });
+        let copy = Self::new(self.office);
+        copy.rows.commit(&writes);
+        copy
+    }
+
     pub(crate) fn each_row(&self, mut visit: impl FnMut(Table, &[u8], &[u8])) {
         for table in Table::ALL {
             let mut each = |key: &[u8], row: &[u8]| {

@@ -2,6 +2,7 @@
 
 mod calendars;
 mod clients;
+mod network_document;
 mod offices;
 mod passages;
 mod policies;
@@ -29,6 +30,7 @@ use super::oracles::erasure::{Plan, TermsInForce, Texts};
 use super::oracles::filters::{self, Matches};
 use super::oracles::invitations::Responses;
 use super::oracles::merges::{Partition, Written};
+use super::oracles::network_document::Roaming;
 use super::oracles::outcomes::{self, SentTimes};
 use super::oracles::overwrites::LastValues;
 use super::oracles::rejections::Rejected;
@@ -57,6 +59,8 @@ pub(crate) struct Outcome {
     pub(crate) responses: Vec<Option<(u16, String)>>,
     /// A planned crash occurs only if its node commits often enough.
     pub(crate) crashes: usize,
+    /// Whether an office's log forked at the end.
+    pub(crate) has_forked: bool,
 }
 
 /// With a `target`, the run skips the checks that cannot find that fault, and ends when it has found it.
@@ -88,6 +92,8 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         originals: Originals::default(),
         locations: Locations::default(),
         guest_responses: Responses::default(),
+        roaming: Roaming::default(),
+        has_forked: false,
     };
     let result = catch_unwind(AssertUnwindSafe(|| {
         let wants = |rules: &[Rule]| {
@@ -134,15 +140,23 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         if wants(&[Rule::RoomsHaveOneHolder]) {
             run.book_whole_days(history);
         }
-        if wants(&[Rule::PastStays, Rule::TrafficStops]) {
+        if wants(&[Rule::PastStays, Rule::TrafficStops, Rule::OutputsAgree]) {
             history.iter().for_each(|step| run.change_office(step));
+        }
+        if wants(&[Rule::OutputsAgree]) {
+            run.end_with_latecomer(history);
         }
     }));
     if let Err(panic) = result {
         let message = panic.downcast_ref::<String>().cloned().unwrap_or_default();
         run.findings.add(Fault(Rule::NothingPanics, "a node or the test"), message);
     }
-    Outcome { findings: run.findings, responses: run.responses, crashes: run.world.network.crashes }
+    Outcome {
+        findings: run.findings,
+        responses: run.responses,
+        crashes: run.world.network.crashes,
+        has_forked: run.has_forked,
+    }
 }
 
 struct Run {
@@ -180,6 +194,8 @@ struct Run {
     originals: Originals,
     locations: Locations,
     guest_responses: Responses,
+    roaming: Roaming,
+    has_forked: bool,
 }
 
 impl Run {
@@ -191,6 +207,10 @@ impl Run {
         self.perform(step);
         self.unadopted.update(&mut self.world);
         self.requests.check_results(&mut self.world, &mut self.findings);
+
+        // Each office thus derives its document in other batches.
+        let visited = Office::ALL[self.findings.steps % Office::ALL.len()];
+        self.roaming.visit(&mut self.world, visited, &mut self.findings);
     }
 
     fn perform(&mut self, step: &Step) {
@@ -321,8 +341,7 @@ impl Run {
     fn check(&mut self) {
         self.recover();
         Office::ALL.into_iter().for_each(|office| self.reject_held_changes(office));
-        self.world.wait(RECEIPT_SECONDS);
-        self.settle();
+        self.check_network_document(&Office::ALL);
         super::transcript::read_remaining_outputs(&mut self.world);
         agreement::check(&mut self.world, &mut self.findings);
         filters::check(&mut self.world, &self.matches, &mut self.findings);

@@ -53,6 +53,19 @@ impl Terms {
         Self(amended.chain([(ORIGINAL, original)]).map(period).collect())
     }
 
+    /// A policy in the network's Automerge document.
+    pub(crate) fn of_document(entry: &Value) -> Self {
+        let mut original = entry["terms"].as_object().cloned().unwrap_or_default();
+        original.extend((entry["status"] == "cancelled").then(|| (STATUS.into(), json!(true))));
+        original.retain(|_, value| !value.is_null() && *value != "9999-12-31");
+        original.retain(|name, value| name != "description" || *value != "");
+        original.shift_remove("policy_id");
+
+        let amendments = entry["amendments"].as_object().into_iter().flatten();
+        let amended = amendments.map(|(day, fields)| (day.parse().unwrap(), fields.clone()));
+        Self(amended.chain([(ORIGINAL, original.into())]).collect())
+    }
+
     /// The adopted version in a policy's resource, or else its first proposal.
     pub(crate) fn adopted(policy: &Value) -> Self {
         Self::of(&policy.get("adopted").or(policy["approved"].get(0)).unwrap_or(policy)["content"])

@@ -89,8 +89,12 @@ const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
                 "In the data directory: the office's private key. Anyone who has it can act as the office.",
             ),
             (
+                "automerge-network.redb",
+                "In the data directory: the network's Automerge document, which the node can rebuild.",
+            ),
+            (
                 "automerge.redb",
-                "In the data directory: the Automerge document, which the node can rebuild.",
+                "In the data directory: the office's Automerge document, if a client has used it.",
             ),
             ("fasti.redb", "In the data directory: the database, with the log and the calendar."),
             (

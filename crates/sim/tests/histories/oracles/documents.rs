@@ -6,6 +6,7 @@ use automerge::AutoCommit;
 use serde_json::{Value, json};
 
 use super::erasure::markers;
+use super::network_document::Served;
 use super::{Fault, Findings, Rule};
 use crate::histories::client::{Client, Content};
 use crate::histories::step::{Actor, GUEST, Office, policy_uid};
@@ -180,6 +181,9 @@ impl Unadopted {
         if !self.0.is_empty() {
             for (user, history) in histories(world, office) {
                 self.check(user, &history, findings);
+            }
+            if let Some(mut served) = Served::read(world, office) {
+                self.check(None, &served.document.save_nocompress(), findings);
             }
         }
     }

@@ -6,6 +6,7 @@ use fasti_core::Table;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
+use super::network_document::Served;
 use super::{Fault, Findings, Rule, documents};
 use crate::histories::step::{Actor, GUEST, Office, POLICIES, User, policy_uid};
 use crate::histories::views::{self, Periods, plain};
@@ -215,6 +216,14 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
     }
     for (user, history) in documents::histories(world, office) {
         all.push((Output::Response, format!("the Automerge history for {user:?}"), history));
+    }
+    if let Some(mut served) = Served::read(world, office) {
+        let history = served.document.save_nocompress();
+        all.push((Output::Response, "the network's Automerge document".into(), history));
+    }
+    for (key, row) in world.network.nodes[&office].storage.network_document.rows().iter() {
+        let name = format!("the network document's row {}", key.escape_ascii());
+        all.push((Output::Storage, name, row.clone()));
     }
     for (path, object) in views::app_calendar(world, colleague) {
         all.push((Output::Response, path, object.to_string().into()));
