@@ -4,6 +4,9 @@
 //! This module parses a request. A read uses snapshots ([`View`]) and streams a long response, and a write is a command
 //! to the core. There are no locks, because apps use ETags, and no ACLs for single calendars, because roles decide
 //! access. Scheduling (RFC 6638) is in `rsvp`, `inbox` and `outbox`.
+//!
+//! Three types appear throughout. A [`Target`] is a parsed path under `/dav/`. A [`Context`] holds the caller and the
+//! request's options. A [`Refusal`] is an error response.
 
 mod busy;
 mod collections;
@@ -36,11 +39,11 @@ use fasti_core::UserRole;
 use fasti_core::command::RemoteUsers;
 use fasti_core::{CommandError, DiskError, Who};
 
-use self::data::Wanted;
+use self::data::DataRequest;
 pub(crate) use self::free_busy::{FREE_BUSY, free_busy};
-use self::multistatus::error;
 use self::path::Target;
-use self::request::{Asked, Refusal};
+use self::request::{Context, Refusal};
+use self::view::View;
 use self::xml::{CALDAV, DAV, Element, Name};
 use crate::guard::audit::Took;
 use crate::guard::auth::Caller;
@@ -48,12 +51,12 @@ use crate::http::body;
 use crate::http::body::BATCH_BYTES_MAX;
 use crate::state::AppState;
 
-/// What this speaks (RFC 4918, section 10.1).
+/// The value of the `DAV` header, which lists the supported features (RFC 4918, section 10.1).
 const CAPABILITIES: HeaderValue = HeaderValue::from_static(
     "1, 3, access-control, calendar-access, calendar-auto-schedule, extended-mkcol",
 );
 
-/// What can be asked, and which role it takes. Other methods are not allowed.
+/// The allowed methods, each with the role that it requires.
 pub(crate) const METHODS: [(&str, UserRole); 13] = [
     ("OPTIONS", UserRole::Reader),
     ("GET", UserRole::Reader),
@@ -70,20 +73,22 @@ pub(crate) const METHODS: [(&str, UserRole); 13] = [
     ("MKCOL", UserRole::Editor),
 ];
 
-/// Whoever has the node's token, as a principal.
+/// The principal's name for a caller with the node's token.
 const OPERATOR: &str = "operator";
 
-/// The role that a method takes. Readers respond and keep personal data; the core refuses their other writes.
+/// The role that a method requires. Readers respond and keep personal data; the core refuses their other writes.
 pub(crate) fn role_for(method: &Method) -> UserRole {
-    METHODS.iter().find(|it| it.0 == method.as_str()).map_or(UserRole::Reader, |it| it.1)
+    let listed = METHODS.iter().find(|(name, _)| *name == method.as_str());
+    listed.map_or(UserRole::Reader, |(_, role)| *role)
 }
 
 /// Gives the refusal for a missing role the form that apps understand (RFC 3744, section 7.1.1).
 pub(crate) fn as_webdav_error(role: UserRole, response: Response) -> Response {
-    let has_passed = response.extensions().get::<Took>().is_some();
-    if has_passed || response.status() != StatusCode::FORBIDDEN || role == UserRole::Reader {
+    let passed_role_check = response.extensions().get::<Took>().is_some();
+    if passed_role_check || response.status() != StatusCode::FORBIDDEN || role == UserRole::Reader {
         return response;
     }
+
     let refusal = CommandError::Only { who: Who::from(role), what: "do this".into() };
     let (mut parts, _) = response.into_parts();
     let (error, body) = Refusal::from(refusal).into_response().into_parts();
@@ -91,15 +96,18 @@ pub(crate) fn as_webdav_error(role: UserRole, response: Response) -> Response {
     Response::from_parts(parts, body)
 }
 
-/// Says in every answer what is spoken here (RFC 4918, section 10.1): also to those who have to log in first, as some apps
-/// ask before they do.
+/// Middleware that adds the `DAV` header to every response, and `Allow` where it applies. This includes 401 responses,
+/// because some apps ask for the capabilities before they log in.
 pub(crate) async fn introduce(request: Request, next: Next) -> Response {
-    let is_question = *request.method() == Method::OPTIONS;
+    let is_options = *request.method() == Method::OPTIONS;
     let mut response = next.run(request).await;
+
     response.headers_mut().insert(HeaderName::from_static("dav"), CAPABILITIES);
-    if is_question || response.status() == StatusCode::METHOD_NOT_ALLOWED {
-        let methods = METHODS.map(|it| it.0).join(", ");
-        response.headers_mut().extend(HeaderValue::try_from(methods).map(|it| (header::ALLOW, it)));
+    if is_options || response.status() == StatusCode::METHOD_NOT_ALLOWED {
+        let methods = METHODS.map(|(name, _)| name).join(", ");
+        if let Ok(methods) = HeaderValue::try_from(methods) {
+            response.headers_mut().append(header::ALLOW, methods);
+        }
     }
     response
 }
@@ -110,7 +118,7 @@ pub(crate) async fn well_known() -> Response {
     (StatusCode::MOVED_PERMANENTLY, location).into_response()
 }
 
-/// What iOS asks of `/` and `/principals/`, whatever it was told.
+/// Answers the discovery requests that iOS sends to `/` and `/principals/`, regardless of the configured URL.
 pub(crate) async fn elsewhere(
     app: AppState,
     caller: Extension<Caller>,
@@ -123,7 +131,7 @@ pub(crate) async fn elsewhere(
     }
 }
 
-/// All of `/dav/`.
+/// Handles every request under `/dav/`.
 pub(crate) async fn serve(
     app: AppState,
     Extension(caller): Extension<Caller>,
@@ -153,174 +161,234 @@ async fn answer(
     request: Request,
 ) -> Result<Response, Refusal> {
     let (parts, body) = request.into_parts();
-    let (method, headers) = (parts.method, parts.headers);
-    if method == Method::OPTIONS {
+    let method = parts.method.as_str();
+    let headers = &parts.headers;
+    if method == "OPTIONS" {
         return Ok(().into_response());
     }
-    let mut asked = Asked::new(app, caller, &headers);
-    let is_new = matches!(method.as_str(), "MKCALENDAR" | "MKCOL");
-    // Read before anything is refused: a connection with an unread body is closed, and with it goes the client's next request.
-    let bytes = match method.as_str() {
+    let mut context = Context::new(app, caller, headers);
+
+    // Read the body before any refusal. A connection with an unread body is closed, which loses the client's next request.
+    let bytes = match method {
         "PUT" | "POST" => read_event(body).await?,
         _ => body::read(body, BATCH_BYTES_MAX).await?,
     };
-    if let Target::Calendar(id) | Target::Object(id, _) = &target
-        && asked.hidden.contains(id)
-    {
-        if !is_new || matches!(target, Target::Object(..)) {
-            return Err(Refusal::not_found());
+
+    check_hidden(app, &context, caller, &target, method).await?;
+    check_mailbox_owner(&context, &target, method)?;
+    if needs_principals(&context, &target, method) {
+        load_principals(&mut context).await?;
+    }
+    check_if_header(&context, &target, headers).await?;
+
+    match method {
+        "GET" | "HEAD" => objects::get(&context, &target, headers).await,
+        "PUT" => objects::put(&context, &target, headers, bytes).await,
+        "POST" if matches!(target, Target::Outbox(_)) => outbox::post(&context, &bytes).await,
+        "COPY" | "MOVE" => objects::relocate(&context, &target, headers, method == "COPY").await,
+        "DELETE" => delete(app, &context, caller, &target, headers).await,
+        "MKCALENDAR" | "MKCOL" => {
+            let body = parse_xml(&bytes)?;
+            collections::make_calendar(&context, &target, body, method == "MKCOL").await
         }
-        // It was only hidden. It reappears, and creating it fails like creating any calendar that exists.
-        collections::hide(app, caller, id, false).await?;
-    }
-    if let Target::Message(name, _) | Target::Outbox(name) = &target
-        && *name != asked.person
-        && method.as_str() != "PROPFIND"
-    {
-        return Err(CommandError::NotAllowed(format!(
-            "this belongs to {name}; use your own address"
-        ))
-        .into());
-    }
-    let is_of_other = matches!(&target, Target::Principal(name) if *name != asked.person);
-    if method == Method::POST
-        || is_of_other
-        || matches!(target, Target::Principals | Target::Bookable(_))
-    {
-        load_principals(&mut asked).await?;
-    }
-    check_if(&asked, &target, &headers).await?;
-    match method.as_str() {
-        "GET" | "HEAD" => return objects::get(&asked, &target, &headers).await,
-        "PUT" => return objects::put(&asked, &target, &headers, bytes).await,
-        "POST" if matches!(target, Target::Outbox(_)) => return outbox::post(&asked, &bytes).await,
-        "COPY" | "MOVE" => {
-            let is_copy = method.as_str() == "COPY";
-            return objects::relocate(&asked, &target, &headers, is_copy).await;
-        }
-        "DELETE" => {
-            return match &target {
-                Target::Object(calendar, name) => {
-                    objects::delete(&asked, calendar, name, &headers).await
-                }
-                Target::Message(_, name) => dismiss(app, &asked, name.clone()).await,
-                Target::Calendar(id) if asked.has(&target).await? => {
-                    collections::remove_calendar(app, &asked, caller, id).await
-                }
-                Target::Calendar(_) => Err(Refusal::not_found()),
-                _ => Err(Refusal::not_allowed()),
-            };
-        }
-        "PROPFIND" | "PROPPATCH" | "REPORT" | "MKCALENDAR" | "MKCOL" => {}
-        _ => return Err(Refusal::not_allowed()),
-    }
-    let body = xml::parse(&bytes).map_err(|detail| Refusal::malformed(&detail))?;
-    if is_new {
-        let is_mkcol = method.as_str() == "MKCOL";
-        return collections::make_calendar(&asked, &target, body, is_mkcol).await;
-    }
-    if !asked.has(&target).await? {
-        return Err(Refusal::not_found());
-    }
-    match method.as_str() {
-        "PROPFIND" => collections::propfind(&asked, target, &headers, body).await,
-        "PROPPATCH" => collections::proppatch(&asked, &target, body).await,
-        _ => {
-            let Some(body) = body else {
-                return Err(Refusal::malformed("REPORT requires a request body"));
-            };
-            let told = body.child(CALDAV, "timezone").map(Element::text);
-            if told.is_some_and(|it| reports::zone_in(&it).is_none()) {
-                let detail = "timezone must contain a VCALENDAR with one VTIMEZONE";
-                let answer = error(StatusCode::FORBIDDEN, "c:valid-calendar-data", "", detail);
-                return Err(Refusal::Answer(Box::new(answer)));
+        "PROPFIND" | "PROPPATCH" | "REPORT" => {
+            let body = parse_xml(&bytes)?;
+            if !context.has(&target).await? {
+                return Err(Refusal::not_found());
             }
-            asked.zone = reports::zone_of(&asked, &body, &target).await?;
-            let data = body.child(DAV, "prop").and_then(|it| it.child(CALDAV, "calendar-data"));
-            asked.wanted = data.map(Wanted::read).transpose()?;
-            if body.is(DAV, "principal-property-search") && asked.resources.is_empty() {
-                load_principals(&mut asked).await?;
+            match method {
+                "PROPFIND" => collections::propfind(&context, target, headers, body).await,
+                "PROPPATCH" => collections::proppatch(&context, &target, body).await,
+                _ => report(&mut context, target, body).await,
             }
-            report(&asked, target, body).await
         }
+        _ => Err(Refusal::not_allowed()),
     }
+}
+
+fn parse_xml(bytes: &[u8]) -> Result<Option<Element>, Refusal> {
+    xml::parse(bytes).map_err(|detail| Refusal::malformed(&detail))
+}
+
+/// Treats a calendar as missing if the caller has hidden it, which is what deleting a shared calendar in an app does.
+///
+/// A request to create that calendar makes it reappear, and then fails as it does for any calendar that exists.
+async fn check_hidden(
+    app: &AppState,
+    context: &Context,
+    caller: &Caller,
+    target: &Target,
+    method: &str,
+) -> Result<(), Refusal> {
+    let (Target::Calendar(id) | Target::Object(id, _)) = target else { return Ok(()) };
+    if !context.hidden.contains(id) {
+        return Ok(());
+    }
+
+    match (method, target) {
+        ("MKCALENDAR" | "MKCOL", Target::Calendar(_)) => {
+            collections::set_hidden(app, caller, id, false).await
+        }
+        _ => Err(Refusal::not_found()),
+    }
+}
+
+/// Refuses every method but PROPFIND on another user's outbox or inbox messages.
+fn check_mailbox_owner(context: &Context, target: &Target, method: &str) -> Result<(), Refusal> {
+    let (Target::Message(name, _) | Target::Outbox(name)) = target else { return Ok(()) };
+    if *name == context.person || method == "PROPFIND" {
+        return Ok(());
+    }
+    Err(CommandError::NotAllowed(format!("this belongs to {name}; use your own address")).into())
+}
+
+/// Whether the request may concern a bookable resource or another office's user.
+fn needs_principals(context: &Context, target: &Target, method: &str) -> bool {
+    let names_other_principals = match target {
+        Target::Principal(name) => *name != context.person,
+        Target::Principals | Target::Bookable(_) => true,
+        _ => false,
+    };
+    method == "POST" || names_other_principals
 }
 
 /// Adds the principals that only the core knows.
-async fn load_principals(asked: &mut Asked) -> Result<(), CommandError> {
-    let resources = crate::resources::all(&asked.handle).await?;
-    asked.resources = resources.into_iter().map(|listed| listed.view).collect();
-    asked.remote_users = asked.handle.ask(RemoteUsers).await?.into();
+async fn load_principals(context: &mut Context) -> Result<(), CommandError> {
+    let resources = crate::resources::all(&context.handle).await?;
+    context.resources = resources.into_iter().map(|listed| listed.view).collect();
+    context.remote_users = context.handle.ask(RemoteUsers).await?.into();
     Ok(())
 }
 
-/// Deletes a message from the inbox of who asks.
-async fn dismiss(app: &AppState, asked: &Asked, name: String) -> Result<Response, Refusal> {
-    let (id, all) = asked
+async fn delete(
+    app: &AppState,
+    context: &Context,
+    caller: &Caller,
+    target: &Target,
+    headers: &HeaderMap,
+) -> Result<Response, Refusal> {
+    match target {
+        Target::Object(calendar, name) => objects::delete(context, calendar, name, headers).await,
+        Target::Message(_, name) => dismiss(app, context, name.clone()).await,
+        Target::Calendar(id) if context.has(target).await? => {
+            collections::remove_calendar(app, context, caller, id).await
+        }
+        Target::Calendar(_) => Err(Refusal::not_found()),
+        _ => Err(Refusal::not_allowed()),
+    }
+}
+
+/// Deletes a message from the caller's inbox.
+async fn dismiss(app: &AppState, context: &Context, name: String) -> Result<Response, Refusal> {
+    let (id, all_ids) = context
         .read(move |view| {
-            let person = &view.asked.person;
+            let person = &view.context.person;
             let message = view.message(person, &name)?.ok_or_else(Refusal::not_found)?;
             let all = inbox::all(view.reader, &view.addresses(person))?;
-            Ok((message.id, all.into_iter().map(|it| it.id).collect()))
+            Ok((message.id, all.into_iter().map(|message| message.id).collect()))
         })
         .await?;
+
     let person = app.handle.viewer.name().to_owned();
-    app.people.change(move |people| people.dismiss(&person, id, &all)).await?;
+    app.people.change(move |people| people.dismiss(&person, id, &all_ids)).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Refuses what comes with an `If` that doesn't hold.
-async fn check_if(asked: &Asked, target: &Target, headers: &HeaderMap) -> Result<(), Refusal> {
+/// Refuses a request whose `If` header is false or malformed.
+async fn check_if_header(
+    context: &Context,
+    target: &Target,
+    headers: &HeaderMap,
+) -> Result<(), Refusal> {
     let Some(header) = headers.get("if").cloned() else { return Ok(()) };
     let target = target.clone();
-    asked
-        .read(move |view| {
-            let etag_of = |target: &Target| {
-                Ok::<_, DiskError>(view.find(target)?.and_then(|it| it.etag().map(str::to_owned)))
-            };
-            let now = etag_of(&target)?;
-            let mut failed = Ok(());
-            let told = |address: Option<&str>| match address.map(Target::of) {
-                None => now.clone(),
-                Some(told) => etag_of(&told?).unwrap_or_else(|error| {
-                    failed = Err(error);
-                    None
-                }),
-            };
-            let holds = header.to_str().ok().and_then(|it| if_header::holds(it, told));
-            failed?;
-            match holds {
-                Some(true) => Ok(()),
-                Some(false) => Err(CommandError::Precondition { now }.into()),
-                None => Err(Refusal::malformed("invalid If header; see RFC 4918, section 10.4")),
-            }
-        })
-        .await
+    context.read(move |view| evaluate_if_header(view, &target, &header)).await
 }
 
-async fn report(asked: &Asked, target: Target, body: Element) -> Result<Response, Refusal> {
-    let is_of_events = matches!(target, Target::Calendar(_) | Target::Object(..) | Target::Home);
-    let has_data = is_of_events || matches!(target, Target::Inbox(_));
+fn evaluate_if_header(
+    view: &View<'_>,
+    target: &Target,
+    header: &HeaderValue,
+) -> Result<(), Refusal> {
+    let current_etag = etag_of(view, target)?;
+
+    // The parser's callback cannot fail, so a read error is saved and returned afterward.
+    let mut read_result = Ok(());
+    let etag_at = |url: Option<&str>| {
+        let Some(url) = url else { return current_etag.clone() };
+        etag_of(view, &Target::of(url)?).unwrap_or_else(|error| {
+            read_result = Err(error);
+            None
+        })
+    };
+    let holds = header.to_str().ok().and_then(|text| if_header::holds(text, etag_at));
+    read_result?;
+
+    match holds {
+        Some(true) => Ok(()),
+        Some(false) => Err(CommandError::Precondition { now: current_etag }.into()),
+        None => Err(Refusal::malformed("invalid If header; see RFC 4918, section 10.4")),
+    }
+}
+
+fn etag_of(view: &View<'_>, target: &Target) -> Result<Option<String>, DiskError> {
+    let Some(resource) = view.find(target)? else { return Ok(None) };
+    Ok(resource.etag().map(str::to_owned))
+}
+
+/// Handles REPORT. The body's root element names the report.
+async fn report(
+    context: &mut Context,
+    target: Target,
+    body: Option<Element>,
+) -> Result<Response, Refusal> {
+    let body = body.ok_or_else(|| Refusal::malformed("REPORT requires a request body"))?;
+    load_report_options(context, &target, &body).await?;
+
+    let has_events = matches!(target, Target::Calendar(_) | Target::Object(..) | Target::Home);
+    let has_data = has_events || matches!(target, Target::Inbox(_));
     let Name { space, local } = body.name.clone();
     match (space.as_str(), local.as_str()) {
-        (CALDAV, "calendar-query") if has_data => reports::query(asked, target, body).await,
-        (CALDAV, "calendar-multiget") if has_data => reports::multiget(asked, target, body).await,
-        (CALDAV, "free-busy-query") if is_of_events => busy::query(asked, target, body).await,
+        (CALDAV, "calendar-query") if has_data => reports::query(context, target, body).await,
+        (CALDAV, "calendar-multiget") if has_data => reports::multiget(context, target, body).await,
+        (CALDAV, "free-busy-query") if has_events => busy::query(context, target, body).await,
         (DAV, "sync-collection") => match target {
-            Target::Calendar(id) => sync::answer(asked, id, &body).await,
+            Target::Calendar(id) => sync::answer(context, id, &body).await,
             _ => Err(unsupported()),
         },
-        (DAV, "expand-property") => principals::expand_property(asked, target, body).await,
-        (DAV, "principal-match") => principals::match_own(asked, target, body).await,
-        (DAV, "principal-property-search") => principals::search(asked, body).await,
+        (DAV, "expand-property") => principals::expand_property(context, target, body).await,
+        (DAV, "principal-match") => principals::match_own(context, target, body).await,
+        (DAV, "principal-property-search") => principals::search(context, body).await,
         (DAV, "principal-search-property-set") => Ok(principals::search_properties()),
         _ => Err(unsupported()),
     }
 }
 
+/// Adds a report's time zone, its form of `calendar-data` and the principals that it searches to the context.
+async fn load_report_options(
+    context: &mut Context,
+    target: &Target,
+    body: &Element,
+) -> Result<(), Refusal> {
+    let timezone = body.child(CALDAV, "timezone").map(Element::text);
+    if timezone.is_some_and(|text| reports::zone_in(&text).is_none()) {
+        let detail = "timezone must contain a VCALENDAR with one VTIMEZONE";
+        return Err(Refusal::forbidden("c:valid-calendar-data", detail));
+    }
+    context.zone = reports::zone_of(context, body, target).await?;
+
+    let data = body.child(DAV, "prop").and_then(|prop| prop.child(CALDAV, "calendar-data"));
+    context.data_request = data.map(DataRequest::read).transpose()?;
+
+    if body.is(DAV, "principal-property-search") && context.resources.is_empty() {
+        load_principals(context).await?;
+    }
+    Ok(())
+}
+
 fn unsupported() -> Refusal {
     let detail = "this report is not supported here; see supported-report-set";
-    Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, "d:supported-report", "", detail)))
+    Refusal::forbidden("d:supported-report", detail)
 }
 
 /// Reads an iCalendar object. Oversized attachments do not count toward the limit, because they are not stored.

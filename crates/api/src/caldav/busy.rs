@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::ical::{Component, Line};
 use fasti_calendar::{Kind, Object, Occurrence, Zone};
@@ -12,21 +12,25 @@ use jiff::Timestamp;
 
 use super::event::Event;
 use super::filter::{BadFilter, TimeRange, time_range};
-use super::multistatus::error;
 use super::path::Target;
 use super::reports::{is_inside, zone_of_calendar};
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use super::view::View;
 use super::xml::{CALDAV, Element};
 
-/// Most occurrences that are looked at for an answer.
+/// The most occurrences that one response examines.
 const BUSY_MAX: usize = 20_000;
 
-/// A span of time that is taken: whether only tentatively, from when and until when.
-pub(crate) type Busy = (bool, Timestamp, Timestamp);
+/// A busy period. Periods sort by `is_tentative` first, which [`merge_overlapping`] relies on.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Busy {
+    pub(crate) is_tentative: bool,
+    pub(crate) start: Timestamp,
+    pub(crate) end: Timestamp,
+}
 
 pub(crate) async fn query(
-    asked: &Asked,
+    context: &Context,
     target: Target,
     body: Element,
 ) -> Result<Response, Refusal> {
@@ -34,70 +38,84 @@ pub(crate) async fn query(
         return Err(BadFilter::Malformed("free-busy-query requires a time-range".into()).into());
     };
     let range = time_range(range)?;
-    asked
+    context
         .read(move |view| {
             let uids = view.reader.near(&range)?;
-            let busy = taken(view, &target, uids, &range, |_| true)?;
+            let busy = periods(view, &target, uids, &range, |_| true)?;
             let content_type = [(header::CONTENT_TYPE, "text/calendar; charset=utf-8")];
-            Ok((content_type, written(&range, busy, None)).into_response())
+            Ok((content_type, to_icalendar(&range, busy, None)).into_response())
         })
         .await
 }
 
-/// The time that these events take, as far as they are in `target`, with the occurrences that count.
-pub(crate) fn taken(
+/// The busy periods within `range` of those events in `uids` that are in `target`. `counts` selects the occurrences.
+pub(crate) fn periods(
     view: &View<'_>,
     target: &Target,
     uids: Vec<String>,
     range: &TimeRange,
     counts: impl Fn(&Object) -> bool,
 ) -> Result<Vec<Busy>, Refusal> {
-    let (mut busy, mut zones) = (Vec::new(), BTreeMap::new());
+    let mut busy = Vec::new();
+    let mut calendar_zones = BTreeMap::new();
     for uid in uids {
-        let event = view.reader.item_of(&uid)?.map(Event::from);
-        let event = event.filter(|it| is_inside(it, target) && it.kind() == Kind::Event);
-        let Some(event) = event else { continue };
+        let Some(event) = view.reader.item_of(&uid)?.map(Event::from) else { continue };
+        if !is_inside(&event, target) || event.kind() != Kind::Event {
+            continue;
+        }
         let Some(series) = event.series() else { continue };
-        let of_calendar = match zones.entry(event.place.calendar.clone()) {
+
+        let calendar_zone = match calendar_zones.entry(event.place.calendar.clone()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => new.insert(zone_of_calendar(view, &event.place.calendar)?),
         };
-        // An event without a zone takes the time for which it has booked.
-        let zone = Schedule::of(&event.object).booking_zone().and_then(Zone::iana);
-        let zone = zone.unwrap_or_else(|| of_calendar.clone());
+        // An event without a time zone is busy in the zone of its booking, if it has one.
+        let booking_zone = Schedule::of(&event.object).booking_zone().and_then(Zone::iana);
+        let zone = booking_zone.unwrap_or_else(|| calendar_zone.clone());
+
         let found = series.occurrences(range.clone(), &zone, BUSY_MAX - busy.len());
         if found.is_partial {
             let detail = "too many results; request a shorter range";
-            let name = "d:number-of-matches-within-limits";
-            return Err(Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, name, "", detail))));
+            return Err(Refusal::forbidden("d:number-of-matches-within-limits", detail));
         }
+
         for Occurrence { recurrence_id, starts_at, ends_at, .. } in found.occurrences {
             let instance = series.is_recurring().then(|| series.instance(recurrence_id));
             let instance = instance.as_ref().unwrap_or(&event.object);
-            let (start, end) = (starts_at.max(range.start), ends_at.min(range.end));
+            let start = starts_at.max(range.start);
+            let end = ends_at.min(range.end);
             if Status::blocks_time(instance) && start < end && counts(instance) {
-                busy.push((Status::of(instance) == Status::Tentative, start, end));
+                let is_tentative = Status::of(instance) == Status::Tentative;
+                busy.push(Busy { is_tentative, start, end });
             }
         }
     }
     Ok(busy)
 }
 
-/// VFREEBUSY, with what overlaps joined. A reply has lines that say to what, and whose it is.
-pub(crate) fn written(range: &TimeRange, mut busy: Vec<Busy>, reply: Option<Vec<Line>>) -> String {
+/// Merges periods that overlap or touch, keeping tentative and firm ones apart. The result is sorted by start.
+fn merge_overlapping(mut busy: Vec<Busy>) -> Vec<Busy> {
     busy.sort();
-    let mut joined: Vec<Busy> = Vec::new();
-    for it in busy {
-        match joined.last_mut() {
-            Some(last) if last.0 == it.0 && it.1 <= last.2 => last.2 = last.2.max(it.2),
-            _ => joined.push(it),
+    let mut merged: Vec<Busy> = Vec::new();
+    for next in busy {
+        match merged.last_mut() {
+            Some(last) if last.is_tentative == next.is_tentative && next.start <= last.end => {
+                last.end = last.end.max(next.end);
+            }
+            _ => merged.push(next),
         }
     }
-    joined.sort_by_key(|it| it.1);
+    merged.sort_by_key(|period| period.start);
+    merged
+}
+
+/// Writes a calendar with one VFREEBUSY. For a scheduling reply, `reply` has its UID, ORGANIZER and ATTENDEE lines.
+pub(crate) fn to_icalendar(range: &TimeRange, busy: Vec<Busy>, reply: Option<Vec<Line>>) -> String {
     let utc = |at: Timestamp| Zone::utc().to_local(at).strftime("%Y%m%dT%H%M%SZ").to_string();
     let mut calendar = Component::new("VCALENDAR");
     calendar.put("VERSION", "2.0");
     calendar.put("PRODID", "-//Fasti//Fasti//EN");
+
     let mut times = Component::new("VFREEBUSY");
     if let Some(lines) = reply {
         calendar.put("METHOD", "REPLY");
@@ -106,10 +124,11 @@ pub(crate) fn written(range: &TimeRange, mut busy: Vec<Busy>, reply: Option<Vec<
     times.put("DTSTAMP", &utc(Timestamp::now()));
     times.put("DTSTART", &utc(range.start));
     times.put("DTEND", &utc(range.end));
-    for (is_tentative, start, end) in joined {
+    for Busy { is_tentative, start, end } in merge_overlapping(busy) {
         let kind = [("FBTYPE", if is_tentative { "BUSY-TENTATIVE" } else { "" })];
         times.lines.push(Line::new("FREEBUSY", &kind, &format!("{}/{}", utc(start), utc(end))));
     }
+
     calendar.components.push(times);
     calendar.text()
 }

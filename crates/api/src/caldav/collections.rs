@@ -1,75 +1,65 @@
-//! Collections and properties (RFC 4918, sections 9.1 to 9.3 and 9.6; RFC 4791, section 5.3.1; RFC 5689).
+//! PROPFIND, PROPPATCH, and creating and deleting calendars (RFC 4918, sections 9.1 to 9.3 and 9.6; RFC 4791, section
+//! 5.3.1; RFC 5689).
+//!
+//! A calendar's properties are stored as members of its JSCalendar Group. A *dead property* is one that the server does
+//! not interpret, but only stores and returns.
 
 use std::collections::BTreeMap;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Kind;
-use fasti_core::CommandError;
-use fasti_core::UserRole;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
 use fasti_core::command::{CheckCalendarHold, Condition, Discard, EditCalendar, Object};
 use fasti_core::policy::POLICIES;
 use fasti_core::query::Reader;
+use fasti_core::reader::ItemHead;
+use fasti_core::{CommandError, UserRole};
 use serde_json::{Value, json};
 
-use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED, error};
+use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED};
 use super::path::Target;
 use super::properties::{DEAD, ORDER, TIME_ZONE, TRANSPARENCY, dead_key};
 use super::reports::zone_in;
-use super::request::{Asked, Refusal, names_of, prefers};
+use super::request::{Context, Refusal, names_of, prefers};
+use super::view::{Resource, View};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Element, Name};
 use crate::client::Rest;
 use crate::guard::auth::Caller;
 use crate::listing::Listing;
 use crate::state::AppState;
 
-/// Longest value of a property in bytes.
+/// The longest value of a property, in bytes.
 const VALUE_BYTES_MAX: usize = 16 * 1024;
-/// Events that are discarded before the next ones are looked for.
+/// The number of events that are read at a time while a calendar is deleted.
 const PAGE: usize = 500;
-/// Most properties that mean nothing here.
+/// The most dead properties of one calendar.
 const DEAD_MAX: usize = 64;
 
 pub(crate) async fn propfind(
-    asked: &Asked,
+    context: &Context,
     target: Target,
     headers: &HeaderMap,
     body: Option<Element>,
 ) -> Result<Response, Refusal> {
-    let depth = headers.get("depth").map(|it| it.as_bytes().to_ascii_lowercase());
-    let with_members = match depth.as_deref() {
-        None | Some(b"0") => false,
-        Some(b"1") => true,
-        Some(b"infinity") => {
-            let detail = "Depth: infinity is not supported; use Depth: 1";
-            let answer = error(StatusCode::FORBIDDEN, "d:propfind-finite-depth", "", detail);
-            return Err(Refusal::Answer(Box::new(answer)));
-        }
-        Some(_) => return Err(Refusal::malformed("Depth must be 0, 1 or infinity")),
-    };
-    // Who knows a calendar well asks for what is in it alone (RFC 8144, section 2.2).
+    let with_members = includes_members(headers)?;
+    // A client may ask for a collection's members without the collection itself (RFC 8144, section 2.2).
     let without_root = with_members && prefers(headers, "depth-noroot");
-    if body.as_ref().is_some_and(|it| !it.is(DAV, "propfind")) {
-        return Err(Refusal::malformed("PROPFIND requires a propfind element"));
-    }
-    let names_in = |part| {
-        let part = body.as_ref().and_then(|it| it.child(DAV, part));
-        part.map(|it| names_of(it.elements())).transpose()
-    };
-    let (prop, include) = (names_in("prop")?, names_in("include")?.unwrap_or_default());
-    let is_of_names = body.as_ref().is_some_and(|it| it.child(DAV, "propname").is_some());
-    let (mut own, mut members) = (Some(target), Vec::new().into_iter());
+    let selection = Selection::read(body.as_ref())?;
+
+    // Each step answers for one resource: first the target, then its members, or its events if it is a calendar.
+    let mut root = Some(target);
+    let mut members = Vec::new().into_iter();
     let mut events = Listing::new([], String::new());
-    let mut response = asked
-        .tell(move |view, answer| {
-            let found = if let Some(target) = own.take() {
+    let mut response = context
+        .stream(move |view, answer| {
+            let found = if let Some(target) = root.take() {
                 if with_members {
                     members = view.members(&target)?.into_iter();
-                }
-                if let (true, Target::Calendar(id)) = (with_members, &target) {
-                    events = Listing::new([id.clone()], String::new());
+                    if let Target::Calendar(id) = &target {
+                        events = Listing::new([id.clone()], String::new());
+                    }
                 }
                 if without_root {
                     return Ok(Rest::More);
@@ -78,26 +68,19 @@ pub(crate) async fn propfind(
             } else if let Some(target) = members.next() {
                 view.find(&target)?
             } else if let Some((calendar, head)) = events.next(view.reader)? {
-                view.listed(calendar, head, prop.as_deref())?
+                view.listed(calendar, head, selection.prop.as_deref())?
             } else {
                 return Ok(Rest::Nothing);
             };
-            // It may have been taken away meanwhile.
-            let Some(found) = found else { return Ok(Rest::More) };
-            if is_of_names {
-                let names = view.names(&found, false).into_iter();
-                let names: Vec<Found> = names.map(|name| (name, String::new())).collect();
-                answer.properties(&found.target, &names, &[]);
-            } else if let Some(names) = &prop {
-                view.tell(answer, &found, names);
-            } else {
-                let mut names = view.names(&found, true);
-                names.extend(include.iter().cloned());
-                view.tell(answer, &found, &names);
+
+            // The resource may have been deleted since it was listed.
+            if let Some(resource) = found {
+                selection.write(view, answer, &resource);
             }
             Ok(Rest::More)
         })
         .await?;
+
     if without_root {
         let applied = HeaderValue::from_static("depth-noroot");
         response.headers_mut().append(PREFERENCE_APPLIED, applied);
@@ -105,36 +88,98 @@ pub(crate) async fn propfind(
     Ok(response)
 }
 
-/// What a request wants to be different of a calendar.
+/// Whether the `Depth` header asks for the target's members too.
+fn includes_members(headers: &HeaderMap) -> Result<bool, Refusal> {
+    let depth = headers.get("depth").map(|value| value.as_bytes().to_ascii_lowercase());
+    match depth.as_deref() {
+        None | Some(b"0") => Ok(false),
+        Some(b"1") => Ok(true),
+        Some(b"infinity") => {
+            let detail = "Depth: infinity is not supported; use Depth: 1";
+            Err(Refusal::forbidden("d:propfind-finite-depth", detail))
+        }
+        Some(_) => Err(Refusal::malformed("Depth must be 0, 1 or infinity")),
+    }
+}
+
+/// The properties that a PROPFIND asks for. The default is `allprop`.
+#[derive(Default)]
+struct Selection {
+    /// `propname`: the names of all properties, without values.
+    names_only: bool,
+    /// `prop`: only these properties.
+    prop: Option<Vec<Name>>,
+    /// `include`: properties in addition to those of `allprop`.
+    include: Vec<Name>,
+}
+
+impl Selection {
+    fn read(body: Option<&Element>) -> Result<Self, Refusal> {
+        let Some(body) = body else { return Ok(Self::default()) };
+        if !body.is(DAV, "propfind") {
+            return Err(Refusal::malformed("PROPFIND requires a propfind element"));
+        }
+
+        let names_in =
+            |part| body.child(DAV, part).map(|list| names_of(list.elements())).transpose();
+        Ok(Self {
+            names_only: body.child(DAV, "propname").is_some(),
+            prop: names_in("prop")?,
+            include: names_in("include")?.unwrap_or_default(),
+        })
+    }
+
+    fn write(&self, view: &View<'_>, answer: &mut Multistatus, resource: &Resource) {
+        if self.names_only {
+            let names = without_values(view.names(resource, false));
+            answer.properties(&resource.target, &names, &[]);
+        } else if let Some(names) = &self.prop {
+            view.write_properties(answer, resource, names);
+        } else {
+            let mut names = view.names(resource, true);
+            names.extend(self.include.iter().cloned());
+            view.write_properties(answer, resource, &names);
+        }
+    }
+}
+
+fn without_values(names: Vec<Name>) -> Vec<Found> {
+    names.into_iter().map(|name| (name, String::new())).collect()
+}
+
+/// A request's changes to a calendar's properties. If one is refused, none is applied.
 #[derive(Default)]
 struct Changes {
+    /// New values of the Group's members. Null removes a member.
     patch: Object,
+    /// New values of dead properties, by [`dead_key`].
     dead: BTreeMap<String, Value>,
-    done: Vec<Name>,
+    accepted: Vec<Name>,
     refused: Vec<(StatusCode, Name)>,
 }
 
 impl Changes {
-    /// Of one property: its new value, or none if it is to go.
-    fn take(&mut self, name: &Name, element: Option<&Element>) {
-        match self.try_take(name, element) {
-            Ok(()) => self.done.push(name.clone()),
+    /// Adds the change of one property. `element` has its new value, and `None` removes it.
+    fn add(&mut self, name: &Name, element: Option<&Element>) {
+        match self.try_add(name, element) {
+            Ok(()) => self.accepted.push(name.clone()),
             Err(status) => self.refused.push((status, name.clone())),
         }
     }
 
-    fn try_take(&mut self, name: &Name, element: Option<&Element>) -> Result<(), StatusCode> {
+    fn try_add(&mut self, name: &Name, element: Option<&Element>) -> Result<(), StatusCode> {
         let text = element.map(Element::text);
-        if element.is_some_and(|it| it.inner().len() > VALUE_BYTES_MAX) {
+        if element.is_some_and(|element| element.inner().len() > VALUE_BYTES_MAX) {
             return Err(StatusCode::INSUFFICIENT_STORAGE);
         }
+
         let mut set = |member: &str, value: Value| {
             self.patch.insert(member.to_owned(), value);
         };
         match (name.space.as_str(), name.local.as_str()) {
             (DAV, "displayname") => set("title", json!(text)),
             (CALDAV, "calendar-description") => set("description", json!(text)),
-            (APPLE, "calendar-color") => set("color", json!(text.map(|it| it.trim().to_owned()))),
+            (APPLE, "calendar-color") => set("color", json!(text.as_deref().map(str::trim))),
             (APPLE, "calendar-order") => {
                 let order: Option<i64> = match text {
                     None => None,
@@ -143,7 +188,7 @@ impl Changes {
                 set(ORDER, json!(order));
             }
             (CALDAV, "calendar-timezone") => {
-                // One that can't be understood would silently be UTC.
+                // An unreadable time zone would silently become UTC.
                 if text.as_ref().is_some_and(|text| zone_in(text).is_none()) {
                     return Err(StatusCode::FORBIDDEN);
                 }
@@ -151,24 +196,19 @@ impl Changes {
             }
             (CALDAV, "schedule-calendar-transp") => {
                 let is_transparent =
-                    element.is_some_and(|it| it.child(CALDAV, "transparent").is_some());
+                    element.is_some_and(|element| element.child(CALDAV, "transparent").is_some());
                 set(TRANSPARENCY, json!(is_transparent.then_some("transparent")));
             }
             (CALDAV, "supported-calendar-component-set") => {
-                let comps = element.into_iter().flat_map(Element::elements);
-                let comps = comps.filter(|it| it.is(CALDAV, "comp"));
-                let names: Vec<&str> = comps.filter_map(|it| it.attribute("name")).collect();
-                let kept: Vec<&str> = Kind::ALL
-                    .into_iter()
-                    .map(Kind::component)
-                    .filter(|kind| names.contains(kind))
-                    .collect();
-                if element.is_some() && kept.is_empty() {
+                let kinds = element.map(known_components).unwrap_or_default();
+                if element.is_some() && kinds.is_empty() {
                     return Err(StatusCode::FORBIDDEN);
                 }
-                set(COMPONENTS, json!((kept.len() < Kind::ALL.len()).then_some(kept)));
+                // A calendar without the member accepts every kind.
+                let allows_all = kinds.len() == Kind::ALL.len();
+                set(COMPONENTS, if allows_all { Value::Null } else { json!(kinds) });
             }
-            // What follows from other things can't be said.
+            // These properties are computed, and cannot be set.
             (DAV | CALDAV, _) | (CALENDARSERVER, "getctag") => return Err(StatusCode::FORBIDDEN),
             _ => {
                 let value = element.map(Element::inner);
@@ -179,169 +219,194 @@ impl Changes {
     }
 
     /// The patch of the calendar's Group.
-    fn patch(mut self) -> Object {
+    fn into_patch(mut self) -> Object {
         if !self.dead.is_empty() {
             self.patch.insert(DEAD.into(), json!(self.dead));
         }
         self.patch
     }
+
+    /// The response when the changes are not applied. The accepted ones fail because of the refused ones.
+    fn into_failure(self, target: &Target) -> Response {
+        let mut statuses = Vec::new();
+        for (status, name) in self.refused {
+            statuses.push((status, without_values(vec![name])));
+        }
+        statuses.push((StatusCode::FAILED_DEPENDENCY, without_values(self.accepted)));
+        multistatus(target, &statuses)
+    }
+}
+
+/// The components in a `supported-calendar-component-set` that Fasti supports, such as `VEVENT`.
+fn known_components(set: &Element) -> Vec<&'static str> {
+    let names: Vec<&str> =
+        set.children(CALDAV, "comp").filter_map(|comp| comp.attribute("name")).collect();
+    Kind::ALL.into_iter().map(Kind::component).filter(|kind| names.contains(kind)).collect()
+}
+
+fn multistatus(target: &Target, statuses: &[(StatusCode, Vec<Found>)]) -> Response {
+    let mut answer = Multistatus::new(false);
+    answer.statuses(target, statuses);
+    answer.finish()
 }
 
 pub(crate) async fn proppatch(
-    asked: &Asked,
+    context: &Context,
     target: &Target,
     body: Option<Element>,
 ) -> Result<Response, Refusal> {
-    let Some(body) = body.filter(|it| it.is(DAV, "propertyupdate")) else {
+    let Some(body) = body.filter(|body| body.is(DAV, "propertyupdate")) else {
         return Err(Refusal::malformed("PROPPATCH requires a propertyupdate element"));
     };
-    let mut changes = Changes::default();
-    for part in body.elements() {
-        let is_set = part.is(DAV, "set");
-        if !is_set && !part.is(DAV, "remove") {
-            continue;
-        }
-        for element in part.child(DAV, "prop").into_iter().flat_map(Element::elements) {
-            let is_made_once = element.is(CALDAV, "supported-calendar-component-set");
-            match target {
-                Target::Calendar(_) if !is_made_once => {
-                    changes.take(&element.name, is_set.then_some(element));
-                }
-                _ => changes.refused.push((StatusCode::FORBIDDEN, element.name.clone())),
+    let mut changes = read_property_update(&body, target);
+
+    if let Target::Calendar(id) = target {
+        let stored = count_dead_properties(context, id.clone()).await?;
+        if stored + changes.dead.len() > DEAD_MAX {
+            for name in std::mem::take(&mut changes.accepted) {
+                changes.refused.push((StatusCode::INSUFFICIENT_STORAGE, name));
             }
         }
     }
-    if let Target::Calendar(id) = target {
-        let id = id.clone();
-        let about = asked.read(move |view| Ok(view.reader.calendar(&id)?)).await?;
-        let dead = about.as_ref().and_then(|it| it.get(DEAD)).and_then(Value::as_object);
-        let known = dead.map_or(0, |it| it.len());
-        if known + changes.dead.len() > DEAD_MAX {
-            let dead = std::mem::take(&mut changes.done);
-            changes
-                .refused
-                .extend(dead.into_iter().map(|it| (StatusCode::INSUFFICIENT_STORAGE, it)));
-        }
+    if !changes.refused.is_empty() {
+        return Ok(changes.into_failure(target));
     }
-    let mut statuses: Vec<(StatusCode, Vec<Found>)> = Vec::new();
-    let plain = |names: &[Name]| names.iter().map(|it| (it.clone(), String::new())).collect();
-    if changes.refused.is_empty() {
-        statuses.push((StatusCode::OK, plain(&changes.done)));
-        if let Target::Calendar(id) = target
-            && !changes.done.is_empty()
-        {
-            let edit = EditCalendar { calendar: id.clone(), patch: Some(changes.patch()) };
-            asked.handle.ask(edit).await?;
-        }
-    } else {
-        // All or nothing.
-        for (status, name) in &changes.refused {
-            statuses.push((*status, plain(std::slice::from_ref(name))));
-        }
-        statuses.push((StatusCode::FAILED_DEPENDENCY, plain(&changes.done)));
+
+    let accepted = without_values(std::mem::take(&mut changes.accepted));
+    if let Target::Calendar(id) = target
+        && !accepted.is_empty()
+    {
+        let edit = EditCalendar { calendar: id.clone(), patch: Some(changes.into_patch()) };
+        context.handle.ask(edit).await?;
     }
-    let mut answer = Multistatus::new(false);
-    answer.statuses(target, &statuses);
-    Ok(answer.finish())
+    Ok(multistatus(target, &[(StatusCode::OK, accepted)]))
 }
 
+/// Reads the `set` and `remove` instructions of a PROPPATCH. Only calendars have writable properties.
+fn read_property_update(body: &Element, target: &Target) -> Changes {
+    let mut changes = Changes::default();
+    for instruction in body.elements() {
+        let is_set = instruction.is(DAV, "set");
+        if !is_set && !instruction.is(DAV, "remove") {
+            continue;
+        }
+        let Some(prop) = instruction.child(DAV, "prop") else { continue };
+
+        for element in prop.elements() {
+            let is_fixed_at_creation = element.is(CALDAV, "supported-calendar-component-set");
+            if matches!(target, Target::Calendar(_)) && !is_fixed_at_creation {
+                changes.add(&element.name, is_set.then_some(element));
+            } else {
+                changes.refused.push((StatusCode::FORBIDDEN, element.name.clone()));
+            }
+        }
+    }
+    changes
+}
+
+async fn count_dead_properties(context: &Context, calendar: String) -> Result<usize, Refusal> {
+    let group = context.read(move |view| Ok(view.reader.calendar(&calendar)?)).await?;
+    let dead = group.as_ref().and_then(|group| group.get(DEAD)).and_then(Value::as_object);
+    Ok(dead.map_or(0, |properties| properties.len()))
+}
+
+/// Handles MKCALENDAR, and MKCOL with a calendar's resource type.
 pub(crate) async fn make_calendar(
-    asked: &Asked,
+    context: &Context,
     target: &Target,
     body: Option<Element>,
     is_mkcol: bool,
 ) -> Result<Response, Refusal> {
-    let refuse = |status, name, detail: &str| {
-        Err(Refusal::Answer(Box::new(error(status, name, "", detail))))
-    };
-    let Target::Calendar(id) = target else {
-        let detail = "calendars must be created under /dav/calendars/";
-        // RFC 4918, section 9.3: there is nothing that it could be in.
-        if let Target::Object(id, _) = target
-            && !asked.has(&Target::Calendar(id.clone())).await?
-        {
-            return refuse(StatusCode::CONFLICT, "c:calendar-collection-location-ok", detail);
-        }
-        return refuse(StatusCode::FORBIDDEN, "c:calendar-collection-location-ok", detail);
-    };
-    if !is_name(id) {
-        let detail = "a calendar's name in its URL must be at most 259 bytes long";
-        return refuse(StatusCode::FORBIDDEN, "c:calendar-collection-location-ok", detail);
-    }
-    if asked.has(target).await? {
-        let detail = "a calendar already exists at this URL";
-        return match is_mkcol {
-            true => refuse(StatusCode::METHOD_NOT_ALLOWED, "d:resource-must-be-null", detail),
-            false => refuse(StatusCode::FORBIDDEN, "d:resource-must-be-null", detail),
-        };
-    }
-    let expected = if is_mkcol { (DAV, "mkcol") } else { (CALDAV, "mkcalendar") };
-    if body.as_ref().is_some_and(|it| !it.is(expected.0, expected.1)) {
+    let id = check_new_url(context, target, is_mkcol).await?;
+
+    let (space, root) = if is_mkcol { (DAV, "mkcol") } else { (CALDAV, "mkcalendar") };
+    if body.as_ref().is_some_and(|body| !body.is(space, root)) {
         let detail = "invalid request body for creating a calendar";
-        return Err(Refusal::Answer(Box::new(
-            (StatusCode::UNSUPPORTED_MEDIA_TYPE, detail).into_response(),
-        )));
+        let response = (StatusCode::UNSUPPORTED_MEDIA_TYPE, detail).into_response();
+        return Err(Refusal::Dav(Box::new(response)));
     }
-    let sets = body.iter().flat_map(Element::elements).filter(|it| it.is(DAV, "set"));
-    let props: Vec<&Element> =
-        sets.filter_map(|it| it.child(DAV, "prop")).flat_map(Element::elements).collect();
-    let kind = props.iter().find(|it| it.is(DAV, "resourcetype"));
-    if is_mkcol && kind.is_none_or(|it| it.child(CALDAV, "calendar").is_none()) {
+
+    let sets = body.iter().flat_map(|body| body.children(DAV, "set"));
+    let properties: Vec<&Element> =
+        sets.filter_map(|set| set.child(DAV, "prop")).flat_map(Element::elements).collect();
+    let resource_type = properties.iter().find(|property| property.is(DAV, "resourcetype"));
+    let is_calendar = resource_type.is_some_and(|kind| kind.child(CALDAV, "calendar").is_some());
+    if is_mkcol && !is_calendar {
         let detail =
             "only calendars can be created; send MKCALENDAR, or a resourcetype with calendar";
-        return refuse(StatusCode::FORBIDDEN, "d:valid-resourcetype", detail);
+        return Err(Refusal::forbidden("d:valid-resourcetype", detail));
     }
+
     let mut changes = Changes::default();
-    for element in props.into_iter().filter(|it| !it.is(DAV, "resourcetype")) {
-        changes.take(&element.name, Some(element));
+    for element in properties.into_iter().filter(|property| !property.is(DAV, "resourcetype")) {
+        changes.add(&element.name, Some(element));
     }
     if !changes.refused.is_empty() || changes.dead.len() > DEAD_MAX {
-        let mut statuses: Vec<(StatusCode, Vec<Found>)> = Vec::new();
-        for (status, name) in changes.refused {
-            statuses.push((status, vec![(name, String::new())]));
-        }
-        let rest = changes.done.into_iter().map(|it| (it, String::new())).collect();
-        statuses.push((StatusCode::FAILED_DEPENDENCY, rest));
-        let mut answer = Multistatus::new(false);
-        answer.statuses(target, &statuses);
-        return Ok(answer.finish());
+        return Ok(changes.into_failure(target));
     }
-    let edit = EditCalendar { calendar: id.clone(), patch: Some(changes.patch()) };
-    asked.handle.ask(edit).await?;
+
+    let edit = EditCalendar { calendar: id.to_owned(), patch: Some(changes.into_patch()) };
+    context.handle.ask(edit).await?;
     Ok(StatusCode::CREATED.into_response())
+}
+
+/// Checks that a calendar can be created at `target`, and returns its ID.
+async fn check_new_url<'a>(
+    context: &Context,
+    target: &'a Target,
+    is_mkcol: bool,
+) -> Result<&'a str, Refusal> {
+    const LOCATION_OK: &str = "c:calendar-collection-location-ok";
+
+    let Target::Calendar(id) = target else {
+        let detail = "calendars must be created under /dav/calendars/";
+        // A missing parent collection is a conflict (RFC 4918, section 9.3).
+        if let Target::Object(parent, _) = target
+            && !context.has(&Target::Calendar(parent.clone())).await?
+        {
+            return Err(Refusal::precondition(StatusCode::CONFLICT, LOCATION_OK, detail));
+        }
+        return Err(Refusal::forbidden(LOCATION_OK, detail));
+    };
+
+    if !is_name(id) {
+        let detail = "a calendar's name in its URL must be at most 259 bytes long";
+        return Err(Refusal::forbidden(LOCATION_OK, detail));
+    }
+    if context.has(target).await? {
+        let status = if is_mkcol { StatusCode::METHOD_NOT_ALLOWED } else { StatusCode::FORBIDDEN };
+        let detail = "a calendar already exists at this URL";
+        return Err(Refusal::precondition(status, "d:resource-must-be-null", detail));
+    }
+    Ok(id)
 }
 
 /// Deletes a calendar. Its events would disappear at every office, so a nonempty one is only hidden from a user, unless they
 /// created it and all its events. The node's token also removes the events, except for published policies.
 pub(crate) async fn remove_calendar(
     app: &AppState,
-    asked: &Asked,
+    context: &Context,
     caller: &Caller,
     id: &str,
 ) -> Result<Response, Refusal> {
-    let refuse = |detail: &str| {
-        let answer = error(StatusCode::FORBIDDEN, "d:need-privileges", "", detail);
-        Err(Refusal::Answer(Box::new(answer)))
-    };
-    let page = async |after: String| {
-        let id = id.to_owned();
-        asked
-            .read(move |view| {
-                Ok(Reader::office(view.reader.disk()).items(&id, &after, PAGE)?.items)
-            })
-            .await
-    };
-    let mut events = page(String::new()).await?;
-    let stays = id == DEFAULT_CALENDAR || id == POLICIES && !events.is_empty();
-    // Operators have phones too: it takes the token, which no app has.
+    let refuse = |detail: &str| Err(Refusal::forbidden("d:need-privileges", detail));
+
+    let mut events = events_after(context, id, String::new()).await?;
+    let has_policies = id == POLICIES && !events.is_empty();
+    let is_permanent = id == DEFAULT_CALENDAR || has_policies;
+
     let calendar = id.to_owned();
-    let is_own = asked.read(move |view| Ok(view.reader.owns_calendar(&calendar)?)).await?;
-    let is_shared = stays || !events.is_empty() && !is_own;
-    if (is_shared || asked.role < UserRole::Editor) && !caller.name.is_empty() {
-        hide(app, caller, id, true).await?;
+    let is_own = context.read(move |view| Ok(view.reader.owns_calendar(&calendar)?)).await?;
+    let is_shared = !events.is_empty() && !is_own;
+    let user_may_delete = !is_permanent && !is_shared && context.role >= UserRole::Editor;
+    // The operator role is not enough, because operators use calendar apps too. No app has the node's token.
+    let has_node_token = caller.name.is_empty();
+    if !user_may_delete && !has_node_token {
+        set_hidden(app, caller, id, true).await?;
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
-    if stays {
+
+    if is_permanent {
         return refuse("this calendar cannot be deleted");
     }
     // The core refuses too, but only after the events are gone.
@@ -349,26 +414,42 @@ pub(crate) async fn remove_calendar(
         Err(CommandError::NotAllowed(_)) => return refuse("this calendar is under a legal hold"),
         result => result?,
     }
-    while let Some(last) = events.last().map(|it| it.name.clone()) {
-        for uid in events.into_iter().map(|it| it.uid) {
-            match asked.handle.ask(Discard { uid, condition: Condition::Always }).await {
+
+    while let Some(last_name) = events.last().map(|event| event.name.clone()) {
+        for ItemHead { uid, .. } in events {
+            match context.handle.ask(Discard { uid, condition: Condition::Always }).await {
                 Ok(_) | Err(CommandError::UnknownEvent(_)) => {}
                 Err(error) => return Err(error.into()),
             }
         }
-        events = page(last).await?;
+        events = events_after(context, id, last_name).await?;
     }
-    asked.handle.ask(EditCalendar { calendar: id.to_owned(), patch: None }).await?;
+    context.handle.ask(EditCalendar { calendar: id.to_owned(), patch: None }).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Somebody wants to see a calendar no more, or again.
-pub(crate) async fn hide(
+/// The page of a calendar's events whose names follow `after`, as the office sees them rather than the caller.
+async fn events_after(
+    context: &Context,
+    calendar: &str,
+    after: String,
+) -> Result<Vec<ItemHead>, Refusal> {
+    let calendar = calendar.to_owned();
+    context
+        .read(move |view| {
+            Ok(Reader::office(view.reader.disk()).items(&calendar, &after, PAGE)?.items)
+        })
+        .await
+}
+
+/// Hides a calendar from the caller's apps, or shows it again.
+pub(crate) async fn set_hidden(
     app: &AppState,
     caller: &Caller,
     id: &str,
-    hides: bool,
+    is_hidden: bool,
 ) -> Result<(), Refusal> {
-    let (name, id) = (caller.name.clone(), id.to_owned());
-    Ok(app.people.change(move |people| people.hide(&name, &id, hides)).await?)
+    let name = caller.name.clone();
+    let id = id.to_owned();
+    Ok(app.people.change(move |people| people.hide(&name, &id, is_hidden)).await?)
 }

@@ -1,4 +1,7 @@
 //! `calendar-data` (RFC 4791, section 9.6): an event's whole, expanded or partial iCalendar text.
+//!
+//! A recurring event has one main component, and an *override* for each changed occurrence. An override names its
+//! occurrence in `RECURRENCE-ID`.
 
 use std::collections::BTreeMap;
 
@@ -11,58 +14,66 @@ use super::event::Event;
 use super::filter::{BadFilter, TimeRange, recurrence_id, time_range};
 use super::xml::{CALDAV, Element};
 
-/// Most occurrences of one event in an answer.
+/// The most occurrences of one event in a response.
 pub(crate) const INSTANCES_MAX: usize = 5000;
 
 /// The most memory that the expansion of one event may take, as [`footprint`] estimates it.
 const EXPANSION_BYTES_MAX: usize = 24 << 20;
 
-/// How an event is wanted.
+/// The deepest `comp` element that is read. No calendar is nested more deeply.
+const PART_DEPTH_MAX: usize = 4;
+
+/// The form in which a report's `calendar-data` element requests events.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct DataRequest {
+    /// Write each occurrence in this range as a separate component.
     expand: Option<TimeRange>,
+    /// Omit the overrides outside this range.
     limit: Option<TimeRange>,
+    /// Keep only these components and properties.
     part: Option<Part>,
 }
 
-/// Which parts of a component are wanted.
+/// The requested parts of a component: a `comp` element.
 #[derive(Clone, Debug, Default)]
 struct Part {
     name: String,
-    /// None for all of them.
+    /// The properties to keep, each with whether to omit its value. `None` keeps all.
     props: Option<BTreeMap<String, bool>>,
-    /// None for all of them.
+    /// The subcomponents to keep. `None` keeps all.
     comps: Option<Vec<Part>>,
 }
 
-/// More occurrences than an answer may have.
+/// An expansion exceeds [`INSTANCES_MAX`] or [`EXPANSION_BYTES_MAX`].
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TooMany;
 
-impl Wanted {
+impl DataRequest {
     pub(crate) fn read(element: &Element) -> Result<Self, BadFilter> {
-        let is_told = |name, known: &str| {
-            element.attribute(name).is_none_or(|it| it.eq_ignore_ascii_case(known))
+        let is_absent_or = |attribute, supported: &str| {
+            element.attribute(attribute).is_none_or(|value| value.eq_ignore_ascii_case(supported))
         };
-        if !is_told("content-type", "text/calendar") || !is_told("version", "2.0") {
+        if !is_absent_or("content-type", "text/calendar") || !is_absent_or("version", "2.0") {
             return Err(BadFilter::UnsupportedData);
         }
+
         let range = |name| element.child(CALDAV, name).map(time_range).transpose();
         Ok(Self {
             expand: range("expand")?,
             limit: range("limit-recurrence-set")?,
-            part: element.child(CALDAV, "comp").map(|it| Part::of(it, 0)),
+            part: element.child(CALDAV, "comp").map(|comp| Part::read(comp, 0)),
         })
     }
 
-    /// The event as it is wanted.
-    pub(crate) fn of(&self, event: &Event, zone: &Zone) -> Result<String, TooMany> {
+    /// Writes the event in the requested form. `zone` applies to times without a time zone.
+    pub(crate) fn render(&self, event: &Event, zone: &Zone) -> Result<String, TooMany> {
         if self.expand.is_none() && self.limit.is_none() && self.part.is_none() {
             return Ok(event.text().to_owned());
         }
         let Some(mut calendar) = components_of(event.text().as_bytes()).into_iter().next() else {
             return Ok(event.text().to_owned());
         };
+
         let series = event.series();
         if let (Some(range), Some(series)) = (&self.expand, series) {
             calendar = expanded(&calendar, series, range, zone, self.part.as_ref())?;
@@ -70,8 +81,9 @@ impl Wanted {
             limit(&mut calendar, series, range, zone);
         }
         if let Some(part) = &self.part {
-            part.take(&mut calendar);
+            part.apply(&mut calendar);
         }
+
         let mut text = String::new();
         calendar.write(&mut text);
         Ok(text)
@@ -79,45 +91,95 @@ impl Wanted {
 }
 
 impl Part {
-    fn of(element: &Element, depth: usize) -> Self {
-        let name = |it: &Element| it.attribute("name").unwrap_or_default().to_ascii_uppercase();
-        let all = |name| element.child(CALDAV, name).is_some();
-        let inside = |name: &'static str| element.elements().filter(move |it| it.is(CALDAV, name));
-        let props = inside("prop").map(|it| (name(it), it.attribute("novalue") == Some("yes")));
-        // No calendar is deeper than this.
-        let comps = inside("comp").filter(|_| depth < 4).map(|it| Self::of(it, depth + 1));
+    fn read(element: &Element, depth: usize) -> Self {
+        let mut props = BTreeMap::new();
+        for prop in element.children(CALDAV, "prop") {
+            props.insert(name_of(prop), prop.attribute("novalue") == Some("yes"));
+        }
+
+        let mut comps = Vec::new();
+        if depth < PART_DEPTH_MAX {
+            comps.extend(element.children(CALDAV, "comp").map(|comp| Self::read(comp, depth + 1)));
+        }
+
         Self {
-            name: name(element),
-            props: (!all("allprop")).then(|| props.collect()),
-            comps: (!all("allcomp")).then(|| comps.collect()),
+            name: name_of(element),
+            props: if element.child(CALDAV, "allprop").is_some() { None } else { Some(props) },
+            comps: if element.child(CALDAV, "allcomp").is_some() { None } else { Some(comps) },
         }
     }
 
-    fn take(&self, component: &mut Component) {
+    /// Removes everything from the component that was not requested.
+    fn apply(&self, component: &mut Component) {
         if let Some(props) = &self.props {
-            component.lines.retain_mut(|line| match props.get(&line.name) {
-                Some(true) => {
+            component.lines.retain_mut(|line| {
+                let Some(&omits_value) = props.get(&line.name) else { return false };
+                if omits_value {
                     *line = Line::new(&line.name, &[], "");
-                    true
                 }
-                Some(false) => true,
-                None => false,
+                true
             });
         }
+
         if let Some(comps) = &self.comps {
             component.components.retain_mut(|inner| {
-                let part = comps.iter().find(|it| it.name == inner.name);
-                part.inspect(|part| part.take(inner)).is_some()
+                let Some(part) = comps.iter().find(|part| part.name == inner.name) else {
+                    return false;
+                };
+                part.apply(inner);
+                true
             });
         }
     }
 }
 
-/// Lines that say when, which are written anew.
-const WHEN: [&str; 9] =
+fn name_of(element: &Element) -> String {
+    element.attribute("name").unwrap_or_default().to_ascii_uppercase()
+}
+
+/// The lines that an expansion replaces with the times of one occurrence.
+const TIME_LINES: [&str; 9] =
     ["DTSTART", "DTEND", "DUE", "DURATION", "RRULE", "RDATE", "EXDATE", "EXRULE", "RECURRENCE-ID"];
 
-/// Each occurrence in a range as an event of its own (RFC 4791, section 9.6.5).
+/// The components of a series, from which its occurrences take their content.
+struct Templates<'a> {
+    main: Option<&'a Component>,
+    /// By recurrence ID.
+    overrides: BTreeMap<DateTime, &'a Component>,
+    /// The overrides with `RANGE=THISANDFUTURE`, which also apply to later occurrences.
+    onward: BTreeMap<DateTime, &'a Component>,
+}
+
+impl<'a> Templates<'a> {
+    fn of(calendar: &'a Component, event_zone: Option<&Zone>) -> Self {
+        let components = calendar.components.iter().filter(|inner| inner.name != "VTIMEZONE");
+        let main = components.clone().find(|component| component.line("RECURRENCE-ID").is_none());
+
+        let mut overrides = BTreeMap::new();
+        for component in components {
+            if let Some(id) = recurrence_id(component, event_zone) {
+                overrides.insert(id, component);
+            }
+        }
+
+        let mut onward = BTreeMap::new();
+        for (&id, &component) in &overrides {
+            let range = component.line("RECURRENCE-ID").and_then(|line| line.param("RANGE"));
+            if range.is_some_and(|range| range.eq_ignore_ascii_case("THISANDFUTURE")) {
+                onward.insert(id, component);
+            }
+        }
+        Self { main, overrides, onward }
+    }
+
+    /// The occurrence's own override, or else the latest one that applies onward, or else the main component.
+    fn for_occurrence(&self, id: DateTime) -> Option<&'a Component> {
+        let latest_onward = || self.onward.range(..=id).next_back().map(|(_, component)| component);
+        self.overrides.get(&id).or_else(latest_onward).copied().or(self.main)
+    }
+}
+
+/// A calendar with one component for each occurrence in a range (RFC 4791, section 9.6.5).
 fn expanded(
     calendar: &Component,
     series: &Series,
@@ -129,62 +191,52 @@ fn expanded(
     if found.is_partial {
         return Err(TooMany);
     }
-    let own_zone = found.occurrences.first().map(|it| it.zone.clone());
-    let of_series = || calendar.components.iter().filter(|it| it.name != "VTIMEZONE");
-    let main = of_series().find(|it| it.line("RECURRENCE-ID").is_none());
-    let overrides: BTreeMap<DateTime, &Component> =
-        of_series().filter_map(|it| Some((recurrence_id(it, own_zone.as_ref())?, it))).collect();
-    // What holds for all that come after as well, unless they have their own.
-    let is_onward = |it: &Component| {
-        let line = it.line("RECURRENCE-ID");
-        line.is_some_and(|it| {
-            it.param("RANGE").is_some_and(|it| it.eq_ignore_ascii_case("THISANDFUTURE"))
-        })
-    };
-    let onwards: BTreeMap<DateTime, &Component> =
-        overrides.iter().filter(|it| is_onward(it.1)).map(|(id, it)| (*id, *it)).collect();
-    let mut out = Component::new(&calendar.name);
-    out.lines.clone_from(&calendar.lines);
+    let event_zone = found.occurrences.first().map(|occurrence| &occurrence.zone);
+    let templates = Templates::of(calendar, event_zone);
+
+    let mut expansion = Component::new(&calendar.name);
+    expansion.lines.clone_from(&calendar.lines);
     let mut bytes = 0;
     for occurrence in &found.occurrences {
-        let id = occurrence.recurrence_id;
-        let onward = || onwards.range(..=id).next_back().map(|it| *it.1);
-        let Some(base) = overrides.get(&id).copied().or_else(onward).or(main) else {
-            continue;
-        };
-        // Only the requested properties count against the limit.
-        let mut one = Component::new(&calendar.name);
-        one.components.push(instance(base, occurrence, series.is_recurring()));
+        let Some(base) = templates.for_occurrence(occurrence.recurrence_id) else { continue };
+
+        // Only the requested properties count against the limit. `part` describes a calendar, so it needs a wrapper.
+        let mut wrapper = Component::new(&calendar.name);
+        wrapper.components.push(instance(base, occurrence, series.is_recurring()));
         if let Some(part) = part {
-            part.take(&mut one);
+            part.apply(&mut wrapper);
         }
-        one.components.iter_mut().for_each(|instance| instance.lines.shrink_to_fit());
-        bytes += footprint(&one);
+        wrapper.components.iter_mut().for_each(|instance| instance.lines.shrink_to_fit());
+
+        bytes += footprint(&wrapper);
         if bytes > EXPANSION_BYTES_MAX {
             return Err(TooMany);
         }
-        out.components.append(&mut one.components);
+        expansion.components.append(&mut wrapper.components);
     }
-    Ok(out)
+    Ok(expansion)
+}
+
+/// Estimates the memory of a component, in bytes.
+fn footprint(component: &Component) -> usize {
+    let lines: usize = component.lines.iter().map(line_footprint).sum();
+    let subcomponents: usize = component.components.iter().map(footprint).sum();
+    size_of::<Component>() + lines + subcomponents
 }
 
 /// A line is held both as text and parsed, and each parameter is a few more allocations.
-fn footprint(component: &Component) -> usize {
-    let line = |line: &Line| {
-        let head = line.text.strip_suffix(&line.value).unwrap_or(&line.text);
-        size_of::<Line>() * head.split([';', ',']).count() + 2 * line.text.len()
-    };
-    let inner = component.components.iter().map(footprint);
-    size_of::<Component>() + component.lines.iter().map(line).chain(inner).sum::<usize>()
+fn line_footprint(line: &Line) -> usize {
+    let name_and_params = line.text.strip_suffix(&line.value).unwrap_or(&line.text);
+    size_of::<Line>() * name_and_params.split([';', ',']).count() + 2 * line.text.len()
 }
 
+/// Copies `base` with the times of one occurrence. Times with a zone are written in UTC.
 fn instance(base: &Component, occurrence: &Occurrence, is_recurring: bool) -> Component {
-    let is_day = base
-        .line("DTSTART")
-        .or(base.line("DUE"))
-        .is_some_and(|line| line.param("VALUE").is_some_and(|it| it.eq_ignore_ascii_case("DATE")));
+    let first_time = base.line("DTSTART").or(base.line("DUE"));
+    let value_type = first_time.and_then(|line| line.param("VALUE"));
+    let is_day = value_type.is_some_and(|value| value.eq_ignore_ascii_case("DATE"));
     let is_floating = occurrence.anchor == Anchor::Floating;
-    let when = |name: &str, local: DateTime, at: Timestamp| match (is_day, is_floating) {
+    let time_line = |name: &str, local: DateTime, at: Timestamp| match (is_day, is_floating) {
         (true, _) => Line::new(name, &[("VALUE", "DATE")], &local.strftime("%Y%m%d").to_string()),
         (false, true) => Line::new(name, &[], &local.strftime("%Y%m%dT%H%M%S").to_string()),
         (false, false) => {
@@ -192,36 +244,41 @@ fn instance(base: &Component, occurrence: &Occurrence, is_recurring: bool) -> Co
             Line::new(name, &[], &utc.strftime("%Y%m%dT%H%M%SZ").to_string())
         }
     };
+
     let mut lines = Vec::new();
     let is_task = base.name == "VTODO";
     if !is_task || base.line("DTSTART").is_some() {
-        lines.push(when("DTSTART", occurrence.start, occurrence.starts_at));
+        lines.push(time_line("DTSTART", occurrence.start, occurrence.starts_at));
     }
     let has_end = ["DTEND", "DUE", "DURATION"].iter().any(|name| base.line(name).is_some());
     if has_end {
         let name = if is_task { "DUE" } else { "DTEND" };
-        lines.push(when(name, occurrence.end, occurrence.ends_at));
+        lines.push(time_line(name, occurrence.end, occurrence.ends_at));
     }
     if is_recurring {
         let id = occurrence.recurrence_id;
         let at = occurrence.zone.to_timestamp(id).unwrap_or(occurrence.starts_at);
-        lines.push(when("RECURRENCE-ID", id, at));
+        lines.push(time_line("RECURRENCE-ID", id, at));
     }
-    lines.extend(base.lines.iter().filter(|it| !WHEN.contains(&it.name.as_str())).cloned());
+    lines.extend(
+        base.lines.iter().filter(|line| !TIME_LINES.contains(&line.name.as_str())).cloned(),
+    );
+
     let mut instance = Component::new(&base.name);
     instance.lines = lines;
     instance.components.clone_from(&base.components);
     instance
 }
 
-/// Leaves overrides out that have nothing to do with a range (RFC 4791, section 9.6.6).
+/// Removes the overrides that move an occurrence neither into, within nor out of a range (RFC 4791, section 9.6.6).
 fn limit(calendar: &mut Component, series: &Series, range: &TimeRange, zone: &Zone) {
     let found = series.occurrences(range.clone(), zone, INSTANCES_MAX);
-    let own_zone = found.occurrences.first().map_or_else(|| zone.clone(), |it| it.zone.clone());
-    calendar.components.retain(|it| {
-        let Some(id) = recurrence_id(it, Some(&own_zone)) else { return true };
-        let is_there = found.occurrences.iter().any(|it| it.recurrence_id == id);
-        let was_there = own_zone.to_timestamp(id).is_some_and(|at| range.contains(&at));
-        is_there || was_there || found.is_partial
+    let event_zone = found.occurrences.first().map_or(zone, |occurrence| &occurrence.zone);
+
+    calendar.components.retain(|component| {
+        let Some(id) = recurrence_id(component, Some(event_zone)) else { return true };
+        let is_in_range = found.occurrences.iter().any(|occurrence| occurrence.recurrence_id == id);
+        let was_in_range = event_zone.to_timestamp(id).is_some_and(|at| range.contains(&at));
+        is_in_range || was_in_range || found.is_partial
     });
 }

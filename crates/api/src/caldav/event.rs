@@ -14,13 +14,15 @@ use super::rsvp;
 use crate::listing;
 
 pub(crate) struct Event {
-    /// Its uid here.
+    /// Its UID in Fasti.
     pub(crate) uid: String,
+    /// Its calendar, and its name in the URL.
     pub(crate) place: Place,
     /// Without quotes.
     pub(crate) etag: String,
-    /// JSCalendar, without what says where it is.
+    /// JSCalendar, without the members that store its place.
     pub(crate) object: Arc<Object>,
+    /// The responses of invited rooms and other resources.
     rsvps: Vec<Rsvp>,
     text: OnceCell<String>,
     series: OnceCell<Option<Series>>,
@@ -28,8 +30,8 @@ pub(crate) struct Event {
 
 impl From<Item> for Event {
     fn from(Item { uid, place, etag, event, rsvps }: Item) -> Self {
-        let (text, series) = (OnceCell::new(), OnceCell::new());
-        Self { uid, place, etag, object: Arc::new(event), rsvps, text, series }
+        let object = Arc::new(event);
+        Self { uid, place, etag, object, rsvps, text: OnceCell::new(), series: OnceCell::new() }
     }
 }
 
@@ -42,37 +44,36 @@ impl Event {
         Target::Object(self.place.calendar.clone(), self.place.name.clone())
     }
 
-    /// In iCalendar.
+    /// The event in iCalendar.
     pub(crate) fn text(&self) -> &str {
         self.text.get_or_init(|| rsvp::written(&self.object, &self.rsvps))
     }
 
-    /// The schedule tag of an event that has an organizer, in quotes: it changes with all but people's answers (RFC 6638, 3.2.10).
+    /// The quoted schedule tag, if the event has an organizer. Unlike the ETag, it ignores attendees' responses (RFC 6638,
+    /// section 3.2.10).
     pub(crate) fn schedule_tag(&self) -> Option<String> {
         scheduling::schedule_tag(&self.object)
     }
 
-    /// A message about it.
+    /// An inbox message about this event, with its own name, ETag and iCalendar text.
     pub(crate) fn as_message(&self, name: String, etag: String, text: String) -> Self {
-        let place = Place { name, ..self.place.clone() };
-        let (uid, object) = (self.uid.clone(), Arc::clone(&self.object));
         Self {
-            uid,
-            place,
+            uid: self.uid.clone(),
+            place: Place { name, ..self.place.clone() },
             etag,
-            object,
+            object: Arc::clone(&self.object),
             rsvps: Vec::new(),
             text: text.into(),
             series: OnceCell::new(),
         }
     }
 
-    /// When it takes place; none if it has no time.
+    /// Its occurrences. `None` if it has no time.
     pub(crate) fn series(&self) -> Option<&Series> {
         self.series.get_or_init(|| Series::new(Arc::clone(&self.object)).ok()).as_ref()
     }
 
-    /// A member that is a text.
+    /// A JSCalendar member whose value is a string, such as `title`.
     pub(crate) fn member(&self, name: &str) -> Option<&str> {
         listing::text(&self.object, name)
     }

@@ -1,4 +1,8 @@
 //! Parses and evaluates the filter of a `calendar-query` (RFC 4791, sections 9.7 to 9.9).
+//!
+//! A filter mirrors the iCalendar tree: a [`CompFilter`] matches a component, a [`PropFilter`] one of its lines, and a
+//! [`ParamFilter`] a line's parameter. All conditions of a filter must hold. In a recurring event, an *override* is a
+//! component with a `RECURRENCE-ID`, which replaces one occurrence.
 
 use std::ops::Range;
 
@@ -13,30 +17,34 @@ use super::xml::{CALDAV, Element};
 
 /// How deep component filters may be nested.
 const DEPTH_MAX: usize = 8;
-/// Occurrences of a task that are looked at: more than can lie at the edges of a range only.
+/// The occurrences of a task that are examined. If there are more, some must lie inside the range, not only at its edges.
 const EDGES_MAX: usize = 16;
-/// Occurrences of one event that are looked at for their alarms.
+/// The occurrences of one event whose alarms are examined.
 const ALARMED_MAX: usize = 1000;
-/// Most that a query asks of events: each is looked for in each.
+/// The most elements in a filter, because each is evaluated for each event.
 const FILTERS_MAX: usize = 100;
-/// How far from its occurrence an alarm is looked for.
+/// The longest distance between an alarm and its occurrence that a query finds.
 const ALARM_REACH: SignedDuration = SignedDuration::from_hours(24 * 60);
 
-/// A range of time; unbounded where it was not said.
+/// The bounds of an open range. They leave room for arithmetic within the limits of [`Timestamp`].
+const DISTANT_PAST: Timestamp = Timestamp::constant(-62_000_000_000, 0);
+const DISTANT_FUTURE: Timestamp = Timestamp::constant(253_000_000_000, 0);
+
+/// A range of time. An omitted start or end is [`DISTANT_PAST`] or [`DISTANT_FUTURE`].
 pub(crate) type TimeRange = Range<Timestamp>;
 
 /// Why a filter is refused.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum BadFilter {
-    /// It can't be read: for people.
+    /// It cannot be parsed. Holds the error message.
     Malformed(String),
     /// RFC 4791, section 7.5.1.
     UnsupportedCollation(String),
-    /// Events in another form than iCalendar 2.0.
+    /// It requests another format than iCalendar 2.0.
     UnsupportedData,
 }
 
-/// What is asked of a component.
+/// The conditions on a component: a `comp-filter`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct CompFilter {
     pub(crate) name: String,
@@ -79,7 +87,7 @@ enum Collation {
 
 pub(crate) const COLLATIONS: [&str; 3] = ["i;ascii-casemap", "i;octet", "i;unicode-casemap"];
 
-/// Which occurrence a component is of, by the start that the rules give it.
+/// An override's `RECURRENCE-ID`: the original local start of its occurrence. A UTC value is converted to `zone`.
 pub(crate) fn recurrence_id(component: &Component, zone: Option<&Zone>) -> Option<DateTime> {
     let value = component.line("RECURRENCE-ID")?.value.trim();
     let parse = |text: &str| DateTime::strptime("%Y%m%dT%H%M%S", text).ok();
@@ -93,25 +101,27 @@ pub(crate) fn recurrence_id(component: &Component, zone: Option<&Zone>) -> Optio
 }
 
 impl CompFilter {
-    /// From `filter`: what is asked of VCALENDAR.
+    /// Parses a `filter` element, and returns its conditions on the VCALENDAR.
     pub(crate) fn read(filter: &Element) -> Result<Self, BadFilter> {
         let malformed = |text: &str| BadFilter::Malformed(text.to_owned());
-        if count(filter) > FILTERS_MAX {
+        if count_descendants(filter) > FILTERS_MAX {
             return Err(malformed("a filter can have at most 100 conditions"));
         }
-        let mut inside = filter.elements().filter(|it| it.is(CALDAV, "comp-filter"));
-        let whole = inside.next().ok_or_else(|| malformed("filter has no comp-filter"))?;
-        let whole = Self::of(whole, 0)?;
-        // RFC 4791, section 9.9: it has no meaning there.
-        if whole.time.is_some() {
+
+        let mut roots = filter.children(CALDAV, "comp-filter");
+        let root = roots.next().ok_or_else(|| malformed("filter has no comp-filter"))?;
+        let root = Self::of(root, 0)?;
+
+        // RFC 4791, section 9.9, defines no time range for a VCALENDAR.
+        if root.time.is_some() {
             return Err(malformed(
                 "time-range must be inside the comp-filter of a VEVENT, VTODO, VJOURNAL or VALARM",
             ));
         }
-        if whole.name != "VCALENDAR" || inside.next().is_some() {
+        if root.name != "VCALENDAR" || roots.next().is_some() {
             return Err(malformed("filter must begin with one comp-filter for VCALENDAR"));
         }
-        Ok(whole)
+        Ok(root)
     }
 
     fn of(element: &Element, depth: usize) -> Result<Self, BadFilter> {
@@ -119,124 +129,143 @@ impl CompFilter {
             return Err(BadFilter::Malformed("comp-filters are nested too deeply".into()));
         }
         let mut filter = Self { name: name_of(element)?, ..Self::default() };
-        for it in element.elements().filter(|it| it.name.space == CALDAV) {
-            match it.name.local.as_str() {
+        for child in element.elements().filter(|child| child.name.space == CALDAV) {
+            match child.name.local.as_str() {
                 "is-not-defined" => filter.is_not_defined = true,
-                "time-range" => filter.time = Some(time_range(it)?),
-                "prop-filter" => filter.props.push(PropFilter::of(it)?),
-                "comp-filter" => filter.comps.push(Self::of(it, depth + 1)?),
+                "time-range" => filter.time = Some(time_range(child)?),
+                "prop-filter" => filter.props.push(PropFilter::of(child)?),
+                "comp-filter" => filter.comps.push(Self::of(child, depth + 1)?),
                 _ => {}
             }
         }
         Ok(filter)
     }
 
-    /// Whether it asks for a kind of component, and of this for nothing but a time.
+    /// Whether this root filter tests only an event's kind and time, as in "VEVENTs in March". That needs no iCalendar text.
     fn is_plain(&self) -> bool {
+        let has_own_condition =
+            !self.props.is_empty() || self.time.is_some() || self.is_not_defined;
+        !has_own_condition && self.comps.iter().all(Self::tests_only_kind_and_time)
+    }
+
+    fn tests_only_kind_and_time(&self) -> bool {
         self.props.is_empty()
-            && self.time.is_none()
+            && self.comps.is_empty()
             && !self.is_not_defined
-            && self
-                .comps
-                .iter()
-                .all(|it| it.props.is_empty() && it.comps.is_empty() && !it.is_not_defined)
-            && self.comps.iter().all(|it| Kind::of_component(&it.name).is_some())
+            && Kind::of_component(&self.name).is_some()
     }
 
-    /// Whether an event fits, as far as a list of the calendar tells; none if the event has to be looked at.
-    pub(crate) fn fits_listed(&self, kind: Kind) -> Option<bool> {
-        let is_told = self.is_plain() && self.comps.iter().all(|it| it.time.is_none());
-        is_told.then(|| self.comps.iter().all(|it| it.name == kind.component()))
+    /// Whether an event of this kind matches. `None` if that depends on more than its kind.
+    pub(crate) fn matches_kind(&self, kind: Kind) -> Option<bool> {
+        if !self.is_plain() || self.comps.iter().any(|comp| comp.time.is_some()) {
+            return None;
+        }
+        Some(self.comps.iter().all(|comp| comp.name == kind.component()))
     }
 
-    /// Whether an event fits.
-    pub(crate) fn fits(&self, event: &Event, zone: &Zone) -> bool {
-        let is_plain = self.is_plain();
-        // Which kind it is says enough.
-        let calendar = if is_plain { None } else { components_of(event.text().as_bytes()).pop() };
-        let look = Look { event, zone, calendar: calendar.as_ref(), owner: None };
+    /// Whether an event matches. `zone` applies to times without a time zone.
+    pub(crate) fn matches(&self, event: &Event, zone: &Zone) -> bool {
+        let calendar =
+            if self.is_plain() { None } else { components_of(event.text().as_bytes()).pop() };
+        let scope = Scope { event, zone, calendar: calendar.as_ref(), parent: None };
         match &calendar {
-            Some(calendar) => self.holds(&[calendar], &look),
-            None => self.comps.iter().all(|it| {
-                it.name == event.kind().component()
-                    && it.time.as_ref().is_none_or(|at| look.is_in(at))
+            Some(calendar) => self.holds(&[calendar], &scope),
+            None => self.comps.iter().all(|comp| {
+                comp.name == event.kind().component()
+                    && comp.time.as_ref().is_none_or(|range| scope.occurs_in(range))
             }),
         }
     }
 
-    /// Whether one of these components, which have its name, is as it says.
-    fn holds(&self, candidates: &[&Component], look: &Look<'_>) -> bool {
+    /// Whether the filter holds for `candidates`, which are the components with its name.
+    fn holds(&self, candidates: &[&Component], scope: &Scope<'_>) -> bool {
         if self.is_not_defined {
             return candidates.is_empty();
         }
         if candidates.is_empty() {
             return false;
         }
-        // That of events and tasks is of the series that all of their components are together.
+
+        // The time range of an event or task applies to the whole series, not to each of its components.
         let in_time = match (&self.time, &*self.name) {
             (None, _) | (Some(_), "VCALENDAR") => true,
-            (Some(range), "VEVENT" | "VTODO" | "VJOURNAL") => look.is_in(range),
-            (Some(range), "VALARM") => look.is_alarmed(candidates, range),
+            (Some(range), "VEVENT" | "VTODO" | "VJOURNAL") => scope.occurs_in(range),
+            (Some(range), "VALARM") => scope.has_alarm_in(candidates, range),
             (Some(_), _) => false,
         };
-        let fits = |it: &&Component| {
-            let inner = Look { owner: Some(it), ..*look };
-            self.props.iter().all(|filter| filter.holds(it, look))
-                && self.comps.iter().all(|filter| {
-                    let inside = it.components.iter().filter(|it| it.name == filter.name);
-                    filter.holds(&inside.collect::<Vec<_>>(), &inner)
-                })
-        };
-        in_time && candidates.iter().any(fits)
+        in_time && candidates.iter().any(|component| self.holds_inside(component, scope))
+    }
+
+    /// Whether the nested filters hold for the lines and subcomponents of one component.
+    fn holds_inside(&self, component: &Component, scope: &Scope<'_>) -> bool {
+        if !self.props.iter().all(|filter| filter.holds(component, scope)) {
+            return false;
+        }
+
+        let inner_scope = Scope { parent: Some(component), ..*scope };
+        self.comps.iter().all(|filter| {
+            let candidates: Vec<&Component> =
+                component.components.iter().filter(|inner| inner.name == filter.name).collect();
+            filter.holds(&candidates, &inner_scope)
+        })
     }
 }
 
-/// How many elements there are in one.
-fn count(element: &Element) -> usize {
-    element.elements().map(|it| 1 + count(it)).sum()
+fn count_descendants(element: &Element) -> usize {
+    element.elements().map(|child| 1 + count_descendants(child)).sum()
 }
 
-/// Whose components are looked at.
+/// The event that is being tested, and the position in its tree of components.
 #[derive(Clone, Copy)]
-struct Look<'a> {
+struct Scope<'a> {
     event: &'a Event,
     zone: &'a Zone,
+    /// The event's parsed VCALENDAR. `None` for a plain filter.
     calendar: Option<&'a Component>,
-    /// The component that those which are looked at are in.
-    owner: Option<&'a Component>,
+    /// The component that contains those being tested.
+    parent: Option<&'a Component>,
 }
 
-/// A range that tasks are found in by an index which, as for events, leaves its end out: a task may be in a range that
-/// ends when it is due (RFC 4791, section 9.9).
+/// Widens a range by a second at each end, to find tasks. A lookup of occurrences excludes the range's end, but a task that
+/// is due at 17:00 matches a range that ends at 17:00 (RFC 4791, section 9.9).
 pub(crate) fn with_edges(range: &TimeRange) -> TimeRange {
-    let by = SignedDuration::from_secs(1);
-    let (start, end) = (range.start.checked_sub(by), range.end.checked_add(by));
-    start.unwrap_or(range.start)..end.unwrap_or(range.end)
+    let second = SignedDuration::from_secs(1);
+    let start = range.start.checked_sub(second).unwrap_or(range.start);
+    let end = range.end.checked_add(second).unwrap_or(range.end);
+    start..end
 }
 
 /// The table of RFC 4791, section 9.9, for tasks with a start or a due time.
-fn is_task_in(event: &Event, at: &Occurrence, range: &TimeRange) -> bool {
-    let (start, end) = (range.start, range.end);
-    let (from, to) = (at.starts_at, at.ends_at);
+fn is_task_in(event: &Event, occurrence: &Occurrence, range: &TimeRange) -> bool {
+    let start = occurrence.starts_at;
+    let due = occurrence.ends_at;
     let schedule = Schedule::of(&event.object);
+
     match (schedule.has_start(), schedule.has_due()) {
-        // In JSCalendar it is due then, too.
-        (true, true) if start == to && from < to => {
+        // A task that ends as the range starts matches if it has a DURATION, but not if it has a DUE. JSCalendar has a due
+        // time in both cases, so the iCalendar text decides.
+        (true, true) if range.start == due && start < due => {
             let calendars = components_of(event.text().as_bytes());
-            calendars.iter().flat_map(|it| &it.components).any(|it| it.line("DURATION").is_some())
+            let mut components = calendars.iter().flat_map(|calendar| &calendar.components);
+            components.any(|component| component.line("DURATION").is_some())
         }
-        (true, true) => (start < to || start <= from) && (end > from || end >= to),
-        (true, false) => start <= from && end > from,
-        (false, _) => start < to && end >= to,
+        (true, true) => {
+            let range_starts_in_time = range.start < due || range.start <= start;
+            let range_lasts_long_enough = range.end > start || range.end >= due;
+            range_starts_in_time && range_lasts_long_enough
+        }
+        (true, false) => range.start <= start && range.end > start,
+        (false, _) => range.start < due && range.end >= due,
     }
 }
 
-impl Look<'_> {
-    fn is_in(&self, range: &TimeRange) -> bool {
+impl Scope<'_> {
+    /// Whether the event has an occurrence in the range. An incomplete search counts as a match.
+    fn occurs_in(&self, range: &TimeRange) -> bool {
         match self.event.series() {
             Some(series) if self.event.kind() == Kind::Task => {
                 let found = series.occurrences(with_edges(range), self.zone, EDGES_MAX);
-                let is_in = |it: &Occurrence| is_task_in(self.event, it, range);
+                let is_in = |occurrence: &Occurrence| is_task_in(self.event, occurrence, range);
                 found.is_partial || found.occurrences.iter().any(is_in)
             }
             Some(series) => {
@@ -247,68 +276,81 @@ impl Look<'_> {
         }
     }
 
-    /// The zone that a line names.
+    /// The zone in a line's `TZID`. The event's own definition takes precedence over the IANA database.
     fn zone_of(&self, line: &Line) -> Option<Zone> {
         let name = line.param("TZID")?;
-        let mut inside = self.calendar?.components.iter();
-        let is_it = |it: &&Component| {
-            it.name == "VTIMEZONE" && it.line("TZID").is_some_and(|line| line.value == name)
-        };
-        inside.find(is_it).and_then(ical::zone).or_else(|| Zone::iana(name))
+        let definition = self.calendar?.components.iter().find(|component| {
+            component.name == "VTIMEZONE"
+                && component.line("TZID").is_some_and(|line| line.value == name)
+        });
+        definition.and_then(ical::zone).or_else(|| Zone::iana(name))
     }
 
-    fn is_alarmed(&self, alarms: &[&Component], range: &TimeRange) -> bool {
-        let near = |at: Timestamp, by: SignedDuration| at.checked_add(by).unwrap_or(at);
-        let around = near(range.start, -ALARM_REACH)..near(range.end, ALARM_REACH);
-        let found = self.event.series().map(|it| it.occurrences(around, self.zone, ALARMED_MAX));
-        let mut found = found.map(|it| it.occurrences).unwrap_or_default();
-        found.retain(|it| self.is_owners(it));
-        alarms.iter().any(|alarm| {
-            let Some(trigger) = alarm.line("TRIGGER") else { return false };
-            let rings = |first: Timestamp| rings_in(alarm, first, range);
-            if let Some(at) = moment(&trigger.value, self.zone) {
-                return rings(at);
-            }
-            let Some(after) = duration(&trigger.value) else { return false };
-            let related = trigger.param("RELATED");
-            let from_end = related.is_some_and(|it| it.eq_ignore_ascii_case("END"));
-            found.iter().any(|it| {
-                let base = if from_end { it.ends_at } else { it.starts_at };
-                base.checked_add(after).is_ok_and(rings)
-            })
+    fn has_alarm_in(&self, alarms: &[&Component], range: &TimeRange) -> bool {
+        let shifted = |at: Timestamp, by: SignedDuration| at.checked_add(by).unwrap_or(at);
+        let reach = shifted(range.start, -ALARM_REACH)..shifted(range.end, ALARM_REACH);
+
+        let mut occurrences = match self.event.series() {
+            Some(series) => series.occurrences(reach, self.zone, ALARMED_MAX).occurrences,
+            None => Vec::new(),
+        };
+        occurrences.retain(|occurrence| self.belongs_to_parent(occurrence));
+        alarms.iter().any(|alarm| self.is_triggered_in(alarm, &occurrences, range))
+    }
+
+    /// A trigger is either an absolute time, or an offset from the start or end of each occurrence.
+    fn is_triggered_in(
+        &self,
+        alarm: &Component,
+        occurrences: &[Occurrence],
+        range: &TimeRange,
+    ) -> bool {
+        let Some(trigger) = alarm.line("TRIGGER") else { return false };
+        if let Some(at) = moment(&trigger.value, self.zone) {
+            return rings_in(alarm, at, range);
+        }
+
+        let Some(offset) = duration(&trigger.value) else { return false };
+        let from_end = trigger.param("RELATED").is_some_and(|to| to.eq_ignore_ascii_case("END"));
+        occurrences.iter().any(|occurrence| {
+            let base = if from_end { occurrence.ends_at } else { occurrence.starts_at };
+            base.checked_add(offset).is_ok_and(|first| rings_in(alarm, first, range))
         })
     }
 
-    /// Whether an occurrence is of the component that is looked into: that of the series has nothing to say of those that
-    /// have their own.
-    fn is_owners(&self, occurrence: &Occurrence) -> bool {
-        let is_of = |it: &Component| {
-            recurrence_id(it, Some(&occurrence.zone)) == Some(occurrence.recurrence_id)
+    /// Whether the parent component describes an occurrence. An override describes its own, and the main component those
+    /// without an override.
+    fn belongs_to_parent(&self, occurrence: &Occurrence) -> bool {
+        let overrides_it = |component: &Component| {
+            recurrence_id(component, Some(&occurrence.zone)) == Some(occurrence.recurrence_id)
         };
-        match self.owner {
-            Some(owner) if owner.line("RECURRENCE-ID").is_some() => is_of(owner),
-            _ => !self.calendar.iter().flat_map(|it| &it.components).any(is_of),
+        match self.parent {
+            Some(parent) if parent.line("RECURRENCE-ID").is_some() => overrides_it(parent),
+            _ => !self.calendar.iter().flat_map(|calendar| &calendar.components).any(overrides_it),
         }
     }
 }
 
-/// Whether an alarm that rings first then does so in a range: at once, or as often again as it says.
+/// Whether an alarm rings in a range, either at `first` or at one of its repetitions.
 fn rings_in(alarm: &Component, first: Timestamp, range: &TimeRange) -> bool {
-    let count = alarm.line("REPEAT").and_then(|it| it.value.trim().parse::<i64>().ok());
-    let pause = alarm.line("DURATION").and_then(|it| duration(&it.value)).unwrap_or_default();
-    let missing = range.start.duration_since(first);
-    if missing <= SignedDuration::ZERO || pause <= SignedDuration::ZERO {
+    let repeat = alarm.line("REPEAT").and_then(|line| line.value.trim().parse::<i64>().ok());
+    let pause = alarm.line("DURATION").and_then(|line| duration(&line.value)).unwrap_or_default();
+    let until_range = range.start.duration_since(first);
+    if until_range <= SignedDuration::ZERO || pause <= SignedDuration::ZERO {
         return range.contains(&first);
     }
-    // The first time that isn't too early.
-    let times = (missing.as_nanos() + pause.as_nanos() - 1) / pause.as_nanos();
-    let by = i64::try_from(times).ok().filter(|times| *times <= count.unwrap_or(0));
-    let at =
-        by.and_then(|times| first.checked_add(pause.checked_mul(i32::try_from(times).ok()?)?).ok());
-    at.is_some_and(|at| range.contains(&at))
+
+    // Round up, to find the first repetition that is not before the range.
+    let repetition = (until_range.as_nanos() + pause.as_nanos() - 1) / pause.as_nanos();
+    let Ok(repetition) = i32::try_from(repetition) else { return false };
+    if i64::from(repetition) > repeat.unwrap_or(0) {
+        return false;
+    }
+    let Some(delay) = pause.checked_mul(repetition) else { return false };
+    first.checked_add(delay).is_ok_and(|at| range.contains(&at))
 }
 
-/// RFC 5545, 3.3.6: its days and weeks are of hours, as far as anybody can tell.
+/// Parses a DURATION (RFC 5545, section 3.3.6). A day counts as 24 hours.
 fn duration(value: &str) -> Option<SignedDuration> {
     let span = value.trim().parse::<Span>().ok()?;
     span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()
@@ -317,16 +359,19 @@ fn duration(value: &str) -> Option<SignedDuration> {
 /// RFC 4791, section 9.9, for tasks without a start and without a due time.
 fn is_undated_in(event: &Event, range: &TimeRange) -> bool {
     let calendars = components_of(event.text().as_bytes());
-    let task = calendars.iter().flat_map(|it| &it.components).find(|it| it.name == "VTODO");
-    let moment = |name: &str| utc(task?.line(name)?.value.trim());
-    let completed = moment("COMPLETED");
-    // Where nobody said when it was made, this node says when it came: that is not what is asked.
-    let came = event.member("created").and_then(|it| it.parse::<Timestamp>().ok());
-    let created =
-        moment("CREATED").filter(|at| came.map(|it| it.as_second()) != Some(at.as_second()));
+    let mut components = calendars.iter().flat_map(|calendar| &calendar.components);
+    let task = components.find(|component| component.name == "VTODO");
+    let time_of = |name: &str| utc(task?.line(name)?.value.trim());
+    let completed = time_of("COMPLETED");
+
+    // If the client sent no creation time, CREATED is the time at which this node received the task. That does not count.
+    let received = event.member("created").and_then(|text| text.parse::<Timestamp>().ok());
+    let received_second = received.map(Timestamp::as_second);
+    let created = time_of("CREATED").filter(|at| Some(at.as_second()) != received_second);
+
     let (first, last) = match (completed, created) {
-        (Some(a), Some(b)) => (a.min(b), a.max(b)),
-        (Some(at), None) => (at, at),
+        (Some(completed), Some(created)) => (completed.min(created), completed.max(created)),
+        (Some(completed), None) => (completed, completed),
         (None, Some(created)) => return range.end > created,
         (None, None) => return true,
     };
@@ -336,7 +381,7 @@ fn is_undated_in(event: &Event, range: &TimeRange) -> bool {
 impl PropFilter {
     fn of(element: &Element) -> Result<Self, BadFilter> {
         let child = |name| element.child(CALDAV, name);
-        let params = element.elements().filter(|it| it.is(CALDAV, "param-filter"));
+        let params = element.children(CALDAV, "param-filter");
         Ok(Self {
             name: name_of(element)?,
             is_not_defined: child("is-not-defined").is_some(),
@@ -346,20 +391,20 @@ impl PropFilter {
         })
     }
 
-    fn holds(&self, component: &Component, look: &Look<'_>) -> bool {
+    fn holds(&self, component: &Component, scope: &Scope<'_>) -> bool {
         let mut lines = component.lines_of(&self.name).peekable();
         if self.is_not_defined {
             return lines.peek().is_none();
         }
         lines.any(|line| {
             let in_time = self.time.as_ref().is_none_or(|range| {
-                let zone = look.zone_of(line);
-                let zone = zone.as_ref().unwrap_or(look.zone);
+                let zone = scope.zone_of(line);
+                let zone = zone.as_ref().unwrap_or(scope.zone);
                 moment(&line.value, zone).is_some_and(|at| range.contains(&at))
             });
             in_time
-                && self.text.as_ref().is_none_or(|it| it.holds(&unescaped(&line.value)))
-                && self.params.iter().all(|it| it.holds(line))
+                && self.text.as_ref().is_none_or(|text| text.holds(&unescaped(&line.value)))
+                && self.params.iter().all(|param| param.holds(line))
         })
     }
 }
@@ -410,12 +455,12 @@ impl TextMatch {
 }
 
 fn name_of(element: &Element) -> Result<String, BadFilter> {
-    let name = element.attribute("name").filter(|it| !it.is_empty());
+    let name = element.attribute("name").filter(|name| !name.is_empty());
     name.map(str::to_ascii_uppercase)
         .ok_or_else(|| BadFilter::Malformed(format!("{} has no name", element.name.local)))
 }
 
-/// `time-range`, and what has its form: UTC, with a start, an end or both.
+/// Parses `time-range`, or another element with `start` and `end` attributes in UTC. One of them may be omitted.
 pub(crate) fn time_range(element: &Element) -> Result<TimeRange, BadFilter> {
     let malformed = || {
         BadFilter::Malformed(format!(
@@ -427,12 +472,10 @@ pub(crate) fn time_range(element: &Element) -> Result<TimeRange, BadFilter> {
         None => Ok(default),
         Some(text) => utc(text).ok_or_else(malformed),
     };
-    let has_one = element.attribute("start").or(element.attribute("end")).is_some();
-    // Far enough, and room is left for what is reckoned with it.
-    let (first, last) =
-        (Timestamp::constant(-62_000_000_000, 0), Timestamp::constant(253_000_000_000, 0));
-    let range = moment("start", first)?..moment("end", last)?;
-    if has_one && range.start < range.end { Ok(range) } else { Err(malformed()) }
+
+    let has_bound = element.attribute("start").or(element.attribute("end")).is_some();
+    let range = moment("start", DISTANT_PAST)?..moment("end", DISTANT_FUTURE)?;
+    if has_bound && range.start < range.end { Ok(range) } else { Err(malformed()) }
 }
 
 fn utc(text: &str) -> Option<Timestamp> {
@@ -440,7 +483,7 @@ fn utc(text: &str) -> Option<Timestamp> {
     Zone::utc().to_timestamp(local)
 }
 
-/// A DATE-TIME or a DATE as a moment.
+/// Parses a DATE-TIME or a DATE. `zone` applies unless the value is in UTC.
 fn moment(value: &str, zone: &Zone) -> Option<Timestamp> {
     let value = value.trim();
     if let Some(at) = utc(value) {
@@ -451,9 +494,10 @@ fn moment(value: &str, zone: &Zone) -> Option<Timestamp> {
     zone.to_timestamp(local.ok()?)
 }
 
-/// A TEXT as people read it (RFC 5545, 3.3.11).
+/// Removes the escapes from a TEXT value (RFC 5545, section 3.3.11).
 fn unescaped(value: &str) -> String {
-    let (mut text, mut chars) = (String::new(), value.chars());
+    let mut text = String::new();
+    let mut chars = value.chars();
     while let Some(c) = chars.next() {
         match c {
             '\\' => match chars.next() {

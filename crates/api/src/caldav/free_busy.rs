@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::busy::Busy;
 use super::outbox::{ATTENDEES_MAX, of_people};
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use crate::guard::auth::Caller;
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
@@ -76,17 +76,19 @@ pub(crate) async fn free_busy(
     if addresses.len() > ATTENDEES_MAX {
         return Err(Problem::malformed(format!("give at most {ATTENDEES_MAX} addresses")));
     }
-    let asked = Asked::new(&app, &caller, &HeaderMap::new());
+
+    let context = Context::new(&app, &caller, &HeaderMap::new());
     let users = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
     let found =
-        asked.read(move |view| of_people(view, &addresses, &users, &range, except.as_deref()));
+        context.read(move |view| of_people(view, &addresses, &users, &range, except.as_deref()));
     let found = found.await.map_err(|refusal| match refusal {
         Refusal::Problem(problem) => problem,
-        Refusal::Answer(_) => {
+        Refusal::Dav(_) => {
             let detail = "this range has too many events; ask for a shorter one";
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
         }
     })?;
+
     let people =
         found.into_iter().map(|(address, busy)| PersonBusy { address, busy: periods(busy) });
     Ok(Json(FreeBusy { people: people.collect() }))
@@ -101,11 +103,11 @@ fn parse_time(name: &str, text: &str) -> Result<Timestamp, Problem> {
 }
 
 fn periods(mut busy: Vec<Busy>) -> Vec<BusyPeriod> {
-    busy.sort_by_key(|(_, start, _)| *start);
-    let period = |(tentative, start, end): Busy| BusyPeriod {
+    busy.sort_by_key(|period| period.start);
+    let period = |Busy { is_tentative, start, end }| BusyPeriod {
         start: start.to_string(),
         end: end.to_string(),
-        tentative,
+        tentative: is_tentative,
     };
     busy.into_iter().map(period).collect()
 }

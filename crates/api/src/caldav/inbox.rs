@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::event::Event;
 
-/// What an answer repeats of the event (RFC 5546, section 3.2.3).
+/// The lines of an event that a reply repeats (RFC 5546, section 3.2.3).
 const REPEATED: [&str; 9] = [
     "UID",
     "RECURRENCE-ID",
@@ -25,106 +25,127 @@ const REPEATED: [&str; 9] = [
     "SUMMARY",
     "ORGANIZER",
 ];
-/// What makes another message of one, besides its attendee.
-const NEWS: [&str; 6] = ["UID", "RECURRENCE-ID", "DTSTART", "DTEND", "DURATION", "RRULE"];
+/// The lines that go into a message's ID. If one changes, as when a meeting moves, a deleted message returns as a new one.
+const IDENTIFYING: [&str; 6] = ["UID", "RECURRENCE-ID", "DTSTART", "DTEND", "DURATION", "RRULE"];
 
 /// An iTIP message (RFC 5546).
 pub(crate) struct Message {
-    /// The same for as long as it says nothing new.
+    /// A hash of the message's essential content. See [`message_id`].
     pub(crate) id: String,
     /// The event that it is about, with the message's name, entity tag and text.
     pub(crate) event: Event,
 }
 
-/// All messages to some addresses, deleted or not.
+/// All messages to the addresses in `to`, including those that their user has deleted.
 pub(crate) fn all(reader: Reader<'_>, to: &[String]) -> Result<Vec<Message>, DiskError> {
     let mut all = Vec::new();
     let addresses: Vec<&str> = to.iter().map(String::as_str).collect();
     let uids = reader.near_naming(&(Timestamp::now()..Timestamp::MAX), &addresses)?.concat();
     let mut seen = BTreeSet::new();
     for uid in uids.iter().filter(|uid| seen.insert(*uid)) {
-        all.extend(about(reader, to, uid, None)?);
+        all.extend(messages_about(reader, to, uid, None)?);
     }
     Ok(all)
 }
 
-/// One of them, by its name: that says which event it is about.
+/// Finds a message by its name, which is `ID-UID.ics` with the event's UID in hex.
 pub(crate) fn named(
     reader: Reader<'_>,
     to: &[String],
     name: &str,
 ) -> Result<Option<Message>, DiskError> {
-    let Some((id, uid)) = name.strip_suffix(".ics").and_then(|it| it.split_once('-')) else {
+    let Some((id, uid)) = name.strip_suffix(".ics").and_then(|stem| stem.split_once('-')) else {
         return Ok(None);
     };
     let uid = hex::decode(uid).unwrap_or_default();
-    Ok(about(reader, to, &String::from_utf8_lossy(&uid), Some(id))?.pop())
+    Ok(messages_about(reader, to, &String::from_utf8_lossy(&uid), Some(id))?.pop())
 }
 
-fn about(
+/// The messages about one event, or only the one with `only_id`.
+fn messages_about(
     reader: Reader<'_>,
     to: &[String],
     uid: &str,
-    only: Option<&str>,
+    only_id: Option<&str>,
 ) -> Result<Vec<Message>, DiskError> {
     let Some(event) = reader.item_of(uid)?.map(Event::from) else { return Ok(Vec::new()) };
-    let last = event.series().and_then(|it| it.last_second());
-    if last.is_some_and(|it| it < Timestamp::now().as_second())
-        || Status::of(&event.object) == Status::Canceled
-    {
+    let last_second = event.series().and_then(|series| series.last_second());
+    let has_ended = last_second.is_some_and(|second| second < Timestamp::now().as_second());
+    if has_ended || Status::of(&event.object) == Status::Canceled {
         return Ok(Vec::new());
     }
     let Some(calendar) = components_of(event.text().as_bytes()).pop() else {
         return Ok(Vec::new());
     };
-    let (mut messages, mut is_invited) = (Vec::new(), false);
+
+    let mut messages = Vec::new();
+    let mut has_invitation = false;
     for component in &calendar.components {
         let Some(organizer) = organizer(component) else { continue };
-        for line in component.lines_of("ATTENDEE").filter(|it| is_left_to_server(it)) {
+        for line in component.lines_of("ATTENDEE").filter(|line| is_left_to_server(line)) {
             let attendee = address::in_uri(&line.value);
-            let answer =
-                line.param("PARTSTAT").filter(|it| !it.eq_ignore_ascii_case("NEEDS-ACTION"));
+            let answer = line
+                .param("PARTSTAT")
+                .filter(|status| !status.eq_ignore_ascii_case("NEEDS-ACTION"));
             match (to.contains(&organizer), to.contains(&attendee), answer) {
+                // Another attendee has replied to the user's invitation.
                 (true, false, Some(_)) => {}
-                (false, true, None) if !is_invited => is_invited = true,
+                // The user has not replied yet. One invitation carries the whole event, with all its overrides.
+                (false, true, None) if !has_invitation => has_invitation = true,
                 _ => continue,
             }
-            let news = NEWS.iter().filter_map(|it| component.line(it)).map(|it| &*it.value);
-            let news: Vec<&str> =
-                news.chain([&*attendee]).chain(answer).chain(line.param(COMMENT)).collect();
-            let id = hash(&news.join("\n"));
-            if only.is_none_or(|it| it == id) {
-                let text = if answer.is_some() {
-                    reply(&calendar, component, line)
-                } else {
-                    request(calendar.clone())
-                };
-                let name = format!("{id}-{}.ics", hex::encode(uid));
-                messages.push(Message { id, event: event.as_message(name, hash(&text), text) });
+
+            let id = message_id(component, &attendee, answer, line.param(COMMENT));
+            if only_id.is_some_and(|only_id| only_id != id) {
+                continue;
             }
+            let text = match answer {
+                Some(_) => reply(&calendar, component, line),
+                None => request(calendar.clone()),
+            };
+            let name = format!("{id}-{}.ics", hex::encode(uid));
+            messages.push(Message { id, event: event.as_message(name, hash(&text), text) });
         }
     }
     Ok(messages)
 }
 
+fn message_id(
+    component: &Component,
+    attendee: &str,
+    answer: Option<&str>,
+    comment: Option<&str>,
+) -> String {
+    let lines = IDENTIFYING.iter().filter_map(|name| component.line(name));
+    let mut parts: Vec<&str> = lines.map(|line| &*line.value).collect();
+    parts.push(attendee);
+    parts.extend(answer);
+    parts.extend(comment);
+    hash(&parts.join("\n"))
+}
+
+/// An invitation: the whole event, without the attendees' delivery status.
 fn request(mut calendar: Component) -> String {
     calendar.put("METHOD", "REQUEST");
-    calendar.components.iter_mut().flat_map(attendees).for_each(|it| it.set(STATUS, ""));
+    calendar.components.iter_mut().flat_map(attendees).for_each(|line| line.set(STATUS, ""));
     calendar.text()
 }
 
+/// One attendee's reply to one component of an event.
 fn reply(calendar: &Component, to: &Component, attendee: &Line) -> String {
     let mut answer = Component::new(&to.name);
     answer.lines =
-        REPEATED.iter().filter_map(|it| to.line(it)).chain([attendee]).cloned().collect();
-    attendees(&mut answer).for_each(|it| it.set(STATUS, ""));
-    if let Some(why) = attendee.param(COMMENT) {
-        answer.put("COMMENT", &why.replace('\\', "\\\\").replace(',', "\\,").replace(';', "\\;"));
+        REPEATED.iter().filter_map(|name| to.line(name)).chain([attendee]).cloned().collect();
+    attendees(&mut answer).for_each(|line| line.set(STATUS, ""));
+    if let Some(comment) = attendee.param(COMMENT) {
+        let escaped = comment.replace('\\', "\\\\").replace(',', "\\,").replace(';', "\\;");
+        answer.put("COMMENT", &escaped);
     }
+
     let mut message = Component::new("VCALENDAR");
     message.lines.clone_from(&calendar.lines);
     message.put("METHOD", "REPLY");
-    let zones = calendar.components.iter().filter(|it| it.name == "VTIMEZONE");
+    let zones = calendar.components.iter().filter(|component| component.name == "VTIMEZONE");
     message.components = zones.cloned().chain([answer]).collect();
     message.text()
 }

@@ -1,4 +1,5 @@
-//! Multi-Status responses (RFC 4918, section 13).
+//! Writes Multi-Status responses, which have a status for each resource or property (RFC 4918, section 13), and WebDAV's
+//! XML error responses (section 16).
 
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
@@ -10,11 +11,11 @@ use super::xml::{Name, Xml};
 /// A multistatus that is being written.
 pub(crate) struct Multistatus {
     xml: Xml,
-    /// Properties that are not there are not named (RFC 8144, section 2.1).
+    /// Whether to omit missing properties, instead of listing them as 404 (RFC 8144, section 2.1).
     is_minimal: bool,
 }
 
-/// A property and what is in it, which is XML.
+/// A property's name, and its value as XML.
 pub(crate) type Found = (Name, String);
 
 impl Multistatus {
@@ -22,20 +23,21 @@ impl Multistatus {
         Self { xml: Xml::document("d:multistatus"), is_minimal }
     }
 
-    /// Responses to be put into another one.
+    /// A fragment without a root element, to embed in another response.
     pub(crate) fn part() -> Self {
         Self { xml: Xml::fragment(), is_minimal: false }
     }
 
-    /// What was asked of a resource.
+    /// Adds a resource with the requested properties that it has, and those that it lacks.
     pub(crate) fn properties(&mut self, target: &Target, found: &[Found], missing: &[Name]) {
         self.xml.open("d:response");
         self.xml.leaf("d:href", &target.href());
-        let is_told = !missing.is_empty() && !self.is_minimal;
-        if !found.is_empty() || !is_told {
+        let lists_missing = !missing.is_empty() && !self.is_minimal;
+        // A response needs at least one `propstat`, even if that is empty.
+        if !found.is_empty() || !lists_missing {
             self.propstat(StatusCode::OK, found);
         }
-        if is_told {
+        if lists_missing {
             let missing: Vec<Found> =
                 missing.iter().map(|name| (name.clone(), String::new())).collect();
             self.propstat(StatusCode::NOT_FOUND, &missing);
@@ -43,11 +45,11 @@ impl Multistatus {
         self.xml.close("d:response");
     }
 
-    /// The same, by status.
+    /// Adds a resource with its properties grouped by status.
     pub(crate) fn statuses(&mut self, target: &Target, all: &[(StatusCode, Vec<Found>)]) {
         self.xml.open("d:response");
         self.xml.leaf("d:href", &target.href());
-        for (status, properties) in all.iter().filter(|it| !it.1.is_empty()) {
+        for (status, properties) in all.iter().filter(|(_, properties)| !properties.is_empty()) {
             self.propstat(*status, properties);
         }
         self.xml.close("d:response");
@@ -64,7 +66,7 @@ impl Multistatus {
         self.xml.close("d:propstat");
     }
 
-    /// What became of a resource as a whole; an error is one of WebDAV's own.
+    /// Adds one status for a whole resource. `error` names a failed WebDAV condition.
     pub(crate) fn status(&mut self, href: &str, status: StatusCode, error: Option<&str>) {
         self.xml.open("d:response");
         self.xml.leaf("d:href", href);
@@ -86,12 +88,12 @@ impl Multistatus {
         self.xml.leaf("d:sync-token", token);
     }
 
-    /// How long the part is that was not taken.
+    /// The number of bytes written since the last [`Self::take`].
     pub(crate) fn len(&self) -> usize {
         self.xml.text.len()
     }
 
-    /// What was written since this was called last.
+    /// Removes and returns the text written so far, so that it can be streamed.
     pub(crate) fn take(&mut self) -> String {
         std::mem::take(&mut self.xml.text)
     }
@@ -106,7 +108,7 @@ impl Multistatus {
     }
 }
 
-/// An answer that a [`Multistatus`] wrote.
+/// The HTTP response for the text of a [`Multistatus`].
 pub(crate) fn response(body: Body, is_minimal: bool) -> Response {
     let content_type = [(header::CONTENT_TYPE, XML)];
     let mut response = (StatusCode::MULTI_STATUS, content_type, body).into_response();
@@ -126,7 +128,7 @@ pub(crate) fn xml(status: StatusCode, xml: Xml) -> Response {
     (status, content_type, xml.text).into_response()
 }
 
-/// A precondition that failed: its name, and what is in it, which is XML.
+/// The response to a failed precondition. `name` is the precondition's element, and `inner` its content as XML.
 pub(crate) fn error(status: StatusCode, name: &str, inner: &str, detail: &str) -> Response {
     let mut document = Xml::document("d:error");
     if inner.is_empty() {
@@ -148,9 +150,9 @@ pub(crate) fn forbidden_change(precondition: &str, detail: &str) -> Response {
 }
 
 fn described(status: StatusCode, mut document: Xml, detail: &str) -> Response {
-    // For people who look into what their app shows.
+    // Some apps show this text to their users.
     document.text.push_str("<responsedescription xmlns=\"DAV:\">");
-    document.say(detail);
+    document.write_text(detail);
     document.text.push_str("</responsedescription>");
     document.close("d:error");
     xml(status, document)

@@ -21,7 +21,7 @@ use super::multistatus::{PREFERENCE_APPLIED, error, forbidden_change};
 use super::path::Target;
 use super::properties::{content_type, http_date};
 use super::reports::zone_of_calendar;
-use super::request::{Asked, Refusal, prefers};
+use super::request::{Context, Refusal, prefers};
 use super::view::{Resource, View};
 use super::xml::Xml;
 use crate::http::conditions;
@@ -31,30 +31,23 @@ use crate::listing;
 const SCHEDULE_TAG: HeaderName = HeaderName::from_static("schedule-tag");
 
 pub(crate) async fn get(
-    asked: &Asked,
+    context: &Context,
     target: &Target,
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
     match target {
         Target::Object(..) | Target::Message(..) => {
-            let (target, headers) = (target.clone(), headers.clone());
-            let look =
-                move |view: &View<'_>| match view.find(&target)?.as_ref().and_then(Resource::event)
-                {
-                    Some(event) if conditions::is_fresh(&headers, &event.etag)? => {
-                        Ok((StatusCode::NOT_MODIFIED, conditions::etag(&event.etag)?)
-                            .into_response())
-                    }
-                    Some(event) => shown(StatusCode::OK, event),
-                    None => Err(Refusal::not_found()),
-                };
-            asked.read(look).await
+            let target = target.clone();
+            let headers = headers.clone();
+            context.read(move |view| get_event(view, &target, &headers)).await
         }
-        Target::Calendar(_) if !asked.has(target).await? => Err(Refusal::not_found()),
+        Target::Calendar(_) if !context.has(target).await? => Err(Refusal::not_found()),
         Target::Calendar(id) => {
-            let (client, calendars) = (&asked.handle, vec![id.clone()]);
+            let calendars = vec![id.clone()];
             let read = |reader: Reader<'_>, uid: &str| reader.item_of(uid);
-            let file = listing::file(client, calendars, asked.only_mine, Vec::new(), read).await?;
+            let file =
+                listing::file(&context.handle, calendars, context.only_mine, Vec::new(), read)
+                    .await?;
             Ok(([(header::CONTENT_TYPE, "text/calendar; charset=utf-8")], file).into_response())
         }
         _ => {
@@ -64,25 +57,37 @@ pub(crate) async fn get(
     }
 }
 
-/// An event as it is.
-fn shown(status: StatusCode, event: &Event) -> Result<Response, Refusal> {
+fn get_event(view: &View<'_>, target: &Target, headers: &HeaderMap) -> Result<Response, Refusal> {
+    let resource = view.find(target)?;
+    let event = resource.as_ref().and_then(Resource::event).ok_or_else(Refusal::not_found)?;
+
+    if conditions::is_fresh(headers, &event.etag)? {
+        return Ok((StatusCode::NOT_MODIFIED, conditions::etag(&event.etag)?).into_response());
+    }
+    event_response(StatusCode::OK, event)
+}
+
+/// A response with the event's iCalendar text, tags and modification time.
+fn event_response(status: StatusCode, event: &Event) -> Result<Response, Refusal> {
     let etag = conditions::etag(&event.etag)?;
     let content_type = [(header::CONTENT_TYPE, content_type(event.kind()))];
     let mut response = (status, etag, content_type, event.text().to_owned()).into_response();
+
     response.headers_mut().extend(tag_header(event));
-    let updated = event.member("updated").and_then(|it| it.parse().ok());
+    let updated = event.member("updated").and_then(|text| text.parse().ok());
     if let Some(value) = updated.and_then(|at| HeaderValue::try_from(http_date(at)).ok()) {
         response.headers_mut().insert(header::LAST_MODIFIED, value);
     }
     Ok(response)
 }
 
-/// The condition of a write. That a resource has answered meanwhile is no reason to refuse it: no app can overwrite that.
+/// The condition of a write. It ignores the part of an ETag that covers the responses of rooms and other resources, because
+/// no app can overwrite those.
 fn condition(headers: &HeaderMap) -> Result<Condition, Refusal> {
     Ok(match conditions::of_write(headers)? {
-        Condition::Matches(etags) => {
-            Condition::Matches(etags.iter().map(|it| Item::etag_of_event(it).to_owned()).collect())
-        }
+        Condition::Matches(etags) => Condition::Matches(
+            etags.iter().map(|etag| Item::etag_of_event(etag).to_owned()).collect(),
+        ),
         other => other,
     })
 }
@@ -96,13 +101,8 @@ fn expected_tag(headers: &HeaderMap) -> Option<String> {
     Some(String::from_utf8_lossy(tag.as_bytes()).into_owned())
 }
 
-/// A 403 response that names the failed precondition.
-fn forbidden(precondition: &str, detail: &str) -> Refusal {
-    Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, precondition, "", detail)))
-}
-
 pub(crate) fn too_large(detail: &str) -> Refusal {
-    forbidden("c:max-resource-size", detail)
+    Refusal::forbidden("c:max-resource-size", detail)
 }
 
 fn invalid_object(problem: &ObjectError) -> Refusal {
@@ -113,15 +113,16 @@ fn invalid_object(problem: &ObjectError) -> Refusal {
             "c:valid-calendar-object-resource"
         }
     };
-    forbidden(precondition, &problem.to_string())
+    Refusal::forbidden(precondition, &problem.to_string())
 }
 
 /// Maps the core's refusal of a write to its WebDAV form.
 fn refused(refusal: CommandError) -> Refusal {
-    let (detail, mut content) = (refusal.to_string(), Xml::fragment());
-    let discard = |precondition, detail: &str| {
-        Refusal::Answer(Box::new(forbidden_change(precondition, detail)))
-    };
+    let detail = refusal.to_string();
+    let mut content = Xml::fragment();
+    let discard =
+        |precondition, detail: &str| Refusal::Dav(Box::new(forbidden_change(precondition, detail)));
+
     let (status, precondition) = match refusal {
         CommandError::UnknownEvent(_) => return Refusal::not_found(),
         CommandError::TooLarge { .. } => return too_large(&detail),
@@ -146,19 +147,23 @@ fn refused(refusal: CommandError) -> Refusal {
         }
         other => return other.into(),
     };
-    Refusal::Answer(Box::new(error(status, precondition, &content.text, &detail)))
+    Refusal::Dav(Box::new(error(status, precondition, &content.text, &detail)))
 }
 
-/// Replaces the user's principal URL, which some apps write as the organizer, with the user's address.
+/// Replaces the user's principal URL, which some apps write as the organizer, with the user's address. `None` if the body
+/// has no principal URL.
 fn without_own_principal(view: &View<'_>, body: &[u8]) -> Option<String> {
-    if !String::from_utf8_lossy(body).replace("\r\n ", "").contains("/dav/principals/") {
+    let unfolded = String::from_utf8_lossy(body).replace("\r\n ", "");
+    if !unfolded.contains("/dav/principals/") {
         return None;
     }
-    let (name, mut calendar) = (&view.asked.person, components_of(body).pop()?);
+
+    let name = &view.context.person;
+    let mut calendar = components_of(body).pop()?;
     let uri = format!("mailto:{}", view.addresses(name).first()?);
     for line in calendar.components.iter_mut().flat_map(|component| &mut component.lines) {
-        if (line.name == "ORGANIZER" || line.name == "ATTENDEE")
-            && Target::of(line.value.trim()) == Some(Target::Principal(name.clone()))
+        let is_participant = line.name == "ORGANIZER" || line.name == "ATTENDEE";
+        if is_participant && Target::of(line.value.trim()) == Some(Target::Principal(name.clone()))
         {
             line.text = format!("{}{uri}", line.text.strip_suffix(line.value.as_str())?);
         }
@@ -167,92 +172,131 @@ fn without_own_principal(view: &View<'_>, body: &[u8]) -> Option<String> {
 }
 
 pub(crate) async fn put(
-    asked: &Asked,
+    context: &Context,
     target: &Target,
     headers: &HeaderMap,
     body: Bytes,
 ) -> Result<Response, Refusal> {
-    let place = match target {
-        Target::Object(calendar, name) if is_name(name) => {
-            Place { calendar: calendar.clone(), name: name.clone() }
-        }
-        Target::Object(..) => {
-            let detail = "an event's name in its URL must be at most 259 bytes long";
-            return Err(forbidden("c:calendar-collection-location-ok", detail));
-        }
-        _ => return Err(Refusal::not_allowed()),
-    };
-    let is_calendar = match crate::http::body::media_type(headers).as_str() {
-        "" | "text/calendar" | "text/plain" | "application/octet-stream" => true,
-        // What curl says, whatever it sends.
-        "application/x-www-form-urlencoded" => true,
-        _ => false,
-    };
-    if !is_calendar {
-        return Err(forbidden("c:supported-calendar-data", "send text/calendar"));
-    }
-    let (condition, calendar) = (condition(headers)?, place.calendar.clone());
+    let place = upload_place(target)?;
+    check_media_type(headers)?;
+    let condition = condition(headers)?;
+
     // Parsing runs on a reader's thread, so that a large body does not delay other writes.
-    let parse = move |view: &View<'_>| {
-        let parse =
-            |body: &[u8]| CalendarObject::parse(body).map_err(|problem| invalid_object(&problem));
-        let mut object = parse(&body)?;
-        if object.has_organizer()
-            && let Some(text) = without_own_principal(view, &body)
-        {
-            object = parse(text.as_bytes())?;
-        }
-        let zone = object.has_attendees().then(|| zone_of_calendar(view, &calendar)).transpose()?;
-        Ok((Box::new(object), zone.and_then(|zone| Zone::iana(zone.name()))))
-    };
-    let (object, zone) = asked.read(parse).await?;
+    let calendar = place.calendar.clone();
+    let (object, zone) = context.read(move |view| parse_upload(view, &calendar, &body)).await?;
     let has_organizer = object.has_organizer();
-    let scheduling = SchedulingContext {
-        user: Some(asked.handle.viewer.name())
-            .filter(|name| !name.is_empty())
-            .unwrap_or(&asked.person)
-            .to_owned(),
-        // The core has the accounts.
-        users: [].into(),
-        zone: zone.as_ref().unwrap_or(&asked.zone).name().to_owned(),
+
+    let request = PutObject {
+        place: place.clone(),
+        object,
+        condition,
+        schedule_tag: expected_tag(headers),
+        scheduling: scheduling_context(context, zone.as_ref()),
     };
-    let schedule_tag = expected_tag(headers);
-    let request = PutObject { place: place.clone(), object, condition, schedule_tag, scheduling };
-    let Written { created: is_new, pending, warnings, .. } =
-        asked.handle.ask(WithEffects(request)).await.map_err(refused)?.answer;
-    let status = if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
-    if prefers(headers, "return=representation") {
-        let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
-        let place = place.clone();
-        let look = move |view: &View<'_>| {
-            let item = view.reader.item(&place.calendar, &place.name)?;
-            item.map(|it| shown(status, &it.into())).transpose()
-        };
-        if let Some(mut response) = asked.read(look).await? {
-            let applied = HeaderValue::from_static("return=representation");
-            response.headers_mut().insert(PREFERENCE_APPLIED, applied);
-            return Ok(response);
-        }
+    let Written { created, pending, warnings, .. } =
+        context.handle.ask(WithEffects(request)).await.map_err(refused)?.answer;
+
+    if prefers(headers, "return=representation")
+        && let Some(response) = representation(context, place.clone(), created).await?
+    {
+        return Ok(response);
     }
-    // No ETag: lines may come out in another order than they came in, and a strong one would say that they don't
-    // (RFC 4791, section 5.3.4).
+
+    // There is no strong ETag, which would promise that the lines are stored in the order sent (RFC 4791, section 5.3.4).
+    let status = if created { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
     let mut response = (header_text(&warnings).map(Warning), status).into_response();
     if pending {
-        // Otherwise Outlook looks up the approved version's ETag, and takes its own copy for that version.
+        // The change awaits approval. Without this, Outlook looks up the approved version's ETag, and takes its own copy for
+        // that version.
         response.headers_mut().insert(header::ETAG, HeaderValue::from_static("W/\"pending\""));
     }
     if has_organizer {
-        let look = move |view: &View<'_>| {
+        let read_tag = move |view: &View<'_>| {
             let item = view.reader.item(&place.calendar, &place.name)?;
-            Ok(item.and_then(|it| tag_header(&it.into())))
+            Ok(item.and_then(|item| tag_header(&item.into())))
         };
-        response.headers_mut().extend(asked.read(look).await?);
+        response.headers_mut().extend(context.read(read_tag).await?);
     }
     Ok(response)
 }
 
+fn upload_place(target: &Target) -> Result<Place, Refusal> {
+    let Target::Object(calendar, name) = target else { return Err(Refusal::not_allowed()) };
+    if !is_name(name) {
+        let detail = "an event's name in its URL must be at most 259 bytes long";
+        return Err(Refusal::forbidden("c:calendar-collection-location-ok", detail));
+    }
+    Ok(Place { calendar: calendar.clone(), name: name.clone() })
+}
+
+fn check_media_type(headers: &HeaderMap) -> Result<(), Refusal> {
+    match crate::http::body::media_type(headers).as_str() {
+        "" | "text/calendar" | "text/plain" | "application/octet-stream" => Ok(()),
+        // This is curl's default for any body.
+        "application/x-www-form-urlencoded" => Ok(()),
+        _ => Err(Refusal::forbidden("c:supported-calendar-data", "send text/calendar")),
+    }
+}
+
+/// Parses an uploaded event. If it has attendees, also returns its calendar's time zone, provided that is an IANA zone.
+fn parse_upload(
+    view: &View<'_>,
+    calendar: &str,
+    body: &[u8],
+) -> Result<(Box<CalendarObject>, Option<Zone>), Refusal> {
+    let parse =
+        |body: &[u8]| CalendarObject::parse(body).map_err(|problem| invalid_object(&problem));
+    let mut object = parse(body)?;
+    if object.has_organizer()
+        && let Some(text) = without_own_principal(view, body)
+    {
+        object = parse(text.as_bytes())?;
+    }
+
+    let zone = if object.has_attendees() {
+        Zone::iana(zone_of_calendar(view, calendar)?.name())
+    } else {
+        None
+    };
+    Ok((Box::new(object), zone))
+}
+
+fn scheduling_context(context: &Context, calendar_zone: Option<&Zone>) -> SchedulingContext {
+    // The node's token has no user name.
+    let user = match context.handle.viewer.name() {
+        "" => context.person.as_str(),
+        name => name,
+    };
+    SchedulingContext {
+        user: user.to_owned(),
+        // The core has the accounts.
+        users: [].into(),
+        zone: calendar_zone.unwrap_or(&context.zone).name().to_owned(),
+    }
+}
+
+/// The response to a PUT with `Prefer: return=representation`: the event as stored. `None` if it cannot be found.
+async fn representation(
+    context: &Context,
+    place: Place,
+    is_new: bool,
+) -> Result<Option<Response>, Refusal> {
+    let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
+    context
+        .read(move |view| {
+            let Some(item) = view.reader.item(&place.calendar, &place.name)? else {
+                return Ok(None);
+            };
+            let mut response = event_response(status, &item.into())?;
+            let applied = HeaderValue::from_static("return=representation");
+            response.headers_mut().insert(PREFERENCE_APPLIED, applied);
+            Ok(Some(response))
+        })
+        .await
+}
+
 pub(crate) async fn delete(
-    asked: &Asked,
+    context: &Context,
     calendar: &str,
     name: &str,
     headers: &HeaderMap,
@@ -260,20 +304,20 @@ pub(crate) async fn delete(
     let place = Place { calendar: calendar.to_owned(), name: name.to_owned() };
     let request =
         DeleteObject { place, condition: condition(headers)?, schedule_tag: expected_tag(headers) };
-    asked.handle.ask(request).await.map_err(refused)?;
+    context.handle.ask(request).await.map_err(refused)?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// To another name, or into another calendar; as a copy, or away from where it was (RFC 4918, sections 9.8 and 9.9).
+/// Copies or moves an event to the name and calendar in the `Destination` header (RFC 4918, sections 9.8 and 9.9).
 pub(crate) async fn relocate(
-    asked: &Asked,
+    context: &Context,
     from: &Target,
     headers: &HeaderMap,
     is_copy: bool,
 ) -> Result<Response, Refusal> {
     let Target::Object(calendar, name) = from.clone() else { return Err(Refusal::not_allowed()) };
-    let to = headers.get("destination").and_then(|it| it.to_str().ok()).and_then(Target::of);
-    let to = match to {
+    let destination = headers.get("destination").and_then(|value| value.to_str().ok());
+    let to = match destination.and_then(Target::of) {
         Some(Target::Object(calendar, name)) if is_name(&name) => Place { calendar, name },
         _ => {
             return Err(Refusal::malformed(
@@ -281,6 +325,7 @@ pub(crate) async fn relocate(
             ));
         }
     };
+
     let request = MoveObject {
         from: Place { calendar, name },
         to,
@@ -289,6 +334,6 @@ pub(crate) async fn relocate(
         condition: condition(headers)?,
         schedule_tag: expected_tag(headers),
     };
-    let is_new = asked.handle.ask(request).await.map_err(refused)?.created;
+    let is_new = context.handle.ask(request).await.map_err(refused)?.created;
     Ok(if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT }.into_response())
 }

@@ -16,34 +16,45 @@ use jiff::Timestamp;
 
 use super::busy::{self, Busy};
 use super::filter::TimeRange;
-use super::multistatus::{error, xml};
+use super::multistatus::xml;
 use super::path::Target;
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use super::view::View;
 use super::xml::Xml;
 
-/// Most attendees of one question: more than fit on a screen.
+/// The most attendees in one lookup, which is more than fit on a screen.
 pub(super) const ATTENDEES_MAX: usize = 100;
 
-/// Who asks is known by their password. The ORGANIZER isn't held against that: nothing is sent in its name, and some apps put
+/// Answers a free/busy request for users and bookable resources.
+///
+/// The password identifies the caller, and the ORGANIZER need not match: nothing is sent in its name, and some apps put
 /// their mail account there.
-pub(crate) async fn post(asked: &Asked, body: &[u8]) -> Result<Response, Refusal> {
-    let (question, range) = read(body, &asked.zone).ok_or_else(|| {
+pub(crate) async fn post(context: &Context, body: &[u8]) -> Result<Response, Refusal> {
+    let Some((question, range)) = parse_request(body, &context.zone) else {
         let detail = format!(
             "expected a VFREEBUSY with METHOD:REQUEST, for 1 to {ATTENDEES_MAX} attendees and a year at most; to invite, save the event"
         );
-        Refusal::Answer(Box::new(error(StatusCode::BAD_REQUEST, "c:valid-scheduling-message", "", &detail)))
-    })?;
+        let status = StatusCode::BAD_REQUEST;
+        return Err(Refusal::precondition(status, "c:valid-scheduling-message", &detail));
+    };
     let addresses: Vec<String> =
-        question.lines_of("ATTENDEE").map(|it| address::in_uri(&it.value)).collect();
+        question.lines_of("ATTENDEE").map(|line| address::in_uri(&line.value)).collect();
+
     let mut busy = BTreeMap::new();
-    for it in asked.resources.iter().filter(|it| addresses.contains(&it.address)) {
-        let (from, to) = (range.start.as_second(), range.end.as_second());
-        let (_, free) = asked.handle.ask(Free { resource: it.id.to_string(), from, to }).await?;
-        busy.insert(it.address.clone(), between(&free, &range));
+    for resource in
+        context.resources.iter().filter(|resource| addresses.contains(&resource.address))
+    {
+        let request = Free {
+            resource: resource.id.to_string(),
+            from: range.start.as_second(),
+            to: range.end.as_second(),
+        };
+        let (_, free) = context.handle.ask(request).await?;
+        busy.insert(resource.address.clone(), gaps_between(&free, &range));
     }
-    let users = asked.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
-    asked
+
+    let users = context.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    context
         .read(move |view| {
             busy.extend(of_people(view, &addresses, &users, &range, None)?);
             Ok(answer(&question, &range, &busy))
@@ -51,32 +62,48 @@ pub(crate) async fn post(asked: &Asked, body: &[u8]) -> Result<Response, Refusal
         .await
 }
 
-fn read(body: &[u8], zone: &Zone) -> Option<(Component, TimeRange)> {
+/// Returns a request's VFREEBUSY and its range. `None` if the request is malformed or exceeds a limit.
+fn parse_request(body: &[u8], zone: &Zone) -> Option<(Component, TimeRange)> {
     let mut calendar = ical::components_of(body).pop()?;
-    calendar.line("METHOD").filter(|it| it.value.trim().eq_ignore_ascii_case("REQUEST"))?;
-    let question = calendar.components.iter_mut().find(|it| it.name == "VFREEBUSY")?;
-    // Its times should be in UTC. Not all are: so they are read as an event's.
-    let question = std::mem::replace(question, Component::new("VEVENT"));
-    let times = calendar.components.iter_mut().find(|it| it.name == "VEVENT")?;
-    times.lines = vec![question.line("DTSTART")?.clone(), question.line("DTEND")?.clone()];
-    let series = Series::new(ical::read(calendar.text().as_bytes()).events.pop()?.1.into()).ok()?;
+    if !calendar.line("METHOD")?.value.trim().eq_ignore_ascii_case("REQUEST") {
+        return None;
+    }
+
+    // The times should be in UTC, but not every app complies. To resolve their zones, the VFREEBUSY is replaced with a VEVENT
+    // that has the same start and end, and the calendar is parsed as usual.
+    let slot = calendar.components.iter_mut().find(|component| component.name == "VFREEBUSY")?;
+    let question = std::mem::replace(slot, Component::new("VEVENT"));
+    let stand_in = calendar.components.iter_mut().find(|component| component.name == "VEVENT")?;
+    stand_in.lines = vec![question.line("DTSTART")?.clone(), question.line("DTEND")?.clone()];
+
+    let (_, event) = ical::read(calendar.text().as_bytes()).events.pop()?;
+    let series = Series::new(event.into()).ok()?;
     let time = series.occurrences(Timestamp::MIN..Timestamp::MAX, zone, 1).occurrences.pop()?;
-    let is_sound = (1..=SPAN_MAX)
-        .contains(&(time.ends_at.as_second() - time.starts_at.as_second()))
-        && (1..=ATTENDEES_MAX).contains(&question.lines_of("ATTENDEE").count());
-    is_sound.then_some((question, time.starts_at..time.ends_at))
+
+    let seconds = time.ends_at.as_second() - time.starts_at.as_second();
+    let attendees = question.lines_of("ATTENDEE").count();
+    if !(1..=SPAN_MAX).contains(&seconds) || !(1..=ATTENDEES_MAX).contains(&attendees) {
+        return None;
+    }
+    Some((question, time.starts_at..time.ends_at))
 }
 
-/// A resource is busy where no further booking fits: so its capacity and its buffers count.
-fn between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
-    let ends = free.iter().filter_map(|it| it.end.parse().ok());
-    let starts = free.iter().filter_map(|it| it.start.parse().ok());
-    let gaps = std::iter::once(range.start).chain(ends).zip(starts.chain([range.end]));
-    gaps.filter(|(from, to)| from < to).map(|(from, to)| (false, from, to)).collect()
+/// A resource is busy between its free periods, where no further booking fits. So its capacity and its buffers count.
+fn gaps_between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
+    let free_ends = free.iter().filter_map(|period| period.end.parse().ok());
+    let free_starts = free.iter().filter_map(|period| period.start.parse().ok());
+    let gap_starts = std::iter::once(range.start).chain(free_ends);
+    let gap_ends = free_starts.chain([range.end]);
+
+    let gaps = gap_starts.zip(gap_ends).filter(|(start, end)| start < end);
+    gaps.map(|(start, end)| Busy { is_tentative: false, start, end }).collect()
 }
 
-/// A user is busy with their own appointments, their office's policy meetings, and the meetings that they have not declined, `except` one.
-/// `users` has all addresses of the user with each of `addresses`.
+/// The busy periods of each address that belongs to a user. A user is busy with their own appointments, their office's
+/// policy meetings, and the meetings that they have not declined.
+///
+/// `users[i]` has all addresses of the user with `addresses[i]`, and is empty if there is no such user. The event with the
+/// UID `except` is ignored.
 pub(super) fn of_people(
     view: &View<'_>,
     addresses: &[String],
@@ -84,52 +111,73 @@ pub(super) fn of_people(
     range: &TimeRange,
     except: Option<&str>,
 ) -> Result<Vec<(String, Vec<Busy>)>, Refusal> {
-    let all: Vec<&str> = users.iter().flatten().map(String::as_str).collect();
-    if all.is_empty() {
+    let all_addresses: Vec<&str> = users.iter().flatten().map(String::as_str).collect();
+    if all_addresses.is_empty() {
         return Ok(Vec::new());
     }
-    let mut local = BTreeMap::new();
-    for name in view.asked.people.iter() {
-        local.extend(view.addresses(name).into_iter().map(|address| (address, name)));
+    let mut local_names = BTreeMap::new();
+    for name in view.context.people.iter() {
+        local_names.extend(view.addresses(name).into_iter().map(|address| (address, name)));
     }
-    let mut found = view.reader.commitments(range, &all)?.into_iter();
-    let required = view.reader.policy_meetings(range)?;
-    let of_one = |(person, own): (&String, &Vec<String>)| {
-        // Only times leave this function, so it can read a local user's own settings and private events.
-        let user = local.get(person).map(|name| Person {
-            name: view.asked.accounts.author_of(name),
-            role: PersonRole::Reader,
-        });
-        let theirs =
-            Snapshot::new(view.reader.disk(), &user.map_or(Viewer::Office, Viewer::Person))?;
-        let view = View::new(theirs.reader(), view.asked)?;
-        let takes_part = |event: &Object| {
-            let mut listed = Participant::all(event);
-            listed.retain(|one| own.iter().any(|address| one.address() == Some(address.as_str())));
-            let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
-            if listed.is_empty() {
-                return organizer.is_some_and(|uri| own.contains(&address::in_uri(uri)));
+
+    // One item for each of `all_addresses`, in order.
+    let mut commitments = view.reader.commitments(range, &all_addresses)?.into_iter();
+    let policy_meetings = view.reader.policy_meetings(range)?;
+
+    let mut found = Vec::new();
+    for (address, own_addresses) in addresses.iter().zip(users) {
+        if own_addresses.is_empty() {
+            continue;
+        }
+        let local_name = local_names.get(address);
+
+        let mut own = combine(commitments.by_ref().take(own_addresses.len()));
+        for (uid, is_for_all_offices) in &policy_meetings {
+            if *is_for_all_offices || local_name.is_some() {
+                own.appointments.push(uid.clone());
             }
-            listed.iter().all(|one| one.response() != domain::Response::Declined)
-        };
-        let Commitments { mut meetings, mut appointments } = Commitments::default();
-        for of_address in found.by_ref().take(own.len()) {
-            meetings.extend(of_address.meetings);
-            appointments.extend(of_address.appointments);
         }
-        meetings.sort();
-        meetings.dedup();
-        let applicable =
-            required.iter().filter(|(_, is_for_all)| *is_for_all || local.contains_key(person));
-        appointments.extend(applicable.map(|(uid, _)| uid.clone()));
-        for uids in [&mut meetings, &mut appointments] {
-            uids.retain(|uid| Some(uid.as_str()) != except);
-        }
-        let mut busy = busy::taken(&view, &Target::Home, meetings, range, takes_part)?;
-        busy.extend(busy::taken(&view, &Target::Home, appointments, range, |_| true)?);
-        Ok((person.clone(), busy))
-    };
-    addresses.iter().zip(users).filter(|(_, own)| !own.is_empty()).map(of_one).collect()
+        own.meetings.retain(|uid| Some(uid.as_str()) != except);
+        own.appointments.retain(|uid| Some(uid.as_str()) != except);
+
+        // Only times leave this function, so it can read a local user's own settings and private events.
+        let viewer = local_name.map_or(Viewer::Office, |name| {
+            let name = view.context.accounts.author_of(name);
+            Viewer::Person(Person { name, role: PersonRole::Reader })
+        });
+        let snapshot = Snapshot::new(view.reader.disk(), &viewer)?;
+        let their_view = View::new(snapshot.reader(), view.context)?;
+
+        let attends = |event: &Object| takes_part(event, own_addresses);
+        let mut busy = busy::periods(&their_view, &Target::Home, own.meetings, range, attends)?;
+        busy.extend(busy::periods(&their_view, &Target::Home, own.appointments, range, |_| true)?);
+        found.push((address.clone(), busy));
+    }
+    Ok(found)
+}
+
+/// Combines the commitments of one user's addresses.
+fn combine(of_addresses: impl Iterator<Item = Commitments>) -> Commitments {
+    let mut all = Commitments::default();
+    for commitments in of_addresses {
+        all.meetings.extend(commitments.meetings);
+        all.appointments.extend(commitments.appointments);
+    }
+    all.meetings.sort();
+    all.meetings.dedup();
+    all
+}
+
+/// Whether the user with these addresses is a participant who has not declined, or an organizer who is not listed as one.
+fn takes_part(event: &Object, addresses: &[String]) -> bool {
+    let mut listed = Participant::all(event);
+    listed.retain(|one| addresses.iter().any(|address| one.address() == Some(address.as_str())));
+
+    if listed.is_empty() {
+        let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
+        return organizer.is_some_and(|uri| addresses.contains(&address::in_uri(uri)));
+    }
+    listed.iter().all(|one| one.response() != domain::Response::Declined)
 }
 
 fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<Busy>>) -> Response {
@@ -140,10 +188,10 @@ fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<B
         document.leaf("d:href", attendee.value.trim());
         document.close("c:recipient");
         if let Some(busy) = busy.get(&address::in_uri(&attendee.value)) {
-            let repeated = ["UID", "ORGANIZER"].into_iter().filter_map(|it| question.line(it));
+            let repeated = ["UID", "ORGANIZER"].into_iter().filter_map(|name| question.line(name));
             let lines = repeated.chain([attendee]).cloned().collect();
             document.leaf("c:request-status", "2.0;Success");
-            document.leaf("c:calendar-data", &busy::written(range, busy.clone(), Some(lines)));
+            document.leaf("c:calendar-data", &busy::to_icalendar(range, busy.clone(), Some(lines)));
         } else {
             document.leaf("c:request-status", "3.7;Invalid calendar user");
         }

@@ -2,7 +2,7 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// What WebDAV calls a resource.
+/// A parsed path, which names a WebDAV resource. The resource may not exist.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Target {
     /// `/dav/`
@@ -11,13 +11,13 @@ pub(crate) enum Target {
     Principals,
     /// A person, `/dav/principals/NAME/`.
     Principal(String),
-    /// Something that can be booked, `/dav/principals/resource:ID/`. No person's name has a colon.
+    /// A room or other bookable resource, `/dav/principals/resource:ID/`. No person's name has a colon.
     Bookable(String),
-    /// Invitations to a person, and answers to theirs.
+    /// A person's invitations and the replies to their own, `/dav/principals/NAME/inbox/`.
     Inbox(String),
-    /// One of those: whose, and its name.
+    /// A message in an inbox: the person's name, and the message's.
     Message(String, String),
-    /// Where a person asks when others are busy.
+    /// The address for a person's free/busy lookups, `/dav/principals/NAME/outbox/`.
     Outbox(String),
     /// All calendars, `/dav/calendars/`.
     Home,
@@ -27,24 +27,27 @@ pub(crate) enum Target {
     Object(String, String),
 }
 
-/// All that RFC 3986 gives a meaning to; names of people and events may hold anything.
+/// The characters to encode in a path segment. The names of people and events may contain any character.
 const SEGMENT: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'@');
 
 impl Target {
-    /// What a path, or an absolute URL, leads to; none if to nothing under `/dav/`.
-    pub(crate) fn of(path: &str) -> Option<Self> {
-        let path = match path.split_once("://") {
-            Some((_, rest)) => rest.split_once('/').map_or("", |it| it.1),
-            None => path.strip_prefix('/')?,
+    /// Parses a path or an absolute URL. `None` if it names nothing under `/dav/`.
+    pub(crate) fn of(url: &str) -> Option<Self> {
+        let path = match url.split_once("://") {
+            Some((_, rest)) => rest.split_once('/').map_or("", |(_host, path)| path),
+            None => url.strip_prefix('/')?,
         };
         let path = path.split(['?', '#']).next().unwrap_or_default();
-        let rest = path.strip_prefix("dav").filter(|it| it.is_empty() || it.starts_with('/'))?;
+        let rest =
+            path.strip_prefix("dav").filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+
         let mut segments = Vec::new();
-        for segment in rest.split('/').filter(|it| !it.is_empty()) {
+        for segment in rest.split('/').filter(|segment| !segment.is_empty()) {
             segments.push(percent_decode_str(segment).decode_utf8().ok()?.into_owned());
         }
         let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
+
         Some(match *segments.as_slice() {
             [] => Self::Root,
             ["principals"] => Self::Principals,

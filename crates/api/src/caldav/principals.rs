@@ -1,5 +1,5 @@
 //! Principal reports (RFC 3744, section 9), and `expand-property` (RFC 3253, section 3.8), with which apps find a
-//! user's collections.
+//! user's collections. A *principal* is a user or a bookable resource, such as a room.
 
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -7,15 +7,15 @@ use fasti_core::DiskError;
 
 use super::multistatus::{Found, Multistatus, xml};
 use super::path::Target;
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use super::view::{Resource, View};
 use super::xml::{CALDAV, CALENDARSERVER, DAV, Element, Name, Xml};
 use crate::resources::name_with_office;
 
-/// Most properties that lead to further resources, one after another.
+/// The most levels of links that `expand-property` follows.
 const EXPAND_DEPTH_MAX: usize = 4;
 
-/// By what principals can be looked for, and what that is to people.
+/// The properties by which principals can be searched: namespace, name and a label for users.
 const SEARCHED: [(&str, &str, &str); 4] = [
     (DAV, "displayname", "Name"),
     (CALDAV, "calendar-user-address-set", "Address"),
@@ -23,132 +23,160 @@ const SEARCHED: [(&str, &str, &str); 4] = [
     (CALENDARSERVER, "email-address-set", "Mail address"),
 ];
 
-/// Resources that properties lead to, with properties of theirs.
+/// Answers `expand-property`, which replaces the links in a property with properties of the linked resources.
 pub(crate) async fn expand_property(
-    asked: &Asked,
+    context: &Context,
     target: Target,
     body: Element,
 ) -> Result<Response, Refusal> {
-    asked
+    context
         .read(move |view| {
-            let of = view.find(&target)?.ok_or_else(Refusal::not_found)?;
-            let mut answer = Multistatus::new(view.asked.is_minimal);
-            let (found, missing) = expanded(view, &of, &body, 0)?;
+            let resource = view.find(&target)?.ok_or_else(Refusal::not_found)?;
+            let mut answer = Multistatus::new(view.context.is_minimal);
+            let (found, missing) = expanded(view, &resource, &body, 0)?;
             answer.properties(&target, &found, &missing);
             Ok(answer.finish())
         })
         .await
 }
 
+/// The properties that the `property` children of `request` name: those that the resource has, and those that it lacks.
 fn expanded(
     view: &View<'_>,
-    of: &Resource,
-    wanted: &Element,
+    resource: &Resource,
+    request: &Element,
     depth: usize,
 ) -> Result<(Vec<Found>, Vec<Name>), DiskError> {
-    let (mut found, mut missing) = (Vec::new(), Vec::new());
-    for property in wanted.elements().filter(|it| it.is(DAV, "property")) {
+    let mut found = Vec::new();
+    let mut missing = Vec::new();
+    for property in request.children(DAV, "property") {
         let space = property.attribute("namespace").unwrap_or(DAV);
         let name = Name::new(space, property.attribute("name").unwrap_or_default());
-        let Some(value) = view.value(of, &name) else {
+        let Some(value) = view.value(resource, &name) else {
             missing.push(name);
             continue;
         };
-        if property.elements().next().is_none() || depth >= EXPAND_DEPTH_MAX {
+
+        let has_nested_request = property.elements().next().is_some();
+        if !has_nested_request || depth >= EXPAND_DEPTH_MAX {
             found.push((name, value));
             continue;
         }
-        let mut document = Xml::document("d:prop");
-        document.text.push_str(&value);
-        document.close("d:prop");
-        let hrefs = super::xml::parse(document.text.as_bytes()).ok().flatten();
-        let hrefs = hrefs.iter().flat_map(Element::elements).filter(|it| it.is(DAV, "href"));
-        let mut inner = Xml::fragment();
-        for target in hrefs.filter_map(|it| Target::of(&it.text())) {
-            let Some(of) = view.find(&target)? else { continue };
-            let (found, missing) = expanded(view, &of, property, depth + 1)?;
-            let mut part = Multistatus::part();
-            part.properties(&target, &found, &missing);
-            inner.text.push_str(&part.take());
+
+        let mut responses = Multistatus::part();
+        for target in links_in(&value) {
+            let Some(linked) = view.find(&target)? else { continue };
+            let (found, missing) = expanded(view, &linked, property, depth + 1)?;
+            responses.properties(&target, &found, &missing);
         }
-        found.push((name, inner.text));
+        found.push((name, responses.take()));
     }
     Ok((found, missing))
 }
 
-/// People and resources, by what is in [`SEARCHED`].
-pub(crate) async fn search(asked: &Asked, body: Element) -> Result<Response, Refusal> {
-    let mut names = asked.names_in(&body)?;
-    let any_will_do = body.attribute("test") == Some("anyof");
-    let mut wanted = Vec::new();
-    for search in body.elements().filter(|it| it.is(DAV, "property-search")) {
-        let text = search.child(DAV, "match").map(Element::text).unwrap_or_default();
-        let of = search.child(DAV, "prop").into_iter().flat_map(Element::elements);
-        let of: Vec<&Element> = of.collect();
-        let known =
-            SEARCHED.iter().filter(|(space, local, _)| of.iter().any(|it| it.is(space, local)));
-        let known: Vec<Name> = known.map(|(space, local, _)| Name::new(space, local)).collect();
-        wanted.push((known, text.trim().to_lowercase()));
-    }
-    if names.is_empty() {
-        // Some put them beside.
-        let beside = body.elements().filter(|it| !it.is(DAV, "property-search"));
-        names.extend(beside.map(|it| it.name.clone()));
-    }
-    let fits = move |view: &View<'_>, of: &Resource| {
-        let fits = |(names, text): &(Vec<Name>, String)| {
-            names
-                .iter()
-                .flat_map(|it| searched(view, of, it))
-                .any(|it| it.to_lowercase().contains(text))
-        };
-        if any_will_do { wanted.iter().any(fits) } else { wanted.iter().all(fits) }
-    };
-    tell(asked, names, fits).await
+/// The targets of the `href` elements in a property's value.
+fn links_in(value: &str) -> Vec<Target> {
+    let mut document = Xml::document("d:prop");
+    document.text.push_str(value);
+    document.close("d:prop");
+
+    let Ok(Some(prop)) = super::xml::parse(document.text.as_bytes()) else { return Vec::new() };
+    prop.children(DAV, "href").filter_map(|href| Target::of(&href.text())).collect()
 }
 
-/// The values of one of those properties.
-fn searched(view: &View<'_>, of: &Resource, name: &Name) -> Vec<String> {
-    let addresses = || view.addresses_of(of).unwrap_or_default();
-    match (name.local.as_str(), &of.target) {
+/// Answers `principal-property-search`.
+pub(crate) async fn search(context: &Context, body: Element) -> Result<Response, Refusal> {
+    let mut names = context.names_in(&body)?;
+    if names.is_empty() {
+        // Some clients list the properties to return next to `prop`, not inside it.
+        let siblings = body.elements().filter(|child| !child.is(DAV, "property-search"));
+        names.extend(siblings.map(|child| child.name.clone()));
+    }
+
+    let is_any_of = body.attribute("test") == Some("anyof");
+    let criteria: Vec<Criterion> =
+        body.children(DAV, "property-search").map(Criterion::read).collect();
+    let is_match = move |view: &View<'_>, principal: &Resource| {
+        let holds = |criterion: &Criterion| criterion.holds(view, principal);
+        if is_any_of { criteria.iter().any(holds) } else { criteria.iter().all(holds) }
+    };
+    list_principals(context, names, is_match).await
+}
+
+/// A `property-search` element: one of the properties must contain the text.
+struct Criterion {
+    /// Only those in [`SEARCHED`].
+    properties: Vec<Name>,
+    /// In lowercase.
+    text: String,
+}
+
+impl Criterion {
+    fn read(search: &Element) -> Self {
+        let prop = search.child(DAV, "prop");
+        let mut properties = Vec::new();
+        for (space, local, _) in SEARCHED {
+            if prop.is_some_and(|prop| prop.child(space, local).is_some()) {
+                properties.push(Name::new(space, local));
+            }
+        }
+
+        let text = search.child(DAV, "match").map(Element::text).unwrap_or_default();
+        Self { properties, text: text.trim().to_lowercase() }
+    }
+
+    fn holds(&self, view: &View<'_>, principal: &Resource) -> bool {
+        let mut values = self.properties.iter().flat_map(|name| values_of(view, principal, name));
+        values.any(|value| value.to_lowercase().contains(&self.text))
+    }
+}
+
+/// A principal's values for one of the properties in [`SEARCHED`].
+fn values_of(view: &View<'_>, principal: &Resource, name: &Name) -> Vec<String> {
+    let addresses = || view.addresses_of(principal).unwrap_or_default();
+    match (name.local.as_str(), &principal.target) {
         ("displayname", Target::Principal(name)) => vec![name.clone()],
-        ("displayname", _) => Vec::from_iter(of.bookable().map(name_with_office)),
-        ("calendar-user-type", _) => Vec::from_iter(view.value(of, name)),
+        ("displayname", _) => Vec::from_iter(principal.bookable().map(name_with_office)),
+        ("calendar-user-type", _) => Vec::from_iter(view.value(principal, name)),
         ("email-address-set", _) => addresses(),
         _ => addresses().iter().map(|address| format!("mailto:{address}")).collect(),
     }
 }
 
-/// Whoever asks, among what is there (RFC 3744, section 9.3). Nothing else here is a single person's.
+/// Answers `principal-match` (RFC 3744, section 9.3). Only the caller's own principal can match, because no other resource
+/// belongs to a single user.
 pub(crate) async fn match_own(
-    asked: &Asked,
+    context: &Context,
     target: Target,
     body: Element,
 ) -> Result<Response, Refusal> {
-    let names = asked.names_in(&body)?;
-    let own = asked.person.clone();
-    let is_here = match target {
+    let names = context.names_in(&body)?;
+    let own = context.person.clone();
+    let target_contains_own = match target {
         Target::Root | Target::Principals => true,
         Target::Principal(name) => name == own,
         _ => false,
     };
-    let is_asked = is_here && body.child(DAV, "self").is_some();
+    let can_match = target_contains_own && body.child(DAV, "self").is_some();
+
     let own = Target::Principal(own);
-    tell(asked, names, move |_, it| is_asked && it.target == own).await
+    list_principals(context, names, move |_, principal| can_match && principal.target == own).await
 }
 
-/// Properties of these principals.
-async fn tell(
-    asked: &Asked,
+/// Responds with the properties in `names` of each matching principal.
+async fn list_principals(
+    context: &Context,
     names: Vec<Name>,
-    is_wanted: impl Fn(&View<'_>, &Resource) -> bool + Send + 'static,
+    is_match: impl Fn(&View<'_>, &Resource) -> bool + Send + 'static,
 ) -> Result<Response, Refusal> {
-    asked
+    context
         .read(move |view| {
-            let mut answer = Multistatus::new(view.asked.is_minimal);
+            let mut answer = Multistatus::new(view.context.is_minimal);
             for target in view.members(&Target::Principals)? {
-                if let Some(found) = view.find(&target)?.filter(|it| is_wanted(view, it)) {
-                    view.tell(&mut answer, &found, &names);
+                if let Some(principal) = view.find(&target)?
+                    && is_match(view, &principal)
+                {
+                    view.write_properties(&mut answer, &principal, &names);
                 }
             }
             Ok(answer.finish())
@@ -156,7 +184,7 @@ async fn tell(
         .await
 }
 
-/// By what people can be looked for.
+/// Answers `principal-search-property-set`, which lists the searchable properties.
 pub(crate) fn search_properties() -> Response {
     let mut document = Xml::document("d:principal-search-property-set");
     for (space, local, what) in SEARCHED {

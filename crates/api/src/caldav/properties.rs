@@ -1,5 +1,7 @@
 //! The properties of resources under `/dav/`: those of RFC 4918 (section 15), 3744, 4791, 5397, 6578 and 6638, and the
 //! Apple extensions that apps request.
+//!
+//! A *live* property is computed by the server. A *dead* one is only stored for a client, and only calendars have any.
 
 use axum::http::StatusCode;
 use fasti_calendar::Kind;
@@ -15,21 +17,21 @@ use super::multistatus::Multistatus;
 use super::path::Target;
 use super::rsvp::user_type;
 use super::token::Token;
-use super::view::{Resource, View, What};
+use super::view::{Content, Resource, View};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Name, Xml, checked, is_name};
 use crate::listing::text;
 use crate::resources::name_with_office;
 
-/// The member of a calendar's Group with properties that mean nothing here.
+/// The member of a calendar's JSCalendar Group that stores its dead properties.
 pub(crate) const DEAD: &str = "fasti:properties";
-/// Its order among others.
+/// The member for its position in an app's list of calendars.
 pub(crate) const ORDER: &str = "fasti:order";
-/// Its time zone, in iCalendar.
+/// The member for its time zone, in iCalendar.
 pub(crate) const TIME_ZONE: &str = "fasti:timeZone";
-/// Whether it takes time: `transparent` or `opaque`.
+/// The member for whether its events block time: `transparent` or `opaque`.
 pub(crate) const TRANSPARENCY: &str = "fasti:transparency";
 
-/// Those that a resource has, besides its dead ones; those with `false` only by name (RFC 4918, section 9.1).
+/// The live properties of every resource: namespace, name, and whether `allprop` returns it (RFC 4918, section 9.1).
 const COMMON: [(&str, &str, bool); 11] = [
     (DAV, "resourcetype", true),
     (DAV, "displayname", true),
@@ -74,31 +76,38 @@ const OF_OBJECT: [(&str, &str, bool); 3] =
     [(DAV, "getetag", true), (DAV, "getcontenttype", true), (DAV, "getcontentlength", true)];
 
 impl View<'_> {
-    /// The names of what it has; with `all`, only of what is told without being named.
-    pub(crate) fn names(&self, of: &Resource, all: bool) -> Vec<Name> {
+    /// The names of a resource's properties. With `allprop_only`, it omits those that a client must request by name.
+    pub(crate) fn names(&self, of: &Resource, allprop_only: bool) -> Vec<Name> {
         let own: &[(&str, &str, bool)] = match &of.target {
             Target::Principal(_) | Target::Bookable(_) => &OF_PRINCIPAL,
             Target::Calendar(_) => &OF_CALENDAR,
             Target::Object(..) | Target::Message(..) => &OF_OBJECT,
             _ => &[],
         };
-        let live = COMMON.iter().chain(own).filter(|it| !all || it.2);
+        let live =
+            COMMON.iter().chain(own).filter(|(_, _, in_allprop)| !allprop_only || *in_allprop);
         let live = live.map(|(space, local, _)| Name::new(space, local));
-        let dead = of.calendar().and_then(|it| it.get(DEAD)).and_then(Value::as_object);
+
+        let dead = of.calendar().and_then(|group| group.get(DEAD)).and_then(Value::as_object);
         let dead = dead.into_iter().flatten().filter_map(|(key, _)| dead_name(key));
         live.filter(|name| self.value(of, name).is_some()).chain(dead).collect()
     }
 
-    /// Answers what was asked of a resource.
-    pub(crate) fn tell(&self, answer: &mut Multistatus, of: &Resource, names: &[Name]) {
-        let (mut found, mut missing) = (Vec::with_capacity(names.len()), Vec::new());
+    /// Adds a resource with the requested properties to a response.
+    pub(crate) fn write_properties(&self, answer: &mut Multistatus, of: &Resource, names: &[Name]) {
+        let mut found = Vec::with_capacity(names.len());
+        let mut missing = Vec::new();
         for name in names {
             match self.value(of, name) {
                 Some(value) => found.push((name.clone(), value)),
                 // An event always has data, unless its expansion exceeds a limit.
                 None if of.event().is_some() && *name == Name::new(CALDAV, "calendar-data") => {
-                    let (href, error) = (of.target.href(), "d:number-of-matches-within-limits");
-                    return answer.status(&href, StatusCode::INSUFFICIENT_STORAGE, Some(error));
+                    let error = Some("d:number-of-matches-within-limits");
+                    return answer.status(
+                        &of.target.href(),
+                        StatusCode::INSUFFICIENT_STORAGE,
+                        error,
+                    );
                 }
                 None => missing.push(name.clone()),
             }
@@ -106,7 +115,7 @@ impl View<'_> {
         answer.properties(&of.target, &found, &missing);
     }
 
-    /// A property's value, which is XML; none if the resource has no such property.
+    /// A property's value as XML. `None` if the resource has no such property.
     pub(crate) fn value(&self, of: &Resource, name: &Name) -> Option<String> {
         let Name { space, local } = name;
         let mut xml = Xml::fragment();
@@ -117,9 +126,9 @@ impl View<'_> {
             (CALENDARSERVER, "email-address-set") => self
                 .addresses_of(of)
                 .map(|all| all.iter().for_each(|address| xml.leaf("cs:email-address", address))),
-            (APPLE, "calendar-color") => say(&mut xml, text(of.calendar()?, "color")),
+            (APPLE, "calendar-color") => write_if_some(&mut xml, text(of.calendar()?, "color")),
             (APPLE, "calendar-order") => {
-                say(&mut xml, of.calendar()?.get(ORDER).map(Value::to_string).as_deref())
+                write_if_some(&mut xml, of.calendar()?.get(ORDER).map(Value::to_string).as_deref())
             }
             _ => None,
         };
@@ -132,43 +141,30 @@ impl View<'_> {
         }
     }
 
+    /// Writes a live property in the `DAV:` namespace. `None` if the resource lacks it.
     fn of_dav(&self, of: &Resource, local: &str, xml: &mut Xml) -> Option<()> {
         let target = &of.target;
         match local {
-            "resourcetype" => {
-                if !matches!(target, Target::Object(..) | Target::Message(..)) {
-                    xml.empty("d:collection");
-                }
-                match target {
-                    Target::Principal(_) | Target::Bookable(_) => xml.empty("d:principal"),
-                    Target::Calendar(_) => xml.empty("c:calendar"),
-                    Target::Inbox(_) => xml.empty("c:schedule-inbox"),
-                    Target::Outbox(_) => xml.empty("c:schedule-outbox"),
-                    Target::Root
-                    | Target::Principals
-                    | Target::Home
-                    | Target::Object(..)
-                    | Target::Message(..) => {}
-                }
-            }
+            "resourcetype" => write_resource_type(xml, target),
             "displayname" => match target {
-                Target::Principal(name) => xml.say(name),
+                Target::Principal(name) => xml.write_text(name),
                 Target::Calendar(id) => {
-                    xml.say(fasti_core::names::calendar_title(id, of.calendar()?));
+                    xml.write_text(fasti_core::names::calendar_title(id, of.calendar()?));
                 }
-                Target::Bookable(_) => xml.say(&name_with_office(of.bookable()?)),
-                Target::Home => xml.say("Calendars"),
-                Target::Object(..) => xml.say(of.event()?.member("title")?),
+                Target::Bookable(_) => xml.write_text(&name_with_office(of.bookable()?)),
+                Target::Home => xml.write_text("Calendars"),
+                Target::Object(..) => xml.write_text(of.event()?.member("title")?),
                 _ => return None,
             },
-            "getetag" => xml.say(&format!("\"{}\"", of.etag()?)),
-            "getcontenttype" => xml.say(content_type(of.kind()?)),
-            "getcontentlength" => xml.say(&of.event()?.text().len().to_string()),
+            "getetag" => xml.write_text(&format!("\"{}\"", of.etag()?)),
+            "getcontenttype" => xml.write_text(content_type(of.kind()?)),
+            "getcontentlength" => xml.write_text(&of.event()?.text().len().to_string()),
             "getlastmodified" => {
                 let at: Timestamp = of.event()?.member("updated")?.parse().ok()?;
-                xml.say(&http_date(at));
+                xml.write_text(&http_date(at));
             }
-            "creationdate" => xml.say(of.event()?.member("created")?),
+            "creationdate" => xml.write_text(of.event()?.member("created")?),
+            // These properties exist, but are always empty.
             "lockdiscovery" | "supportedlock" | "alternate-URI-set" | "group-member-set"
             | "group-membership" => {}
             "owner" => match target {
@@ -183,13 +179,7 @@ impl View<'_> {
                 _ => return None,
             },
             "principal-collection-set" => href(xml, &Target::Principals),
-            "current-user-privilege-set" => {
-                for privilege in self.privileges(target) {
-                    xml.open("d:privilege");
-                    xml.empty(privilege);
-                    xml.close("d:privilege");
-                }
-            }
+            "current-user-privilege-set" => write_privileges(xml, self.privileges(target)),
             "supported-privilege-set" => supported_privileges(xml),
             "acl" => {
                 xml.open("d:ace");
@@ -197,11 +187,7 @@ impl View<'_> {
                 xml.empty("d:authenticated");
                 xml.close("d:principal");
                 xml.open("d:grant");
-                for privilege in self.privileges(target) {
-                    xml.open("d:privilege");
-                    xml.empty(privilege);
-                    xml.close("d:privilege");
-                }
+                write_privileges(xml, self.privileges(target));
                 xml.close("d:grant");
                 xml.empty("d:protected");
                 xml.close("d:ace");
@@ -216,7 +202,9 @@ impl View<'_> {
                 }
             }
             "sync-token" => match target {
-                Target::Calendar(id) => xml.say(&Token::now(self.reader, id).ok()?.to_string()),
+                Target::Calendar(id) => {
+                    xml.write_text(&Token::now(self.reader, id).ok()?.to_string())
+                }
                 _ => return None,
             },
             _ => return None,
@@ -224,14 +212,17 @@ impl View<'_> {
         Some(())
     }
 
+    /// Writes a live property in CalDAV's namespace. `None` if the resource lacks it.
     fn of_caldav(&self, of: &Resource, local: &str, xml: &mut Xml) -> Option<()> {
         match (&of.target, local) {
-            (Target::Object(..), "schedule-tag") => xml.say(&of.event()?.schedule_tag()?),
+            (Target::Object(..), "schedule-tag") => xml.write_text(&of.event()?.schedule_tag()?),
             (Target::Object(..) | Target::Message(..), "calendar-data") => {
                 let event = of.event()?;
-                match &self.asked.wanted {
-                    Some(wanted) => xml.say(&wanted.of(event, &self.asked.zone).ok()?),
-                    None => xml.say(event.text()),
+                match &self.context.data_request {
+                    Some(request) => {
+                        xml.write_text(&request.render(event, &self.context.zone).ok()?)
+                    }
+                    None => xml.write_text(event.text()),
                 }
             }
             (Target::Principal(_) | Target::Bookable(_), "calendar-home-set") => {
@@ -249,46 +240,36 @@ impl View<'_> {
                 }
             }
             (Target::Bookable(_), "calendar-user-type") => {
-                xml.say(user_type(of.bookable()?.description.kind));
+                xml.write_text(user_type(of.bookable()?.description.kind));
             }
-            (Target::Principal(_), "calendar-user-type") => xml.say("INDIVIDUAL"),
+            (Target::Principal(_), "calendar-user-type") => xml.write_text("INDIVIDUAL"),
             (Target::Inbox(_), "schedule-default-calendar-URL") => {
                 href(xml, &Target::Calendar(DEFAULT_CALENDAR.into()));
             }
             (Target::Inbox(_), "calendar-free-busy-set") => {
-                let What::Calendars(all) = &of.what else { return None };
-                all.iter().for_each(|it| href(xml, &Target::Calendar(it.clone())));
+                let Content::Calendars(ids) = &of.content else { return None };
+                ids.iter().for_each(|id| href(xml, &Target::Calendar(id.clone())));
             }
             (Target::Calendar(_) | Target::Home, "supported-calendar-component-set") => {
-                let told = of.calendar().and_then(|it| it.get(COMPONENTS));
-                let told = told.and_then(Value::as_array).map(|all| {
-                    all.iter().filter_map(Value::as_str).map(str::to_owned).collect::<Vec<_>>()
-                });
-                for name in
-                    told.unwrap_or_else(|| Kind::ALL.map(|it| it.component().to_owned()).to_vec())
-                {
-                    xml.text.push_str("<c:comp name=\"");
-                    xml.say(&name);
-                    xml.text.push_str("\"/>");
-                }
+                write_supported_components(xml, of);
             }
             (Target::Calendar(_), "supported-calendar-data") => xml
                 .text
                 .push_str("<c:calendar-data content-type=\"text/calendar\" version=\"2.0\"/>"),
             (Target::Calendar(_), "supported-collation-set") => {
-                COLLATIONS.iter().for_each(|it| xml.leaf("c:supported-collation", it));
+                COLLATIONS.iter().for_each(|name| xml.leaf("c:supported-collation", name));
             }
             (Target::Calendar(_), "max-resource-size") => {
-                xml.say(&self.reader.upload_bytes_max().ok()?.to_string());
+                xml.write_text(&self.reader.upload_bytes_max().ok()?.to_string());
             }
             (Target::Calendar(_), "max-instances") => {
-                xml.say(&super::data::INSTANCES_MAX.to_string());
+                xml.write_text(&super::data::INSTANCES_MAX.to_string());
             }
             (Target::Calendar(_), "calendar-description") => {
-                say(xml, text(of.calendar()?, "description"))?;
+                write_if_some(xml, text(of.calendar()?, "description"))?;
             }
             (Target::Calendar(_), "calendar-timezone") => {
-                say(xml, text(of.calendar()?, TIME_ZONE))?;
+                write_if_some(xml, text(of.calendar()?, TIME_ZONE))?;
             }
             (Target::Calendar(_), "schedule-calendar-transp") => {
                 let is_transparent = text(of.calendar()?, TRANSPARENCY) == Some("transparent");
@@ -299,23 +280,26 @@ impl View<'_> {
         Some(())
     }
 
-    /// By what a principal is invited.
+    /// The addresses under which a user or a bookable resource is invited.
     pub(crate) fn addresses_of(&self, of: &Resource) -> Option<Vec<String>> {
         match &of.target {
             Target::Principal(name) => Some(self.addresses(name)),
-            _ => of.bookable().map(|it| vec![it.address.clone()]),
+            _ => of.bookable().map(|resource| vec![resource.address.clone()]),
         }
     }
 
     fn principal(&self) -> Target {
-        Target::Principal(self.asked.person.clone())
+        Target::Principal(self.context.person.clone())
     }
 
+    /// The caller's privileges on a resource, from which apps decide what to offer.
     fn privileges(&self, target: &Target) -> &'static [&'static str] {
         // Staff create no calendars, and have no events among the policies.
         let is_open_to_staff =
             matches!(target, Target::Calendar(id) | Target::Object(id, _) if id != POLICIES);
-        let may_write = self.may_write && (is_open_to_staff || self.asked.role >= UserRole::Editor);
+        let role_may_write = is_open_to_staff || self.context.role >= UserRole::Editor;
+        let may_write = self.may_write && role_may_write;
+
         match target {
             Target::Home | Target::Calendar(_) | Target::Object(..) if may_write => &[
                 "d:read",
@@ -337,10 +321,10 @@ impl View<'_> {
                 "d:write-content",
                 "d:write-properties",
             ],
-            Target::Inbox(name) | Target::Message(name, _) if *name == self.asked.person => {
+            Target::Inbox(name) | Target::Message(name, _) if *name == self.context.person => {
                 &["d:read", "d:read-current-user-privilege-set", "d:unbind", "c:schedule-deliver"]
             }
-            Target::Outbox(name) if *name == self.asked.person => match self.may_write {
+            Target::Outbox(name) if *name == self.context.person => match self.may_write {
                 true => &[
                     "d:read",
                     "c:schedule-send",
@@ -372,7 +356,7 @@ pub(crate) fn http_date(at: Timestamp) -> String {
     utc.strftime("%a, %d %b %Y %H:%M:%S GMT").to_string()
 }
 
-/// The key of a property that means nothing here, in Clark's notation.
+/// The key under which a dead property is stored: `{namespace}name`.
 pub(crate) fn dead_key(name: &Name) -> String {
     format!("{{{}}}{}", name.space, name.local)
 }
@@ -382,8 +366,48 @@ fn dead_name(key: &str) -> Option<Name> {
     is_name(local).then(|| Name::new(space, local))
 }
 
-fn say(xml: &mut Xml, text: Option<&str>) -> Option<()> {
-    text.map(|text| xml.say(text))
+fn write_if_some(xml: &mut Xml, text: Option<&str>) -> Option<()> {
+    text.map(|text| xml.write_text(text))
+}
+
+fn write_resource_type(xml: &mut Xml, target: &Target) {
+    if !matches!(target, Target::Object(..) | Target::Message(..)) {
+        xml.empty("d:collection");
+    }
+    match target {
+        Target::Principal(_) | Target::Bookable(_) => xml.empty("d:principal"),
+        Target::Calendar(_) => xml.empty("c:calendar"),
+        Target::Inbox(_) => xml.empty("c:schedule-inbox"),
+        Target::Outbox(_) => xml.empty("c:schedule-outbox"),
+        Target::Root
+        | Target::Principals
+        | Target::Home
+        | Target::Object(..)
+        | Target::Message(..) => {}
+    }
+}
+
+fn write_privileges(xml: &mut Xml, privileges: &[&str]) {
+    for privilege in privileges {
+        xml.open("d:privilege");
+        xml.empty(privilege);
+        xml.close("d:privilege");
+    }
+}
+
+/// A calendar accepts every kind of component, unless it was created with a list.
+fn write_supported_components(xml: &mut Xml, of: &Resource) {
+    let listed = of.calendar().and_then(|group| group.get(COMPONENTS)).and_then(Value::as_array);
+    let names: Vec<&str> = match listed {
+        Some(listed) => listed.iter().filter_map(Value::as_str).collect(),
+        None => Kind::ALL.map(Kind::component).to_vec(),
+    };
+
+    for name in names {
+        xml.text.push_str("<c:comp name=\"");
+        xml.write_text(name);
+        xml.text.push_str("\"/>");
+    }
 }
 
 fn href(xml: &mut Xml, target: &Target) {
@@ -413,8 +437,10 @@ fn reports(target: &Target) -> &'static [&'static str] {
     }
 }
 
+/// Writes the tree of privileges (RFC 3744, section 5.3).
 fn supported_privileges(xml: &mut Xml) {
-    let inside: [(&str, &str, &[&str]); 5] = [
+    // The children of `d:all`: name, description and the privileges that each contains.
+    let groups: [(&str, &str, &[&str]); 5] = [
         (
             "d:read",
             "Read",
@@ -436,11 +462,13 @@ fn supported_privileges(xml: &mut Xml) {
         xml.close("d:privilege");
         xml.leaf("d:description", text);
     };
+
     open(xml, "d:all", "All");
-    for (name, text, parts) in inside {
+    for (name, text, parts) in groups {
         open(xml, name, text);
         for part in parts {
-            open(xml, part, part.split_once(':').map_or(*part, |it| it.1));
+            let local_name = part.split_once(':').map_or(*part, |(_prefix, local)| local);
+            open(xml, part, local_name);
             xml.close("d:supported-privilege");
         }
         xml.close("d:supported-privilege");

@@ -12,10 +12,9 @@ use fasti_core::reader::ItemHead;
 
 use super::event::Event;
 use super::filter::{BadFilter, CompFilter, with_edges};
-use super::multistatus::error;
 use super::path::Target;
 use super::properties::TIME_ZONE;
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use super::view::{Resource, View};
 use super::xml::{CALDAV, DAV, Element, Name};
 use crate::client::Rest;
@@ -34,79 +33,83 @@ impl From<BadFilter> for Refusal {
                 ("c:supported-calendar-data", "only text/calendar 2.0 is supported".to_owned())
             }
         };
-        Self::Answer(Box::new(error(StatusCode::FORBIDDEN, name, "", &detail)))
+        Self::forbidden(name, &detail)
     }
 }
 
-/// The zone in which events without one are looked at: that of the request, of the calendar, or the node's.
+/// The time zone for events that have none: the report's, or else the calendar's, or else the node's.
 pub(crate) async fn zone_of(
-    asked: &Asked,
+    context: &Context,
     body: &Element,
     target: &Target,
 ) -> Result<Zone, Refusal> {
-    let told = body.child(CALDAV, "timezone").map(Element::text);
-    match (told.and_then(|it| zone_in(&it)), target.clone()) {
-        (Some(told), _) => Ok(told),
+    let requested = body.child(CALDAV, "timezone").and_then(|element| zone_in(&element.text()));
+    match (requested, target.clone()) {
+        (Some(zone), _) => Ok(zone),
         (None, Target::Calendar(id) | Target::Object(id, _)) => {
-            asked.read(move |view| Ok(zone_of_calendar(view, &id)?)).await
+            context.read(move |view| Ok(zone_of_calendar(view, &id)?)).await
         }
-        _ => Ok(asked.zone.clone()),
+        _ => Ok(context.zone.clone()),
     }
 }
 
 /// The zone that a calendar names, or else that of the request.
 pub(crate) fn zone_of_calendar(view: &View<'_>, id: &str) -> Result<Zone, DiskError> {
-    let named = view.reader.calendar(id)?.and_then(|it| zone_in(listing::text(&it, TIME_ZONE)?));
-    Ok(named.unwrap_or_else(|| view.asked.zone.clone()))
+    let group = view.reader.calendar(id)?;
+    let named = group.and_then(|group| zone_in(listing::text(&group, TIME_ZONE)?));
+    Ok(named.unwrap_or_else(|| view.context.zone.clone()))
 }
 
-/// The time zone that a calendar with a VTIMEZONE defines.
+/// The time zone that the first VTIMEZONE in an iCalendar text defines.
 pub(crate) fn zone_in(text: &str) -> Option<Zone> {
     let calendars = components_of(text.as_bytes());
-    let definition =
-        calendars.iter().flat_map(|it| &it.components).find(|it| it.name == "VTIMEZONE");
-    ical::zone(definition?)
+    let mut components = calendars.iter().flat_map(|calendar| &calendar.components);
+    ical::zone(components.find(|component| component.name == "VTIMEZONE")?)
 }
 
-/// Which events a report looks at.
+/// The events that a query tests against its filter.
 enum Candidates {
-    /// All that are there.
+    /// Every event of some calendars.
     Listed(Listing),
-    /// The uids of these, as far as they are where was asked.
-    Near(VecDeque<String>),
-    /// What is in an inbox.
+    /// Events by UID, usually from the time index. They may be in calendars outside the target.
+    Uids(VecDeque<String>),
+    /// The messages of an inbox.
     Messages(VecDeque<Target>),
 }
 
-/// One of them.
 enum Candidate {
+    /// A calendar's ID, and an event's entry in its list.
     Listed(String, ItemHead),
-    Near(String),
+    Uid(String),
     Message(Target),
 }
 
 impl Candidates {
     fn of(view: &View<'_>, target: &Target, filter: &CompFilter) -> Result<Self, DiskError> {
         let reader = view.reader;
-        // What asks for a time of one kind is answered by the index.
-        let time = match filter.comps.as_slice() {
-            [only] => only.time.as_ref().map(|range| (range, only.name == "VTODO")),
-            _ => None,
-        };
-        let calendars = match (target, time) {
-            (Target::Inbox(_), _) => return Ok(Self::Messages(view.members(target)?.into())),
-            (Target::Object(id, name), _) => {
-                let found = reader.item(id, name)?;
-                return Ok(Self::Near(found.into_iter().map(|it| it.uid).collect()));
+        if let Target::Inbox(_) = target {
+            return Ok(Self::Messages(view.members(target)?.into()));
+        }
+        if let Target::Object(id, name) = target {
+            let found = reader.item(id, name)?;
+            return Ok(Self::Uids(found.into_iter().map(|item| item.uid).collect()));
+        }
+
+        // The time index answers a filter for one kind of component in a range.
+        if let [only] = filter.comps.as_slice()
+            && let Some(range) = &only.time
+        {
+            if only.name != "VTODO" {
+                return Ok(Self::Uids(reader.near(range)?.into()));
             }
-            (_, Some((range, true))) => {
-                let mut uids = reader.near(&with_edges(range))?;
-                uids.extend(reader.undated()?);
-                return Ok(Self::Near(uids.into()));
-            }
-            (_, Some((range, false))) => return Ok(Self::Near(reader.near(range)?.into())),
-            (Target::Calendar(id), None) => vec![id.clone()],
-            (_, None) => view.calendars()?,
+            let mut uids = reader.near(&with_edges(range))?;
+            uids.extend(reader.undated()?);
+            return Ok(Self::Uids(uids.into()));
+        }
+
+        let calendars = match target {
+            Target::Calendar(id) => vec![id.clone()],
+            _ => view.calendars()?,
         };
         Ok(Self::Listed(Listing::new(calendars, String::new())))
     }
@@ -115,39 +118,39 @@ impl Candidates {
         Ok(match self {
             Self::Listed(all) => all.next(reader)?.map(|(id, head)| Candidate::Listed(id, head)),
             Self::Messages(all) => all.pop_front().map(Candidate::Message),
-            Self::Near(uids) => uids.pop_front().map(Candidate::Near),
+            Self::Uids(uids) => uids.pop_front().map(Candidate::Uid),
         })
     }
 }
 
-/// An event with what these properties need, if it is where was asked, and fits.
-fn fitting(
+/// Loads a candidate if it is in the target and matches the filter. It reads only as much as the properties in `names` need.
+fn load_if_matching(
     view: &View<'_>,
     candidate: Candidate,
     target: &Target,
     filter: &CompFilter,
     names: &[Name],
 ) -> Result<Option<Resource>, DiskError> {
+    let matches = |event: &Event| filter.matches(event, &view.context.zone);
     let uid = match candidate {
-        Candidate::Listed(calendar, head) => match filter.fits_listed(head.kind) {
+        Candidate::Listed(calendar, head) => match filter.matches_kind(head.kind) {
             Some(true) => return view.listed(calendar, head, Some(names)),
             Some(false) => return Ok(None),
             None => head.uid,
         },
-        Candidate::Near(uid) => uid,
+        Candidate::Uid(uid) => uid,
         Candidate::Message(target) => {
-            let fits =
-                |it: &Resource| it.event().is_some_and(|it| filter.fits(it, &view.asked.zone));
-            return Ok(view.find(&target)?.filter(fits));
+            return Ok(view.find(&target)?.filter(|message| message.event().is_some_and(matches)));
         }
     };
-    let event = view.reader.item_of(&uid)?.map(Event::from);
-    let is_shown =
-        |it: &Event| is_inside(it, target) && !view.asked.hidden.contains(&it.place.calendar);
-    let event = event.filter(|it| is_shown(it) && filter.fits(it, &view.asked.zone));
-    Ok(event.map(Resource::from))
+
+    let Some(event) = view.reader.item_of(&uid)?.map(Event::from) else { return Ok(None) };
+    let is_hidden = view.context.hidden.contains(&event.place.calendar);
+    let is_result = is_inside(&event, target) && !is_hidden && matches(&event);
+    Ok(is_result.then(|| Resource::from(event)))
 }
 
+/// Whether the target is the event, or contains it.
 pub(crate) fn is_inside(event: &Event, target: &Target) -> bool {
     match target {
         Target::Calendar(id) => event.place.calendar == *id,
@@ -158,62 +161,68 @@ pub(crate) fn is_inside(event: &Event, target: &Target) -> bool {
 }
 
 pub(crate) async fn query(
-    asked: &Asked,
+    context: &Context,
     target: Target,
     body: Element,
 ) -> Result<Response, Refusal> {
-    let names = asked.names_in(&body)?;
+    let names = context.names_in(&body)?;
     let filter = match body.child(CALDAV, "filter") {
         Some(filter) => CompFilter::read(filter)?,
         None => return Err(BadFilter::Malformed("calendar-query requires a filter".into()).into()),
     };
+
     let mut candidates = None;
-    asked
-        .tell(move |view, answer| {
+    context
+        .stream(move |view, answer| {
             let candidates = match &mut candidates {
                 Some(candidates) => candidates,
                 None => candidates.insert(Candidates::of(view, &target, &filter)?),
             };
             let Some(next) = candidates.next(view.reader)? else { return Ok(Rest::Nothing) };
-            let found = fitting(view, next, &target, &filter, &names)?;
-            found.iter().for_each(|it| view.tell(answer, it, &names));
+            if let Some(found) = load_if_matching(view, next, &target, &filter, &names)? {
+                view.write_properties(answer, &found, &names);
+            }
             Ok(Rest::More)
         })
         .await
 }
 
 pub(crate) async fn multiget(
-    asked: &Asked,
+    context: &Context,
     target: Target,
     body: Element,
 ) -> Result<Response, Refusal> {
-    let names = asked.names_in(&body)?;
-    // Each once: a short question must not have an answer of any length.
+    let names = context.names_in(&body)?;
+
+    // Without duplicates, so that a short request cannot have an arbitrarily long response.
     let mut seen = BTreeSet::new();
-    let hrefs = body.elements().filter(|it| it.is(DAV, "href")).map(Element::text);
-    let hrefs: Vec<String> = hrefs.filter(|it| seen.insert(it.trim().to_owned())).collect();
+    let hrefs = body.children(DAV, "href").map(Element::text);
+    let hrefs: Vec<String> = hrefs.filter(|href| seen.insert(href.trim().to_owned())).collect();
+
     let mut hrefs = hrefs.into_iter();
-    asked
-        .tell(move |view, answer| {
+    context
+        .stream(move |view, answer| {
             let Some(href) = hrefs.next() else { return Ok(Rest::Nothing) };
-            let is_here = |found: &Target| match (found, &target) {
-                (Target::Object(id, _), Target::Calendar(own)) => id == own,
-                (Target::Object(..), Target::Object(..)) => *found == target,
-                (Target::Object(..), Target::Home) | (Target::Message(..), Target::Inbox(_)) => {
-                    true
-                }
-                _ => false,
-            };
-            let found = match Target::of(href.trim()).filter(is_here) {
-                Some(found) => view.find(&found)?,
-                None => None,
+            let found = match Target::of(href.trim()) {
+                Some(requested) if can_fetch(&target, &requested) => view.find(&requested)?,
+                _ => None,
             };
             match found {
-                Some(found) => view.tell(answer, &found, &names),
-                // In the client's own words: it looks for these.
+                Some(found) => view.write_properties(answer, &found, &names),
+                // The client looks for the URL as it spelled it.
                 None => answer.status(href.trim(), StatusCode::NOT_FOUND, None),
             }
             Ok(Rest::More)
         })
         .await
+}
+
+/// Whether a multiget that was sent to `target` may return `requested`.
+fn can_fetch(target: &Target, requested: &Target) -> bool {
+    match (target, requested) {
+        (Target::Calendar(id), Target::Object(calendar, _)) => id == calendar,
+        (Target::Object(..), Target::Object(..)) => target == requested,
+        (Target::Home, Target::Object(..)) | (Target::Inbox(_), Target::Message(..)) => true,
+        _ => false,
+    }
 }

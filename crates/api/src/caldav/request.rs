@@ -10,7 +10,7 @@ use fasti_core::UserRole;
 use fasti_core::command::ResourceView;
 use fasti_core::{CommandError, DiskError};
 
-use super::data::Wanted;
+use super::data::DataRequest;
 use super::multistatus;
 use super::xml::{DAV, Element, Name};
 use crate::Client;
@@ -19,16 +19,28 @@ use crate::guard::auth::Caller;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
-/// Most properties of a request: each is answered for each event. No app asks for more than some fifty.
+/// The most properties in a request, because each is computed for each event. No app asks for more than about 50.
 const NAMES_MAX: usize = 1000;
 
-/// Why a request is not done.
+/// An error response.
 pub(crate) enum Refusal {
+    /// An error in the form that the rest of the API uses.
     Problem(Problem),
-    Answer(Box<Response>),
+    /// A finished response, usually WebDAV's XML error.
+    Dav(Box<Response>),
 }
 
 impl Refusal {
+    /// An XML error that names a failed precondition, such as `c:valid-filter`.
+    pub(crate) fn precondition(status: StatusCode, name: &str, detail: &str) -> Self {
+        Self::Dav(Box::new(multistatus::error(status, name, "", detail)))
+    }
+
+    /// A failed precondition with the status 403.
+    pub(crate) fn forbidden(precondition: &str, detail: &str) -> Self {
+        Self::precondition(StatusCode::FORBIDDEN, precondition, detail)
+    }
+
     pub(crate) fn malformed(detail: &str) -> Self {
         Self::Problem(Problem::malformed(detail))
     }
@@ -54,12 +66,13 @@ impl From<CommandError> for Refusal {
     fn from(error: CommandError) -> Self {
         match error {
             CommandError::Only { .. } | CommandError::NotAllowed(_) => {
-                let (status, detail) = (StatusCode::FORBIDDEN, error.to_string());
-                let mut response = multistatus::error(status, "d:need-privileges", "", &detail);
+                let detail = error.to_string();
+                let mut response =
+                    multistatus::error(StatusCode::FORBIDDEN, "d:need-privileges", "", &detail);
                 // The audit log records it like any other refusal.
                 let (problem, _) = Problem::from(error).into_response().into_parts();
                 *response.extensions_mut() = problem.extensions;
-                Self::Answer(Box::new(response))
+                Self::Dav(Box::new(response))
             }
             error => Self::Problem(error.into()),
         }
@@ -76,39 +89,44 @@ impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         match self {
             Self::Problem(problem) => problem.into_response(),
-            Self::Answer(answer) => *answer,
+            Self::Dav(answer) => *answer,
         }
     }
 }
 
-/// A request for something under `/dav/`.
+/// The caller and the options of a request under `/dav/`. Its methods for reading the database are in `view`.
 #[derive(Clone)]
-pub(crate) struct Asked {
+pub(crate) struct Context {
+    /// Sends commands to the core as the caller.
     pub(crate) handle: Client,
-    /// Who asks.
+    /// The name of the caller's principal.
     pub(crate) person: String,
     pub(crate) role: UserRole,
-    /// Calendars that they don't want to see.
+    /// The IDs of the calendars that the caller has hidden.
     pub(crate) hidden: Arc<BTreeSet<String>>,
-    /// The ids of messages that they have deleted.
+    /// The IDs of the inbox messages that the caller has deleted.
     pub(crate) dismissed: Arc<BTreeSet<String>>,
-    /// What can be booked, if the request may be about that.
+    /// The bookable resources. Loaded only if the request may concern them.
     pub(crate) resources: Arc<[ResourceView]>,
-    /// All who may.
+    /// The names of this node's users.
     pub(crate) people: Arc<[String]>,
     pub(crate) accounts: Arc<People>,
-    /// The sorted addresses of other offices' users, if the request may be about them.
+    /// The sorted addresses of other offices' users. Loaded only if the request may concern them.
     pub(crate) remote_users: Arc<[String]>,
     /// Whether the user syncs only their own events and the office's policies.
     pub(crate) only_mine: bool,
+    /// Whether the response omits missing properties (RFC 8144).
     pub(crate) is_minimal: bool,
-    /// How `calendar-data` is wanted, where it was asked for.
-    pub(crate) wanted: Option<Wanted>,
+    /// The form in which a report requests `calendar-data`.
+    pub(crate) data_request: Option<DataRequest>,
+    /// The time zone for events that have none.
     pub(crate) zone: Zone,
 }
 
-impl Asked {
+impl Context {
     pub(crate) fn new(app: &AppState, caller: &Caller, headers: &HeaderMap) -> Self {
+        let is_brief =
+            headers.get("brief").is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"t"));
         Self {
             handle: app.handle.clone(),
             person: if caller.name.is_empty() {
@@ -124,9 +142,8 @@ impl Asked {
             accounts: Arc::clone(&app.people),
             remote_users: Arc::default(),
             only_mine: app.people.syncs_only_mine(&caller.name),
-            is_minimal: prefers(headers, "return=minimal")
-                || headers.get("brief").is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"t")),
-            wanted: None,
+            is_minimal: prefers(headers, "return=minimal") || is_brief,
+            data_request: None,
             zone: app.zone.clone(),
         }
     }
@@ -137,22 +154,22 @@ impl Asked {
             Some(prop) => names_of(prop.elements()),
             None if body.child(DAV, "allprop").is_some() => {
                 Ok(["getetag", "getcontenttype", "resourcetype"]
-                    .map(|it| Name::new(DAV, it))
+                    .map(|local| Name::new(DAV, local))
                     .into())
             }
-            // Only which there are.
+            // The client only lists the resources.
             None => Ok(vec![Name::new(DAV, "getetag")]),
         }
     }
 }
 
-/// Names of properties, each once.
+/// The names of these elements, in order and without duplicates.
 pub(crate) fn names_of<'a>(
     elements: impl Iterator<Item = &'a Element>,
 ) -> Result<Vec<Name>, Refusal> {
     let mut seen = BTreeSet::new();
     let names: Vec<Name> =
-        elements.map(|it| &it.name).filter(|it| seen.insert(*it)).cloned().collect();
+        elements.map(|element| &element.name).filter(|name| seen.insert(*name)).cloned().collect();
     if names.len() > NAMES_MAX {
         let detail = format!("request at most {NAMES_MAX} properties at a time");
         return Err(Refusal::malformed(&detail));
@@ -160,8 +177,8 @@ pub(crate) fn names_of<'a>(
     Ok(names)
 }
 
-/// Whether a client prefers this (RFC 7240).
-pub(crate) fn prefers(headers: &HeaderMap, what: &str) -> bool {
-    let mut lines = headers.get_all("prefer").iter().filter_map(|it| it.to_str().ok());
-    lines.any(|line| line.split(',').any(|it| it.trim().eq_ignore_ascii_case(what)))
+/// Whether a `Prefer` header lists this preference (RFC 7240).
+pub(crate) fn prefers(headers: &HeaderMap, preference: &str) -> bool {
+    let lines = headers.get_all("prefer").iter().filter_map(|value| value.to_str().ok());
+    lines.flat_map(|line| line.split(',')).any(|item| item.trim().eq_ignore_ascii_case(preference))
 }

@@ -1,4 +1,7 @@
 //! `sync-collection` (RFC 6578): a calendar's changes since a sync token.
+//!
+//! The node numbers its changes, and a [`Token`] holds the last number that a client has. A client without a token first
+//! gets a list of all events. Either response can be truncated at the client's limit, with a token that continues it.
 
 use std::collections::VecDeque;
 
@@ -7,66 +10,75 @@ use axum::response::Response;
 use fasti_core::DiskError;
 use fasti_core::reader::News;
 
-use super::multistatus::{Multistatus, error};
+use super::multistatus::Multistatus;
 use super::path::Target;
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use super::token::Token;
 use super::view::View;
 use super::xml::{DAV, Element, Name};
 use crate::client::Rest;
 use crate::listing::Listing;
 
-/// Changes that are looked at for a piece of an answer.
+/// The number of changes that are read at a time.
 const PAGE: usize = 1000;
 
 pub(crate) async fn answer(
-    asked: &Asked,
+    context: &Context,
     calendar: String,
     body: &Element,
 ) -> Result<Response, Refusal> {
-    let told = body.child(DAV, "sync-token").map(Element::text).unwrap_or_default();
-    let limit = match body.child(DAV, "limit").and_then(|it| it.child(DAV, "nresults")) {
-        None => usize::MAX,
-        Some(limit) => limit
-            .text()
-            .trim()
-            .parse()
-            .ok()
-            .filter(|limit| *limit > 0)
-            .ok_or_else(|| Refusal::malformed("nresults must be a positive number"))?,
-    };
-    match body.child(DAV, "sync-level").map(|it| it.text().trim().to_owned()).as_deref() {
-        // A calendar has no collections in it.
-        None | Some("1" | "infinite") => {}
-        Some(_) => return Err(Refusal::malformed("sync-level must be 1 or infinite")),
-    }
-    let names = asked.names_in(body)?;
-    let of = calendar.clone();
-    let now = asked.read(move |view| Ok(Token::now(view.reader, &of)?)).await?;
-    let token = match told.trim() {
+    let limit = read_limit(body)?;
+    check_level(body)?;
+    let names = context.names_in(body)?;
+
+    let id = calendar.clone();
+    let now = context.read(move |view| Ok(Token::now(view.reader, &id)?)).await?;
+    let sent = body.child(DAV, "sync-token").map(Element::text).unwrap_or_default();
+    let token = match sent.trim() {
         "" => Token { after: Some(String::new()), ..now.clone() },
-        text => Token::parse(text).filter(|it| it.is_good(&now)).ok_or_else(|| {
+        text => Token::parse(text).filter(|token| token.is_good(&now)).ok_or_else(|| {
             let detail = "invalid or expired sync token; repeat the request without one";
-            let answer = error(StatusCode::FORBIDDEN, "d:valid-sync-token", "", detail);
-            Refusal::Answer(Box::new(answer))
+            Refusal::forbidden("d:valid-sync-token", detail)
         })?,
     };
-    let told = Told { calendar, names, limit, count: 0 };
+
+    let results = Results { calendar, names, limit, count: 0 };
     match token.after.clone() {
-        Some(after) => list(asked, told, token, after).await,
-        None => news(asked, told, token, now).await,
+        Some(after) => list_events(context, results, token, after).await,
+        None => list_changes(context, results, token, now).await,
     }
 }
 
-/// What an answer tells, and how much it may.
-struct Told {
+fn read_limit(body: &Element) -> Result<usize, Refusal> {
+    let Some(nresults) = body.child(DAV, "limit").and_then(|limit| limit.child(DAV, "nresults"))
+    else {
+        return Ok(usize::MAX);
+    };
+    match nresults.text().trim().parse() {
+        Ok(0) | Err(_) => Err(Refusal::malformed("nresults must be a positive number")),
+        Ok(limit) => Ok(limit),
+    }
+}
+
+/// Both levels mean the same, because a calendar contains no collections.
+fn check_level(body: &Element) -> Result<(), Refusal> {
+    let level = body.child(DAV, "sync-level").map(Element::text);
+    match level.as_deref().map(str::trim) {
+        None | Some("1" | "infinite") => Ok(()),
+        Some(_) => Err(Refusal::malformed("sync-level must be 1 or infinite")),
+    }
+}
+
+/// Writes and counts the results of one response.
+struct Results {
     calendar: String,
+    /// The requested properties.
     names: Vec<Name>,
     limit: usize,
     count: usize,
 }
 
-impl Told {
+impl Results {
     fn add(
         &mut self,
         view: &View<'_>,
@@ -76,8 +88,9 @@ impl Told {
         self.count += 1;
         match news {
             News::Changed(head) => {
-                let found = view.listed(self.calendar.clone(), head, Some(&self.names))?;
-                found.iter().for_each(|it| view.tell(answer, it, &self.names));
+                if let Some(event) = view.listed(self.calendar.clone(), head, Some(&self.names))? {
+                    view.write_properties(answer, &event, &self.names);
+                }
             }
             News::Departed(name) => {
                 let href = Target::Object(self.calendar.clone(), name).href();
@@ -87,66 +100,75 @@ impl Told {
         Ok(())
     }
 
-    /// Ends the answer; `is_cut` if there is more than it may tell.
-    fn end(&self, answer: &mut Multistatus, token: &Token, is_cut: bool) -> Rest {
-        if is_cut {
-            let href = Target::Calendar(self.calendar.clone()).href();
-            let cause = Some("d:number-of-matches-within-limits");
-            answer.status(&href, StatusCode::INSUFFICIENT_STORAGE, cause);
-        }
-        answer.sync_token(&token.to_string());
-        Rest::Nothing
+    /// Ends a response that has reached its limit while more results remain.
+    fn truncate(&self, answer: &mut Multistatus, token: &Token) -> Rest {
+        let href = Target::Calendar(self.calendar.clone()).href();
+        let cause = Some("d:number-of-matches-within-limits");
+        answer.status(&href, StatusCode::INSUFFICIENT_STORAGE, cause);
+        finish(answer, token)
     }
 }
 
-/// All that is there, to a client that knows nothing yet. What changes meanwhile has a higher number than its token will.
-async fn list(
-    asked: &Asked,
-    mut told: Told,
+/// Ends a response with the token for the client's next request.
+fn finish(answer: &mut Multistatus, token: &Token) -> Rest {
+    answer.sync_token(&token.to_string());
+    Rest::Nothing
+}
+
+/// The initial sync: lists the events whose names follow `after`. A change during the listing has a higher number than the
+/// token, so the next sync reports it.
+async fn list_events(
+    context: &Context,
+    mut results: Results,
     mut token: Token,
     after: String,
 ) -> Result<Response, Refusal> {
-    let mut events = Listing::new([told.calendar.clone()], after);
-    asked
-        .tell(move |view, answer| {
+    let mut events = Listing::new([results.calendar.clone()], after);
+    context
+        .stream(move |view, answer| {
             let Some((_, head)) = events.next(view.reader)? else {
                 token.after = None;
-                return Ok(told.end(answer, &token, false));
+                return Ok(finish(answer, &token));
             };
-            if told.count == told.limit {
-                return Ok(told.end(answer, &token, true));
+            if results.count == results.limit {
+                return Ok(results.truncate(answer, &token));
             }
+
             token.after = Some(head.name.clone());
-            told.add(view, answer, News::Changed(head))?;
+            results.add(view, answer, News::Changed(head))?;
             Ok(Rest::More)
         })
         .await
 }
 
-/// What changed since a client asked last, until now.
-async fn news(
-    asked: &Asked,
-    mut told: Told,
+/// Lists the changes between `token` and `now`.
+async fn list_changes(
+    context: &Context,
+    mut results: Results,
     mut token: Token,
     now: Token,
 ) -> Result<Response, Refusal> {
-    let (mut page, mut looked_at) = (VecDeque::new(), token.number);
-    asked
-        .tell(move |view, answer| {
+    let mut page = VecDeque::new();
+    let mut read_until = token.number;
+    context
+        .stream(move |view, answer| {
             let Some((number, news)) = page.pop_front() else {
-                if looked_at == now.number {
-                    return Ok(told.end(answer, &now, false));
+                if read_until == now.number {
+                    return Ok(finish(answer, &now));
                 }
-                let found = view.reader.news(&told.calendar, looked_at, now.number, PAGE)?;
-                (page, looked_at) = (found.0.into(), found.1);
+                let (changes, complete_until) =
+                    view.reader.news(&results.calendar, read_until, now.number, PAGE)?;
+                page = changes.into();
+                read_until = complete_until;
                 return Ok(Rest::More);
             };
-            // What one change did stays together: between it there is no token.
-            if told.count >= told.limit && number != token.number {
-                return Ok(told.end(answer, &token, true));
+
+            // Results with the same number stay together, even beyond the limit, because no token can point between them.
+            if results.count >= results.limit && number != token.number {
+                return Ok(results.truncate(answer, &token));
             }
             token.number = number;
-            told.add(view, answer, news)?;
+            results.add(view, answer, news)?;
             Ok(Rest::More)
         })
         .await

@@ -5,13 +5,14 @@ use std::fmt;
 use fasti_core::DiskError;
 use fasti_core::query::Reader;
 
-/// Where a client is. Good for as long as the node numbers changes so.
+/// A client's position in the node's numbered changes. Its text is `data:,NUMBERING-NUMBER`, optionally with `-AFTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Token {
+    /// Identifies the sequence of change numbers. When it changes, earlier tokens are invalid.
     pub(crate) numbering: u64,
-    /// All changes until this number are known.
+    /// The client has all changes up to this number.
     pub(crate) number: u64,
-    /// Of the first list of a calendar, where that was cut off: what is there after this name is still to be told.
+    /// Set if the initial listing was truncated. The client still lacks the events whose names follow this one.
     pub(crate) after: Option<String>,
 }
 
@@ -23,9 +24,10 @@ impl fmt::Display for Token {
 }
 
 impl Token {
-    /// Of a client that has heard all of a calendar. What changes in others leaves it as it is, so that nobody asks in vain.
+    /// The token of a client that is up to date. Changes in other calendars do not affect it, so they cause no needless sync.
     pub(crate) fn now(reader: Reader<'_>, calendar: &str) -> Result<Self, DiskError> {
-        let (numbering, number) = (reader.numbering()?, reader.last_number_in(calendar)?);
+        let numbering = reader.numbering()?;
+        let number = reader.last_number_in(calendar)?;
         Ok(Self { numbering, number, after: None })
     }
 
@@ -40,7 +42,7 @@ impl Token {
         parts.next().is_none().then_some(Self { numbering, number, after })
     }
 
-    /// Whether it is one that this node gave, as it is now.
+    /// Whether this node can have issued the token under its current numbering.
     pub(crate) fn is_good(&self, now: &Self) -> bool {
         self.numbering == now.numbering && self.number <= now.number
     }

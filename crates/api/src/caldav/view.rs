@@ -1,4 +1,6 @@
 //! The resources under `/dav/` in one database snapshot.
+//!
+//! A [`Target`] is a parsed path. A [`View`] resolves it to a [`Resource`], if that exists and the caller may see it.
 
 use std::time::Instant;
 
@@ -17,41 +19,41 @@ use super::event::Event;
 use super::inbox::{self, Message};
 use super::multistatus::{self, Multistatus};
 use super::path::Target;
-use super::request::{Asked, Refusal};
+use super::request::{Context, Refusal};
 use super::xml::{DAV, Name};
 
-/// What is there, in the eyes of who asks.
+/// A database snapshot as one request's caller sees it.
 pub(crate) struct View<'a> {
     pub(crate) reader: Reader<'a>,
-    pub(crate) asked: &'a Asked,
-    /// Whether this office may write.
+    pub(crate) context: &'a Context,
+    /// Whether both this office and the user may write events.
     pub(crate) may_write: bool,
     /// Whether the user may at least respond and keep personal data.
     pub(crate) may_respond: bool,
-    /// What it is called.
+    /// This office's name.
     office: String,
 }
 
-/// Something under `/dav/`, as far as it was read.
+/// An existing resource under `/dav/`, with the data that was loaded for it.
 pub(crate) struct Resource {
     pub(crate) target: Target,
-    pub(crate) what: What,
+    pub(crate) content: Content,
 }
 
-pub(crate) enum What {
-    /// Nothing of it is on the disk.
+pub(crate) enum Content {
+    /// The resource has no stored data.
     Plain,
     Bookable(Box<ResourceView>),
-    /// The ids of all calendars, for an inbox.
+    /// The IDs of all calendars, for an inbox.
     Calendars(Vec<String>),
-    /// What is said of a calendar.
+    /// A calendar's JSCalendar Group, which has its title and other properties.
     Calendar(Object),
-    /// An event, as a list has it.
+    /// An event's entry in its calendar's list, without the event itself.
     Listed(ItemHead),
     Event(Box<Event>),
 }
 
-/// What a list of a calendar tells of its events. For other properties the event itself is read.
+/// The properties that [`Content::Listed`] can answer. For any other, the whole event is read.
 const LISTED: [(&str, &str); 6] = [
     (DAV, "getetag"),
     (DAV, "getcontenttype"),
@@ -61,29 +63,32 @@ const LISTED: [(&str, &str); 6] = [
     (DAV, "current-user-privilege-set"),
 ];
 
-impl Asked {
-    /// Reads what is there.
+impl Context {
+    /// Runs a function on a view of the current snapshot.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&View<'_>) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
-        let asked = self.clone();
+        let context = self.clone();
         let read = move |reader: Reader<'_>| {
-            read(&View::new(reader.with_only_mine(asked.only_mine), &asked)?)
+            read(&View::new(reader.with_only_mine(context.only_mine), &context)?)
         };
         self.handle.read(read).await
     }
 
-    /// Answers about several resources. `next` adds one of them at a time, and says whether there are more.
-    pub(crate) async fn tell(
+    /// Streams a Multi-Status response. `next` adds one resource at a time, and returns whether there are more.
+    ///
+    /// The response is written in pieces of limited size and duration, each with a new view.
+    pub(crate) async fn stream(
         &self,
         mut next: impl FnMut(&View<'_>, &mut Multistatus) -> Result<Rest, DiskError> + Send + 'static,
     ) -> Result<Response, Refusal> {
-        let asked = self.clone();
+        let context = self.clone();
         let mut answer = Multistatus::new(self.is_minimal);
         let add = move |reader: Reader<'_>, out: &mut String| {
-            let view = View::new(reader.with_only_mine(asked.only_mine), &asked)?;
-            let (mut rest, began) = (Rest::More, Instant::now());
+            let view = View::new(reader.with_only_mine(context.only_mine), &context)?;
+            let began = Instant::now();
+            let mut rest = Rest::More;
             while rest == Rest::More && answer.len() < PIECE_BYTES && began.elapsed() < PIECE_TIME {
                 rest = next(&view, &mut answer)?;
             }
@@ -97,7 +102,7 @@ impl Asked {
         Ok(multistatus::response(body, self.is_minimal))
     }
 
-    /// Whether there is such a thing.
+    /// Whether the target exists.
     pub(crate) async fn has(&self, target: &Target) -> Result<bool, Refusal> {
         let target = target.clone();
         self.read(move |view| Ok(view.find(&target)?.is_some())).await
@@ -105,99 +110,115 @@ impl Asked {
 }
 
 impl<'a> View<'a> {
-    pub(crate) fn new(reader: Reader<'a>, asked: &'a Asked) -> Result<Self, DiskError> {
+    pub(crate) fn new(reader: Reader<'a>, context: &'a Context) -> Result<Self, DiskError> {
         let may_respond = reader.may_write()?;
-        let may_write = may_respond && asked.role >= UserRole::Staff;
-        Ok(Self { reader, asked, may_write, may_respond, office: reader.office_name()? })
+        let may_write = may_respond && context.role >= UserRole::Staff;
+        Ok(Self { reader, context, may_write, may_respond, office: reader.office_name()? })
     }
 
     /// The addresses of a principal, starting with the primary one.
     pub(crate) fn addresses(&self, person: &str) -> Vec<String> {
-        match self.asked.accounts.account_named(person) {
+        match self.context.accounts.account_named(person) {
             Some(account) => address::of_account(&account, &self.office),
             None => vec![address::of_person(person, &self.office)],
         }
     }
 
-    /// A message in somebody's inbox. Each has their own to look into.
+    /// A message in a person's inbox. Only that person can see it.
     pub(crate) fn message(&self, person: &str, name: &str) -> Result<Option<Message>, DiskError> {
         let found = inbox::named(self.reader, &self.addresses(person), name)?;
-        Ok(found.filter(|it| self.shows(person, it)))
+        Ok(found.filter(|message| self.shows(person, message)))
     }
 
     fn shows(&self, person: &str, message: &Message) -> bool {
-        person == self.asked.person
-            && !self.asked.dismissed.contains(&message.id)
-            && !self.asked.hidden.contains(&message.event.place.calendar)
+        person == self.context.person
+            && !self.context.dismissed.contains(&message.id)
+            && !self.context.hidden.contains(&message.event.place.calendar)
     }
 
-    /// What is at an address.
+    /// Whether the name is the caller's, or that of another user of this node.
+    fn is_local_user(&self, name: &String) -> bool {
+        *name == self.context.person || self.context.people.contains(name)
+    }
+
+    /// Loads the resource at a path. `None` if there is none.
     pub(crate) fn find(&self, target: &Target) -> Result<Option<Resource>, DiskError> {
-        let what = match target {
-            Target::Root | Target::Principals | Target::Home => Some(What::Plain),
-            Target::Principal(name) if self.asked.remote_users.binary_search(name).is_ok() => {
-                Some(What::Plain)
+        let content = match target {
+            Target::Root | Target::Principals | Target::Home => Some(Content::Plain),
+            Target::Principal(name) if self.context.remote_users.binary_search(name).is_ok() => {
+                Some(Content::Plain)
             }
             Target::Principal(name) | Target::Inbox(name) | Target::Outbox(name)
-                if *name != self.asked.person && !self.asked.people.contains(name) =>
+                if !self.is_local_user(name) =>
             {
                 None
             }
-            Target::Principal(_) | Target::Outbox(_) => Some(What::Plain),
+            Target::Principal(_) | Target::Outbox(_) => Some(Content::Plain),
             Target::Bookable(id) => {
                 let id = id.parse().ok();
-                let found = self.asked.resources.iter().find(|it| Some(it.id) == id);
-                found.map(|it| What::Bookable(Box::new(it.clone())))
+                let found = self.context.resources.iter().find(|resource| Some(resource.id) == id);
+                found.map(|resource| Content::Bookable(Box::new(resource.clone())))
             }
             Target::Message(person, name) => {
-                self.message(person, name)?.map(|it| What::Event(Box::new(it.event)))
+                self.message(person, name)?.map(|message| Content::Event(Box::new(message.event)))
             }
-            Target::Inbox(_) => Some(What::Calendars(self.calendars()?)),
-            Target::Calendar(id) => {
-                let empty = || (id == POLICIES).then(Object::new);
-                self.reader.calendar(id)?.or_else(empty).map(What::Calendar)
-            }
+            Target::Inbox(_) => Some(Content::Calendars(self.calendars()?)),
+            Target::Calendar(id) => match self.reader.calendar(id)? {
+                Some(group) => Some(Content::Calendar(group)),
+                // This calendar is always listed. See `calendars`.
+                None if id == POLICIES => Some(Content::Calendar(Object::new())),
+                None => None,
+            },
             Target::Object(id, name) => {
-                self.reader.item(id, name)?.map(|it| What::Event(Box::new(it.into())))
+                self.reader.item(id, name)?.map(|item| Content::Event(Box::new(item.into())))
             }
         };
-        Ok(what.map(|what| Resource { target: target.clone(), what }))
+        Ok(content.map(|content| Resource { target: target.clone(), content }))
     }
 
-    /// The ids of all calendars that are shown.
+    /// The IDs of all calendars that the caller has not hidden.
     pub(crate) fn calendars(&self) -> Result<Vec<String>, DiskError> {
         let mut all = self.reader.calendars()?;
         // Some apps discover calendars only once, possibly before the first policy.
         all.entry(POLICIES.to_owned()).or_default();
-        Ok(all.into_keys().filter(|id| !self.asked.hidden.contains(id)).collect())
+        Ok(all.into_keys().filter(|id| !self.context.hidden.contains(id)).collect())
     }
 
-    /// An event of a list, with what these properties need, or all (`None`); none if it was taken away meanwhile.
+    /// Turns a calendar's list entry into a resource. The event is read only if the properties in `names` need it, or if
+    /// `names` is `None`, which stands for all. Returns `None` if the event turns out to have left the calendar.
     pub(crate) fn listed(
         &self,
         calendar: String,
         head: ItemHead,
         names: Option<&[Name]>,
     ) -> Result<Option<Resource>, DiskError> {
-        let is_told = |it: &Name| LISTED.contains(&(it.space.as_str(), it.local.as_str()));
-        if !names.is_some_and(|names| names.iter().all(is_told)) {
-            let item = self.reader.item_of(&head.uid)?.filter(|it| it.place.calendar == calendar);
-            return Ok(item.map(|it| Event::from(it).into()));
+        let is_in_head = |name: &Name| LISTED.contains(&(name.space.as_str(), name.local.as_str()));
+        let head_suffices = names.is_some_and(|names| names.iter().all(is_in_head));
+        if !head_suffices {
+            let item =
+                self.reader.item_of(&head.uid)?.filter(|item| item.place.calendar == calendar);
+            return Ok(item.map(|item| Event::from(item).into()));
         }
+
         let target = Target::Object(calendar, head.name.clone());
-        Ok(Some(Resource { target, what: What::Listed(head) }))
+        Ok(Some(Resource { target, content: Content::Listed(head) }))
     }
 
-    /// What is directly in something; of a calendar none, as that may be much: see [`Listing`](crate::listing::Listing).
+    /// A collection's direct members. A calendar can have too many, so its events come from a
+    /// [`Listing`](crate::listing::Listing) instead.
     pub(crate) fn members(&self, target: &Target) -> Result<Vec<Target>, DiskError> {
         Ok(match target {
             Target::Root => vec![Target::Principals, Target::Home],
             Target::Principals => {
-                let own = Some(&self.asked.person).filter(|it| !self.asked.people.contains(it));
-                let all = self.asked.people.iter().chain(own).chain(self.asked.remote_users.iter());
-                let resources =
-                    self.asked.resources.iter().map(|it| Target::Bookable(it.id.to_string()));
-                all.map(|it| Target::Principal(it.clone())).chain(resources).collect()
+                let Context { person, people, remote_users, resources, .. } = self.context;
+                // The node's token has a principal, but is not among the users.
+                let unlisted_caller = (!people.contains(person)).then_some(person);
+                let names = people.iter().chain(unlisted_caller).chain(remote_users.iter());
+
+                let users = names.map(|name| Target::Principal(name.clone()));
+                let bookable =
+                    resources.iter().map(|resource| Target::Bookable(resource.id.to_string()));
+                users.chain(bookable).collect()
             }
             Target::Principal(name) => {
                 vec![Target::Inbox(name.clone()), Target::Outbox(name.clone())]
@@ -205,8 +226,10 @@ impl<'a> View<'a> {
             Target::Home => self.calendars()?.into_iter().map(Target::Calendar).collect(),
             Target::Inbox(person) => {
                 let all = inbox::all(self.reader, &self.addresses(person))?.into_iter();
-                let shown = all.filter(|it| self.shows(person, it));
-                shown.map(|it| Target::Message(person.clone(), it.event.place.name)).collect()
+                let shown = all.filter(|message| self.shows(person, message));
+                shown
+                    .map(|message| Target::Message(person.clone(), message.event.place.name))
+                    .collect()
             }
             Target::Calendar(_)
             | Target::Bookable(_)
@@ -219,37 +242,37 @@ impl<'a> View<'a> {
 
 impl From<Event> for Resource {
     fn from(event: Event) -> Self {
-        Self { target: event.target(), what: What::Event(Box::new(event)) }
+        Self { target: event.target(), content: Content::Event(Box::new(event)) }
     }
 }
 
 impl Resource {
-    /// What is said of a calendar.
+    /// The JSCalendar Group of a calendar.
     pub(crate) fn calendar(&self) -> Option<&Object> {
-        if let What::Calendar(about) = &self.what { Some(about) } else { None }
+        if let Content::Calendar(about) = &self.content { Some(about) } else { None }
     }
 
     pub(crate) fn bookable(&self) -> Option<&ResourceView> {
-        if let What::Bookable(it) = &self.what { Some(it) } else { None }
+        if let Content::Bookable(resource) = &self.content { Some(resource) } else { None }
     }
 
     pub(crate) fn event(&self) -> Option<&Event> {
-        if let What::Event(event) = &self.what { Some(event) } else { None }
+        if let Content::Event(event) = &self.content { Some(event) } else { None }
     }
 
     /// Without quotes; only events have one.
     pub(crate) fn etag(&self) -> Option<&str> {
-        match &self.what {
-            What::Listed(head) => Some(&head.etag),
-            What::Event(event) => Some(&event.etag),
+        match &self.content {
+            Content::Listed(head) => Some(&head.etag),
+            Content::Event(event) => Some(&event.etag),
             _ => None,
         }
     }
 
     pub(crate) fn kind(&self) -> Option<Kind> {
-        match &self.what {
-            What::Listed(head) => Some(head.kind),
-            What::Event(event) => Some(event.kind()),
+        match &self.content {
+            Content::Listed(head) => Some(head.kind),
+            Content::Event(event) => Some(event.kind()),
             _ => None,
         }
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use quick_xml::events::Event;
+use quick_xml::events::{BytesStart, Event};
 use quick_xml::name::ResolveResult;
 use quick_xml::reader::NsReader;
 
@@ -15,7 +15,7 @@ pub(crate) const APPLE: &str = "http://apple.com/ns/ical/";
 
 /// How deep elements may be nested.
 const DEPTH_MAX: usize = 32;
-/// Most elements of a body: a multiget of a large calendar has one for each event.
+/// The most elements in a body. A multiget of a large calendar has one for each event.
 const ELEMENTS_MAX: usize = 200_000;
 
 /// An element's or a property's name with its namespace.
@@ -35,14 +35,14 @@ impl Name {
     }
 }
 
-/// What stands inside of an element.
+/// A child of an element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Node {
     Element(Element),
     Text(String),
 }
 
-/// An element with all that is in it.
+/// An element with its descendants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Element {
     pub(crate) name: Name,
@@ -69,10 +69,15 @@ impl Element {
 
     /// The first child of this name.
     pub(crate) fn child(&self, space: &str, local: &str) -> Option<&Self> {
-        self.elements().find(|it| it.is(space, local))
+        self.elements().find(|child| child.is(space, local))
     }
 
-    /// All text in it.
+    /// All children of this name.
+    pub(crate) fn children(&self, space: &str, local: &str) -> impl Iterator<Item = &Self> {
+        self.elements().filter(move |child| child.is(space, local))
+    }
+
+    /// Its text, including that of its descendants.
     pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         for node in &self.nodes {
@@ -88,7 +93,7 @@ impl Element {
         self.attributes.get(name).map(String::as_str)
     }
 
-    /// What is in it, as it can be put into any document.
+    /// Its content as XML that can be embedded in any response.
     pub(crate) fn inner(&self) -> String {
         let mut xml = Xml::fragment();
         self.nodes.iter().for_each(|node| xml.node(node));
@@ -96,18 +101,21 @@ impl Element {
     }
 }
 
-/// Reads a body. An empty one is none.
+/// Parses a request body. `None` if it is empty.
 ///
 /// # Errors
-/// What is wrong with it, for people.
+/// A message for the client.
 pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
     let text = std::str::from_utf8(body).map_err(|_| "the body is not UTF-8".to_owned())?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if text.trim().is_empty() {
         return Ok(None);
     }
+
     let mut reader = NsReader::from_str(text);
-    let (mut open, mut root) = (Vec::<Element>::new(), None);
+    // The elements whose end tags are still to come, outermost first.
+    let mut open: Vec<Element> = Vec::new();
+    let mut root = None;
     let mut count = 0;
     loop {
         let event = reader.read_event().map_err(|error| format!("invalid XML: {error}"))?;
@@ -121,31 +129,8 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
                 if root.is_some() {
                     return Err("the body has more than one root element".into());
                 }
-                let (space, local) = reader.resolver().resolve_element(start.name());
-                if !is_name(local.as_ref()) {
-                    return Err(format!(
-                        "invalid XML: {:?} is not an element name",
-                        local.as_ref()
-                    ));
-                }
-                let mut element = Element::new(Name {
-                    space: namespace(&space)?,
-                    local: local.as_ref().to_owned(),
-                });
-                for attribute in start.attributes() {
-                    let attribute = attribute.map_err(|error| format!("invalid XML: {error}"))?;
-                    let value = quick_xml::escape::unescape(&attribute.value)
-                        .map_err(|error| format!("invalid XML: {error}"))?
-                        .into_owned();
-                    // Where it is written again, its names have the namespaces that they have here.
-                    if attribute.key.as_namespace_binding().is_none() {
-                        let name = attribute.key.local_name();
-                        if !is_name(name.as_ref()) {
-                            return Err("invalid XML: an attribute has no name".into());
-                        }
-                        element.attributes.insert(name.as_ref().to_owned(), value);
-                    }
-                }
+
+                let element = read_start_tag(&reader, &start)?;
                 if is_empty {
                     close(&mut open, &mut root, element);
                 } else {
@@ -157,13 +142,13 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
                     close(&mut open, &mut root, element);
                 }
             }
-            Event::Text(text) => put(&mut open, &text),
-            Event::CData(text) => put(&mut open, &text),
+            Event::Text(text) => append_text(&mut open, &text),
+            Event::CData(text) => append_text(&mut open, &text),
             Event::GeneralRef(entity) => {
                 let reference = format!("&{};", &*entity);
                 let text = quick_xml::escape::unescape(&reference)
                     .map_err(|_| format!("the body has an unknown entity: {reference}"))?;
-                put(&mut open, &text);
+                append_text(&mut open, &text);
             }
             Event::DocType(_) => {
                 return Err("document type declarations are not allowed".into());
@@ -172,25 +157,55 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
             Event::Comment(_) | Event::Decl(_) | Event::PI(_) => {}
         }
     }
+
     match root {
         Some(root) if open.is_empty() => Ok(Some(root)),
         _ => Err("invalid XML: unexpected end of the body".into()),
     }
 }
 
-/// Whether it can name an element or an attribute, without a prefix; the reader takes anything. Stricter than XML with the
-/// letters of few languages.
+fn read_start_tag(reader: &NsReader<&[u8]>, start: &BytesStart<'_>) -> Result<Element, String> {
+    let (space, local) = reader.resolver().resolve_element(start.name());
+    if !is_name(local.as_ref()) {
+        return Err(format!("invalid XML: {:?} is not an element name", local.as_ref()));
+    }
+    let mut element =
+        Element::new(Name { space: namespace(&space)?, local: local.as_ref().to_owned() });
+
+    for attribute in start.attributes() {
+        let attribute = attribute.map_err(|error| format!("invalid XML: {error}"))?;
+        let value = quick_xml::escape::unescape(&attribute.value)
+            .map_err(|error| format!("invalid XML: {error}"))?
+            .into_owned();
+
+        // `xmlns` attributes are not kept. Each name has its resolved namespace, which the writer declares again.
+        if attribute.key.as_namespace_binding().is_some() {
+            continue;
+        }
+        let name = attribute.key.local_name();
+        if !is_name(name.as_ref()) {
+            return Err("invalid XML: an attribute has no name".into());
+        }
+        element.attributes.insert(name.as_ref().to_owned(), value);
+    }
+    Ok(element)
+}
+
+/// Whether this is a valid local name of an element or attribute, which `quick_xml` does not check. It is stricter than XML
+/// for the letters of a few languages.
 pub(crate) fn is_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'))
 }
 
-/// What can stand inside of an element, if it is XML by itself: whoever wrote it may have meant to end that.
+/// Reserializes a stored value for embedding in a response. `None` if it is not well-formed by itself, as when it tries to
+/// close the surrounding element.
 pub(crate) fn checked(inner: &str) -> Option<String> {
-    let read = parse(format!("<a>{inner}</a>").as_bytes()).ok()??;
-    Some(read.inner())
+    let Ok(Some(wrapper)) = parse(format!("<a>{inner}</a>").as_bytes()) else { return None };
+    Some(wrapper.inner())
 }
 
+/// Adds a complete element to its parent, or makes it the root.
 fn close(open: &mut [Element], root: &mut Option<Element>, element: Element) {
     match open.last_mut() {
         Some(parent) => parent.nodes.push(Node::Element(element)),
@@ -198,7 +213,7 @@ fn close(open: &mut [Element], root: &mut Option<Element>, element: Element) {
     }
 }
 
-fn put(open: &mut [Element], text: &str) {
+fn append_text(open: &mut [Element], text: &str) {
     let Some(element) = open.last_mut() else { return };
     match element.nodes.last_mut() {
         Some(Node::Text(before)) => before.push_str(text),
@@ -222,7 +237,7 @@ pub(crate) struct Xml {
     pub(crate) text: String,
 }
 
-/// What the root declares.
+/// The prefixes that the root declares, with their namespaces.
 const DECLARED: [(&str, &str); 4] =
     [("d", DAV), ("c", CALDAV), ("cs", CALENDARSERVER), ("ical", APPLE)];
 
@@ -237,7 +252,7 @@ impl Xml {
         Self { text }
     }
 
-    /// Something to be put into a document.
+    /// An empty fragment, to embed in a document.
     pub(crate) fn fragment() -> Self {
         Self { text: String::new() }
     }
@@ -260,15 +275,15 @@ impl Xml {
         self.text.push_str("/>");
     }
 
-    /// Text, in which characters that XML can't hold are left out.
-    pub(crate) fn say(&mut self, text: &str) {
+    /// Writes escaped text, and omits the characters that XML cannot represent.
+    pub(crate) fn write_text(&mut self, text: &str) {
         for c in text.chars() {
             match c {
                 '<' => self.text.push_str("&lt;"),
                 '>' => self.text.push_str("&gt;"),
                 '&' => self.text.push_str("&amp;"),
                 '"' => self.text.push_str("&quot;"),
-                // A parser would make a line feed of it.
+                // A parser would turn a literal carriage return into a line feed.
                 '\r' => self.text.push_str("&#13;"),
                 '\t' | '\n' => self.text.push(c),
                 c if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') => {}
@@ -277,13 +292,14 @@ impl Xml {
         }
     }
 
+    /// Writes an element that contains only text.
     pub(crate) fn leaf(&mut self, name: &str, text: &str) {
         self.open(name);
-        self.say(text);
+        self.write_text(text);
         self.close(name);
     }
 
-    /// An element with what is in it, which is XML.
+    /// Writes an element of any namespace. `inner` is XML, and is not escaped.
     pub(crate) fn with(&mut self, name: &Name, inner: &str) {
         let (start, end) = tags(name);
         self.text.push('<');
@@ -299,14 +315,14 @@ impl Xml {
 
     fn node(&mut self, node: &Node) {
         match node {
-            Node::Text(text) => self.say(text),
+            Node::Text(text) => self.write_text(text),
             Node::Element(element) => {
                 let (start, end) = tags(&element.name);
                 self.text.push('<');
                 self.text.push_str(&start);
                 for (name, value) in &element.attributes {
                     self.text.push_str(&format!(" {name}=\""));
-                    self.say(value);
+                    self.write_text(value);
                     self.text.push('"');
                 }
                 self.text.push('>');
@@ -317,17 +333,17 @@ impl Xml {
     }
 }
 
-/// What stands in the start tag and in the end tag.
+/// The contents of an element's start tag and end tag, without the angle brackets.
 fn tags(name: &Name) -> (String, String) {
-    match DECLARED.iter().find(|it| it.1 == name.space) {
+    match DECLARED.iter().find(|(_, space)| *space == name.space) {
         Some((prefix, _)) => {
             let tag = format!("{prefix}:{}", name.local);
             (tag.clone(), tag)
         }
         None => {
             let mut xml = Xml::fragment();
-            xml.say(&name.space);
-            // No prefix may be bound to no namespace.
+            xml.write_text(&name.space);
+            // This declares a default namespace, because a prefix cannot be bound to the empty one.
             (format!("{} xmlns=\"{}\"", name.local, xml.text), name.local.clone())
         }
     }
