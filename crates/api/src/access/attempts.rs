@@ -9,23 +9,22 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Wrong attempts that cost no delay: a client with an old password tries once or twice, and people
-/// mistype.
+/// The failed attempts that cause no delay. A client with an old password tries once or twice, and users mistype.
 const FREE: u32 = 5;
 
-/// The first delay; it doubles with every further wrong attempt.
+/// The first delay. It doubles with every further failed attempt.
 const DELAY_MIN: Duration = Duration::from_secs(1);
 
-/// Longer ones would only keep an app from telling its person what is wrong.
+/// A longer delay would only keep an app from telling its user what is wrong.
 const DELAY_MAX: Duration = Duration::from_secs(5 * 60);
 
-/// After so long without a wrong attempt all is forgotten.
+/// A count is reset after this time without a failed attempt.
 const FORGET: Duration = Duration::from_secs(60 * 60);
 
-/// Sources that are remembered: some 200 kB. Beyond that the one that was quiet for longest is forgotten.
+/// The most sources in memory, about 200 kB. Beyond that, the one with the oldest last failure is evicted.
 const REMEMBERED_MAX: usize = 4096;
 
-/// Where an attempt comes from: an address, or for IPv6 the network of 2^64 that one subscriber has.
+/// The origin of an attempt: an IPv4 address, or an IPv6 /64 network, which is what one subscriber gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Source(IpAddr);
 
@@ -46,11 +45,11 @@ impl std::fmt::Display for Source {
     }
 }
 
-/// Who was wrong, and how often.
+/// The failed attempts of each source.
 #[derive(Default)]
 pub(crate) struct Attempts(Mutex<BTreeMap<Source, Counted>>);
 
-/// How often, and when last.
+/// The number of failed attempts, and the time of the last.
 struct Counted {
     times: u32,
     last: Instant,
@@ -61,9 +60,13 @@ impl Counted {
         now.saturating_duration_since(self.last) >= FORGET
     }
 
-    /// How long there is to wait before the next attempt, if at all.
+    /// The remaining delay before the next attempt, if any.
     fn wait(&self, now: Instant) -> Option<Duration> {
-        let doublings = self.times.checked_sub(FREE).filter(|_| !self.is_forgotten(now))?;
+        if self.is_forgotten(now) {
+            return None;
+        }
+
+        let doublings = self.times.checked_sub(FREE)?;
         let delay = DELAY_MIN.saturating_mul(1 << doublings.min(16)).min(DELAY_MAX);
         let left = delay.saturating_sub(now.saturating_duration_since(self.last));
         (!left.is_zero()).then_some(left)
@@ -71,12 +74,13 @@ impl Counted {
 }
 
 impl Attempts {
-    /// An attempt was wrong; how long whoever made it should have waited still, if so. That one isn't counted.
+    /// Counts a failed attempt. If it came during a delay, returns the remaining delay instead.
     pub(crate) fn wrong(&self, source: Source, now: Instant) -> Option<Duration> {
         let mut sources = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(wait) = sources.get(&source).and_then(|counted| counted.wait(now)) {
             return Some(wait);
         }
+
         if sources.len() >= REMEMBERED_MAX && !sources.contains_key(&source) {
             make_room(&mut sources, now);
         }
@@ -86,8 +90,9 @@ impl Attempts {
         }
         counted.times = counted.times.saturating_add(1);
         counted.last = now;
+
         if let Some(wait) = counted.wait(now) {
-            // No name: people type passwords there.
+            // The user name is not logged, because users sometimes type their password there.
             tracing::warn!(%source, wait_s = wait.as_secs(), "repeated failed logins");
         }
         None

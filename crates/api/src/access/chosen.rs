@@ -92,8 +92,14 @@ impl Hasher {
         let work = move || {
             // The thread holds the slot, because it keeps running if the client disconnects.
             let _slot = slot;
-            let (salt, secret, mut hash) = (salt.as_bytes(), password.as_bytes(), [0; 32]);
-            pbkdf2::derive(PBKDF2_HMAC_SHA256, iterations, salt, secret, &mut hash);
+            let mut hash = [0; 32];
+            pbkdf2::derive(
+                PBKDF2_HMAC_SHA256,
+                iterations,
+                salt.as_bytes(),
+                password.as_bytes(),
+                &mut hash,
+            );
             hex::encode(hash)
         };
         tokio::task::spawn_blocking(work).await.map_err(|_| Problem::unexpected())

@@ -6,17 +6,18 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// How many there are at a time.
+/// The most concurrent large requests.
 const AT_ONCE: usize = 8;
-/// How many of one person.
+/// The most concurrent large requests of one user.
 const OF_ONE: usize = 4;
 
 pub(crate) struct Large {
     all: Arc<Semaphore>,
+    /// By user name. A semaphore lives only while one of its user's requests holds it or waits for it.
     people: Mutex<BTreeMap<String, Weak<Semaphore>>>,
 }
 
-/// A request's room, until it is dropped.
+/// A request's slot. Dropping it frees the slot.
 #[derive(Debug)]
 pub(crate) struct Room {
     _of_all: OwnedSemaphorePermit,
@@ -30,19 +31,21 @@ impl Default for Large {
 }
 
 impl Large {
-    /// Waits until there is room for one more of this person's.
+    /// Waits for a slot for one of this user's requests.
     pub(crate) async fn room(&self, person: &str) -> Option<Room> {
-        let own = {
-            let mut people = self.people.lock().unwrap_or_else(PoisonError::into_inner);
-            people.retain(|_, it| it.strong_count() > 0);
-            let known = people.get(person).and_then(Weak::upgrade);
-            let own = known.unwrap_or_else(|| Arc::new(Semaphore::new(OF_ONE)));
-            people.insert(person.to_owned(), Arc::downgrade(&own));
-            own
-        };
-        let of_person = own.acquire_owned().await.ok()?;
+        let of_person = self.semaphore_of(person).acquire_owned().await.ok()?;
         let of_all = Arc::clone(&self.all).acquire_owned().await.ok()?;
         Some(Room { _of_all: of_all, _of_person: of_person })
+    }
+
+    fn semaphore_of(&self, person: &str) -> Arc<Semaphore> {
+        let mut people = self.people.lock().unwrap_or_else(PoisonError::into_inner);
+        people.retain(|_, semaphore| semaphore.strong_count() > 0);
+
+        let existing = people.get(person).and_then(Weak::upgrade);
+        let semaphore = existing.unwrap_or_else(|| Arc::new(Semaphore::new(OF_ONE)));
+        people.insert(person.to_owned(), Arc::downgrade(&semaphore));
+        semaphore
     }
 }
 

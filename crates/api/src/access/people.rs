@@ -1,6 +1,10 @@
 //! The office's users: finds, adds, edits and removes them, and provides their accounts to the core.
 //!
-//! Methods identify a user by their author name, as in [`Account::author`], unless they say otherwise.
+//! A user has two kinds of name. They sign in with their *sign-in name*, which can pass to another user after a removal.
+//! Their changes are attributed to an *author name*, which never passes to another. Methods identify a user by their
+//! author name, as in [`Account::author`], unless they say otherwise.
+//!
+//! A change edits a copy of all users, stores that copy, and only then replaces the users in memory.
 
 mod activity;
 mod assignees;
@@ -36,10 +40,10 @@ use crate::access::identity::PROXY_SUBJECT;
 use crate::http::problem::Problem;
 use crate::{Client, Handle};
 
-/// Far above any office's size; all of them are written at once.
+/// Far above any office's size. It bounds the cost of a change, which writes all users at once.
 const USERS_MAX: usize = 10_000;
 
-/// A person's devices and programs.
+/// The most app passwords of one user, who has one for each device or program.
 const PASSWORDS_EACH_MAX: usize = 20;
 
 /// The limit on one user's author names, on their addresses, and on their former addresses.
@@ -49,20 +53,26 @@ const NAME_BYTES_MAX: usize = 64;
 
 pub(crate) struct People {
     handle: Client,
-    /// For how long app passwords of those who sign on are good afterwards.
+    /// How long a user's app passwords stay valid after their last single sign-on.
     lapse: Duration,
     users: Mutex<Registry>,
     has_unsaved_uses: AtomicBool,
-    /// Changes whenever somebody may do less than before.
+    /// Signals each change that may have reduced a user's rights.
     removed: watch::Sender<()>,
-    /// Changes with every stored change.
+    /// Signals each stored change.
     saved: watch::Sender<()>,
-    /// The current and the removed accounts that the core has.
-    announced: tokio::sync::Mutex<[Vec<Account>; 2]>,
+    /// The accounts as the core last received them.
+    announced: tokio::sync::Mutex<Accounts>,
+}
+
+#[derive(Clone, Default, PartialEq)]
+struct Accounts {
+    current: Vec<Account>,
+    removed: Vec<Account>,
 }
 
 impl People {
-    /// Those whom the node keeps.
+    /// Loads the stored users.
     pub(crate) fn load(handle: &Handle, lapse: Duration) -> io::Result<Arc<Self>> {
         Ok(Arc::new(Self {
             handle: Client::new(handle, Viewer::Office),
@@ -75,7 +85,7 @@ impl People {
         }))
     }
 
-    /// Changes them on a thread that may wait for the disk.
+    /// Runs a change on a thread that may block on the disk, and then updates the core's accounts.
     pub(crate) async fn change<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Self) -> Result<T, PeopleError> + Send + 'static,
@@ -90,12 +100,17 @@ impl People {
     /// Gives the core the accounts, if they have changed.
     pub(crate) async fn announce(&self) -> Result<(), CommandError> {
         let mut announced = self.announced.lock().await;
-        let mut accounts = [Vec::new(), Vec::new()];
+
+        let mut accounts = Accounts::default();
         for user in self.users().all() {
-            accounts[usize::from(user.removed.is_some())].push(user.account.clone());
+            match user.removed {
+                None => accounts.current.push(user.account.clone()),
+                Some(_) => accounts.removed.push(user.account.clone()),
+            }
         }
+
         if *announced != accounts {
-            let [current, removed] = accounts.clone();
+            let Accounts { current, removed } = accounts.clone();
             self.handle.ask(SetAccounts { current, removed }).await?;
             *announced = accounts;
         }
@@ -169,11 +184,13 @@ impl People {
 
     /// Adds a user, and returns their password, which is not stored. Like every change, it blocks on the disk.
     pub(crate) fn add(&self, edit: &UserEdit) -> Result<(User, Zeroizing<String>), PeopleError> {
-        let (office, (password, kept)) = (self.office()?, new_password(String::new())?);
+        let office = self.office()?;
+        let (password, stored_password) = new_password(String::new())?;
+        let new_user = User::new(UserRole::default(), vec![stored_password], None);
+
         let mut users = self.users();
         let mut changed = users.clone();
-        let user =
-            apply(&mut changed, User::new(UserRole::default(), vec![kept], None), edit, &office)?;
+        let user = apply(&mut changed, new_user, edit, &office)?;
         self.keep(&mut users, changed)?;
         Ok((user, password))
     }
@@ -190,17 +207,19 @@ impl People {
         Ok(user)
     }
 
-    /// Removes a user, and keeps their names and addresses from passing to another.
+    /// Removes a user, and keeps their names and addresses from passing to another. `has_left_groups` means that single
+    /// sign-on removed them for lack of an authorized group.
     pub(crate) fn remove(&self, name: &str, has_left_groups: bool) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
         let user = changed.current.remove(name).ok_or(PeopleError::Unknown)?;
+
         // A proxy's subject is only a name, which a new employee may get.
-        let may_return = has_left_groups
-            || user
-                .signs_on
-                .as_ref()
-                .is_some_and(|sign_on| !sign_on.subject.starts_with(PROXY_SUBJECT));
+        let has_permanent_subject = user
+            .signs_on
+            .as_ref()
+            .is_some_and(|sign_on| !sign_on.subject.starts_with(PROXY_SUBJECT));
+        let may_return = has_left_groups || has_permanent_subject;
         changed.removed.push(User {
             passwords: Vec::new(),
             chosen: None,
@@ -208,6 +227,7 @@ impl People {
             may_return,
             ..user
         });
+
         self.keep(&mut users, changed)?;
         self.removed.send_replace(());
         Ok(())
@@ -225,11 +245,12 @@ impl People {
         Ok(())
     }
 
-    /// For those who have to end what a password began.
+    /// Signals that a user may have lost rights, so that open streams and sessions check their credentials again.
     pub(crate) fn removals(&self) -> watch::Receiver<()> {
         self.removed.subscribe()
     }
 
+    /// Signals every stored change.
     pub(crate) fn changes(&self) -> watch::Receiver<()> {
         self.saved.subscribe()
     }
@@ -243,20 +264,24 @@ impl People {
         read().map_err(|error| PeopleError::Storage(io::Error::other(error.to_string())))
     }
 
+    /// Adds or replaces one user, and stores the result.
     fn insert(&self, users: &mut Registry, name: &str, user: User) -> Result<(), PeopleError> {
         let mut changed = users.clone();
         changed.current.insert(name.to_owned(), user);
         self.keep(users, changed)
     }
 
+    /// Stores `changed`, and makes it the current registry if that succeeds.
     fn keep(&self, users: &mut Registry, changed: Registry) -> Result<(), PeopleError> {
         if changed.current.len() > USERS_MAX {
             return Err(PeopleError::Full);
         }
+
         let bytes = serde_json::to_vec(&changed).map_err(io::Error::from);
         bytes
             .and_then(|bytes| self.handle.services().access.save_users(&bytes))
             .map_err(PeopleError::Storage)?;
+
         *users = changed;
         self.saved.send_replace(());
         Ok(())
@@ -282,26 +307,33 @@ fn apply(
     edit: &UserEdit,
     office: &Office,
 ) -> Result<User, PeopleError> {
+    // A new user's name is empty too, so an empty name goes to `set_name`, which refuses it.
     if let Some(name) = edit.name.as_ref().filter(|name| name.is_empty() || **name != user.name) {
         users.set_name(&mut user, name, office)?;
     }
     if let Some(addresses) = &edit.addresses {
         users.set_addresses(&mut user, addresses, edit.reuse_addresses, &office.name)?;
     }
+
     user.role = edit.role.unwrap_or(user.role);
     user.responsible =
         edit.responsible.unwrap_or(user.responsible) && user.role >= UserRole::Editor;
+
     match edit.disabled {
         Some(true) => {
             user.disabled.get_or_insert_with(now);
-            (user.passwords, user.chosen) = (Vec::new(), None);
+            user.passwords = Vec::new();
+            user.chosen = None;
         }
         Some(false) => {
-            (user.disabled, user.expires) = (None, user.expires.filter(|end| *end > now()));
+            user.disabled = None;
+            // A past expiry would leave the user disabled.
+            user.expires = user.expires.filter(|end| *end > now());
         }
         None => {}
     }
     user.expires = edit.expires.unwrap_or(user.expires);
+
     users.put(user.clone());
     Ok(user)
 }
@@ -311,9 +343,8 @@ fn now() -> i64 {
 }
 
 fn load(handle: &Handle) -> io::Result<Registry> {
-    handle
-        .services()
-        .access
-        .load_users()?
-        .map_or_else(|| Ok(Registry::default()), |bytes| Registry::parse(&bytes))
+    match handle.services().access.load_users()? {
+        Some(bytes) => Registry::parse(&bytes),
+        None => Ok(Registry::default()),
+    }
 }

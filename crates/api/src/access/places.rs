@@ -9,112 +9,136 @@ use tokio::sync::Notify;
 
 use super::attempts::Source;
 
+/// The open connections. Each holds one *place*.
 pub(crate) struct Places {
-    most: usize,
-    all: Mutex<All>,
+    limit: usize,
+    table: Mutex<Table>,
 }
 
 #[derive(Default)]
-struct All {
-    /// The number of the next one.
-    next: u64,
-    taken: BTreeMap<u64, Taken>,
+struct Table {
+    next_number: u64,
+    connections: BTreeMap<u64, Connection>,
 }
 
-struct Taken {
+struct Connection {
     source: Source,
-    /// When a request came last; at first, when it was taken.
+    /// The time of its last request, or else the time at which it opened.
     used: Instant,
-    /// Whether somebody showed on it who they are.
-    is_known: bool,
-    over: Arc<Notify>,
+    is_authenticated: bool,
+    evicted: Arc<Notify>,
 }
 
-/// A connection's place, until it is dropped.
+/// A connection's place. Dropping it frees the place.
 pub(crate) struct Place {
     places: Arc<Places>,
     number: u64,
-    over: Arc<Notify>,
+    evicted: Arc<Notify>,
+}
+
+/// Some connections of one source.
+struct Share {
+    count: usize,
+    /// The number of the one that has been idle the longest, and the time of its last use.
+    idlest: u64,
+    idle_since: Instant,
 }
 
 impl Places {
-    pub(crate) fn new(most: usize) -> Arc<Self> {
-        Arc::new(Self { most, all: Mutex::default() })
+    pub(crate) fn new(limit: usize) -> Arc<Self> {
+        Arc::new(Self { limit, table: Mutex::default() })
     }
 
-    /// A place for a connection from there. If all are taken, somebody's ends for it.
+    /// Admits a connection. At the limit, it evicts another if there is a suitable one.
     pub(crate) fn take(self: &Arc<Self>, source: Source, now: Instant) -> Place {
-        let mut all = self.lock();
-        let is_full = all.taken.len() >= self.most;
-        let least_missed = is_full.then(|| all.least_missed(source)).flatten();
-        if let Some(taken) = least_missed.and_then(|it| all.taken.remove(&it)) {
-            taken.over.notify_one();
+        let mut table = self.lock();
+        if table.connections.len() >= self.limit
+            && let Some(number) = table.choose_eviction(source)
+            && let Some(connection) = table.connections.remove(&number)
+        {
+            connection.evicted.notify_one();
         }
-        let (number, over) = (all.next, Arc::new(Notify::new()));
-        all.next += 1;
-        let taken = Taken { source, used: now, is_known: false, over: Arc::clone(&over) };
-        all.taken.insert(number, taken);
-        drop(all);
-        Place { places: Arc::clone(self), number, over }
+
+        let number = table.next_number;
+        table.next_number += 1;
+        let evicted = Arc::new(Notify::new());
+        let connection = Connection {
+            source,
+            used: now,
+            is_authenticated: false,
+            evicted: Arc::clone(&evicted),
+        };
+        table.connections.insert(number, connection);
+        drop(table);
+
+        Place { places: Arc::clone(self), number, evicted }
     }
 
-    fn lock(&self) -> MutexGuard<'_, All> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Table> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl All {
-    /// Whose place ends for a newcomer: first those of strangers, then those of whoever has more than the newcomer would have, of
-    /// the source that has most of them; and else one of its own source. It is the one that was silent the longest.
-    fn least_missed(&self, newcomer: Source) -> Option<u64> {
-        let strangers = self.oldest_of_busiest(|it| !it.is_known);
-        let others = strangers.map(|it| it.0).or_else(|| {
-            let (number, count) = self.oldest_of_busiest(|_| true)?;
-            let own = self.taken.values().filter(|it| it.source == newcomer).count();
-            (count > own + 1).then_some(number)
-        });
-        let own = || self.oldest_of_busiest(|it| it.source == newcomer).map(|it| it.0);
-        others.or_else(own)
+impl Table {
+    /// The connection to close for a new one from `newcomer`.
+    fn choose_eviction(&self, newcomer: Source) -> Option<u64> {
+        if let Some(unauthenticated) = self.largest_share(|connection| !connection.is_authenticated)
+        {
+            return Some(unauthenticated.idlest);
+        }
+
+        // Another source loses a connection only if it has more than the newcomer would then have.
+        let busiest = self.largest_share(|_| true)?;
+        let own = self.largest_share(|connection| connection.source == newcomer);
+        let own_count = own.as_ref().map_or(0, |share| share.count);
+        if busiest.count > own_count + 1 {
+            return Some(busiest.idlest);
+        }
+        own.map(|share| share.idlest)
     }
 
-    /// That place, and how many its source has, of those that count.
-    fn oldest_of_busiest(&self, counts: impl Fn(&Taken) -> bool) -> Option<(u64, usize)> {
-        let mut sources: BTreeMap<Source, (usize, Instant, u64)> = BTreeMap::new();
-        for (number, taken) in self.taken.iter().filter(|it| counts(it.1)) {
-            let of_source = sources.entry(taken.source).or_insert((0, taken.used, *number));
-            of_source.0 += 1;
-            if taken.used < of_source.1 {
-                (of_source.1, of_source.2) = (taken.used, *number);
+    /// Groups the matching connections by source, and returns the largest group.
+    fn largest_share(&self, matches: impl Fn(&Connection) -> bool) -> Option<Share> {
+        let mut shares: BTreeMap<Source, Share> = BTreeMap::new();
+        for (&number, connection) in
+            self.connections.iter().filter(|(_, connection)| matches(connection))
+        {
+            let first = Share { count: 0, idlest: number, idle_since: connection.used };
+            let share = shares.entry(connection.source).or_insert(first);
+            share.count += 1;
+            if connection.used < share.idle_since {
+                share.idlest = number;
+                share.idle_since = connection.used;
             }
         }
-        sources.into_values().max_by_key(|it| it.0).map(|(count, _, number)| (number, count))
+        shares.into_values().max_by_key(|share| share.count)
     }
 }
 
 impl Place {
-    /// A request came.
+    /// Notes that a request has arrived.
     pub(crate) fn touch(&self, now: Instant) {
-        if let Some(taken) = self.places.lock().taken.get_mut(&self.number) {
-            taken.used = now;
+        if let Some(connection) = self.places.lock().connections.get_mut(&self.number) {
+            connection.used = now;
         }
     }
 
-    /// Somebody showed who they are.
+    /// Notes that a request on this connection was authenticated.
     pub(crate) fn know(&self) {
-        if let Some(taken) = self.places.lock().taken.get_mut(&self.number) {
-            taken.is_known = true;
+        if let Some(connection) = self.places.lock().connections.get_mut(&self.number) {
+            connection.is_authenticated = true;
         }
     }
 
-    /// Completes when somebody else has it.
+    /// Completes when the connection is evicted.
     pub(crate) async fn over(&self) {
-        self.over.notified().await;
+        self.evicted.notified().await;
     }
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.places.lock().taken.remove(&self.number);
+        self.places.lock().connections.remove(&self.number);
     }
 }
 

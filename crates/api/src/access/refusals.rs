@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 
 use super::attempts::Source;
 
-/// How many are recorded of a person in a minute.
+/// The most records of one user's refusals in a minute.
 const OF_PERSON: u64 = 100;
-/// How many of the strangers at one address, and at how many addresses.
+/// The same for the unauthenticated requests from one address.
 const OF_ADDRESS: u64 = 10;
+/// The most such addresses that get records in a minute.
 const ADDRESSES_MAX: usize = 20;
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -18,45 +19,54 @@ const MINUTE: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Whom {
     Person(String),
+    /// An unauthenticated client.
     Stranger(Source),
 }
 
-/// How many refusals there were lately.
+/// Counts the recent refusals.
 #[derive(Default)]
-pub(crate) struct Refusals(Mutex<Option<Lately>>);
+pub(crate) struct Refusals(Mutex<Option<Window>>);
 
-struct Lately {
+/// The counts of one minute, which begins with a refusal.
+struct Window {
     since: Instant,
     recorded: BTreeMap<Whom, u64>,
     unrecorded: u64,
 }
 
 impl Refusals {
-    /// Whether another one is recorded; and how many before it were not, if it is the first for a while.
+    /// Counts a refusal, and returns `None` if it gets no record. The first refusal of a window returns the number that went
+    /// unrecorded in the previous window, and later ones return zero.
     pub(crate) fn count(&self, whom: Whom, now: Instant) -> Option<u64> {
-        let mut lately = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match &mut *lately {
-            Some(lately) if now.duration_since(lately.since) < MINUTE => {
-                let addresses =
-                    || lately.recorded.keys().filter(|it| matches!(it, Whom::Stranger(_)));
-                let is_person = matches!(whom, Whom::Person(_));
-                let most = if is_person { OF_PERSON } else { OF_ADDRESS };
-                let has_place = is_person
-                    || lately.recorded.contains_key(&whom)
-                    || addresses().count() < ADDRESSES_MAX;
-                let count = has_place.then(|| lately.recorded.entry(whom).or_default());
-                if let Some(count) = count.filter(|it| **it < most) {
-                    *count += 1;
-                    return Some(0);
-                }
-                lately.unrecorded += 1;
-                None
+        let mut current = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(window) = &mut *current
+            && now.duration_since(window.since) < MINUTE
+        {
+            if !window.has_room_for(&whom) {
+                window.unrecorded += 1;
+                return None;
             }
-            before => {
-                let unrecorded = before.as_ref().map_or(0, |it| it.unrecorded);
-                let recorded = BTreeMap::from([(whom, 1)]);
-                *before = Some(Lately { since: now, recorded, unrecorded: 0 });
-                Some(unrecorded)
+            *window.recorded.entry(whom).or_default() += 1;
+            return Some(0);
+        }
+
+        let unrecorded = current.as_ref().map_or(0, |previous| previous.unrecorded);
+        *current =
+            Some(Window { since: now, recorded: BTreeMap::from([(whom, 1)]), unrecorded: 0 });
+        Some(unrecorded)
+    }
+}
+
+impl Window {
+    fn has_room_for(&self, whom: &Whom) -> bool {
+        match (whom, self.recorded.get(whom)) {
+            (Whom::Person(_), None) => true,
+            (Whom::Person(_), Some(count)) => *count < OF_PERSON,
+            (Whom::Stranger(_), Some(count)) => *count < OF_ADDRESS,
+            (Whom::Stranger(_), None) => {
+                let addresses =
+                    self.recorded.keys().filter(|other| matches!(other, Whom::Stranger(_)));
+                addresses.count() < ADDRESSES_MAX
             }
         }
     }

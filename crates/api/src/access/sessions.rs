@@ -29,46 +29,46 @@ const CODE_BYTES: usize = 20;
 /// How long a login link for the web UI is valid: long enough to switch to the browser.
 pub const LINK_TTL: Duration = Duration::from_secs(10 * 60);
 
-/// Links that are good at a time; the oldest ends when there is one more.
+/// The most valid login links. One more replaces the oldest.
 const LINKS_MAX: usize = 16;
 
-/// Sessions of one person, and of the operator: browsers and devices. The oldest ends when there is one
-/// more, so that nobody can use up the memory, or end what others have.
+/// The most sessions with one [`Whose`]. One more replaces the least recently used, so that a user can neither exhaust the
+/// memory nor end other users' sessions.
 const SESSIONS_EACH_MAX: usize = 16;
 
-/// How often an open page says that it still is there.
+/// How often an open page marks its session as used.
 const USE_EVERY: Duration = Duration::from_secs(60);
 
-/// How long a session goes on without a request or an open page, and how long at the most.
+/// The timeouts of a session.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct Limits {
+    /// The longest time without a request or an open page.
     idle: Duration,
+    /// The longest time since the login.
     whole: Duration,
 }
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// A working day: whoever has it can invite and send data elsewhere.
+/// A working day, because an operator can invite offices and send data to other systems.
 const OPERATOR: Limits = Limits { idle: HOUR, whole: Duration::from_secs(12 * 3600) };
 
-/// A week, so that Monday begins with a log-in.
+/// A week, so that Monday begins with a login.
 const PERSON: Limits =
     Limits { idle: Duration::from_secs(24 * 3600), whole: Duration::from_secs(7 * 24 * 3600) };
 
-/// Whose session it is.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Whose {
-    Operator,
-    /// A person, and what it began with: another password begins nothing of the old one's.
-    Person {
-        name: String,
-        proof: Proof,
-    },
-}
-
-/// Signing on again takes a click: whoever can't any more is out the next day.
+/// Single sign-on takes one click to repeat, and a user who has lost access at the provider is out by the next day.
 const SIGNED_ON: Limits =
     Limits { idle: Duration::from_secs(12 * 3600), whole: Duration::from_secs(12 * 3600) };
+
+/// The owner of a session.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Whose {
+    /// The holder of the node's token.
+    Operator,
+    /// A user, with the credential that started the session. A new password does not inherit the old one's sessions.
+    Person { name: String, proof: Proof },
+}
 
 fn limits_of(whose: &Whose, role: UserRole) -> Limits {
     match whose {
@@ -78,7 +78,7 @@ fn limits_of(whose: &Whose, role: UserRole) -> Limits {
     }
 }
 
-/// Names a session.
+/// The hash of a session's cookie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SessionId([u8; 32]);
 
@@ -106,7 +106,7 @@ impl Session {
 #[derive(Default)]
 struct Kept {
     sessions: BTreeMap<SessionId, Session>,
-    /// Hashes of codes, and when they were made.
+    /// The creation time of each login link, by the hash of its code.
     links: BTreeMap<[u8; 32], Instant>,
 }
 
@@ -121,7 +121,7 @@ impl Sessions {
         Self { kept: Mutex::default(), changed: watch::Sender::new(()) }
     }
 
-    /// Begins a session; gives what its cookie holds, which is kept nowhere, and how long it lasts at the most.
+    /// Starts a session. Returns the cookie's value, which is not stored, and the session's longest lifetime.
     pub(crate) fn begin(
         &self,
         whose: Whose,
@@ -132,19 +132,22 @@ impl Sessions {
         getrandom::fill(&mut *secret)?;
         let cookie = Zeroizing::new(BASE64URL_NOPAD.encode(&*secret));
         let limits = limits_of(&whose, role);
+
         let mut kept = self.lock();
         kept.sessions.retain(|_, session| !session.is_over(now));
         let theirs = kept.sessions.iter().filter(|(_, session)| session.whose == whose);
-        if theirs.clone().count() >= SESSIONS_EACH_MAX {
-            let oldest = theirs.min_by_key(|(_, session)| session.used).map(|(id, _)| *id);
-            oldest.and_then(|id| kept.sessions.remove(&id));
+        if theirs.clone().count() >= SESSIONS_EACH_MAX
+            && let Some((&least_used, _)) = theirs.min_by_key(|(_, session)| session.used)
+        {
+            kept.sessions.remove(&least_used);
         }
+
         kept.sessions.insert(id_of(&cookie), Session { whose, limits, begun: now, used: now });
         self.changed.send_replace(());
         Ok((cookie, limits.whole))
     }
 
-    /// The session that this cookie is of, which is used by that.
+    /// Finds a cookie's session, and marks it as used.
     pub(crate) fn find(&self, cookie: &str, now: Instant) -> Option<(SessionId, Whose)> {
         let id = id_of(cookie);
         self.touch(id, now).map(|whose| (id, whose))
@@ -157,7 +160,7 @@ impl Sessions {
         Some(session.whose.clone())
     }
 
-    /// Ends a session, and whatever is open for it.
+    /// Ends a session and its open streams.
     pub(crate) fn end(&self, id: SessionId) {
         self.lock().sessions.remove(&id);
         self.changed.send_replace(());
@@ -178,7 +181,7 @@ impl Sessions {
         self.changed.send_replace(());
     }
 
-    /// Completes when a session has ended. Until then it counts as used: the page is open.
+    /// Completes when a session has ended. Until then, it keeps the session from going idle, because its page is open.
     pub(crate) async fn over(&self, id: SessionId) {
         let mut changes = self.changed.subscribe();
         while self.touch(id, Instant::now()).is_some() {
@@ -189,22 +192,25 @@ impl Sessions {
         }
     }
 
-    /// A code that begins an operator's session, once.
+    /// Creates the single-use code of a login link, which starts an operator's session.
     pub(crate) fn link(&self, now: Instant) -> io::Result<Zeroizing<String>> {
         let mut secret = Zeroizing::new([0; CODE_BYTES]);
         getrandom::fill(&mut *secret)?;
         let code = Zeroizing::new(BASE32_NOPAD.encode(&*secret).to_ascii_lowercase());
+
         let mut kept = self.lock();
         kept.links.retain(|_, made| now.duration_since(*made) < LINK_TTL);
-        if kept.links.len() >= LINKS_MAX {
-            let oldest = kept.links.iter().min_by_key(|(_, made)| **made).map(|(tag, _)| *tag);
-            oldest.and_then(|tag| kept.links.remove(&tag));
+        if kept.links.len() >= LINKS_MAX
+            && let Some((&oldest, _)) = kept.links.iter().min_by_key(|(_, made)| **made)
+        {
+            kept.links.remove(&oldest);
         }
+
         kept.links.insert(hash(&code), now);
         Ok(code)
     }
 
-    /// Uses a code up. Whether it was good.
+    /// Consumes a login link's code, and returns whether it was valid.
     pub(crate) fn follow(&self, code: &str, now: Instant) -> bool {
         let made = self.lock().links.remove(&hash(code));
         made.is_some_and(|made| now.duration_since(made) < LINK_TTL)
@@ -219,7 +225,7 @@ fn id_of(cookie: &str) -> SessionId {
     SessionId(hash(cookie))
 }
 
-/// What is looked up is a hash, so that how long that takes says nothing of the secret.
+/// Secrets are looked up by their hash, so that the time of a lookup reveals nothing about them.
 fn hash(secret: &str) -> [u8; 32] {
     Sha256::digest(secret).into()
 }

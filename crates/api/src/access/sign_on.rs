@@ -88,14 +88,16 @@ impl SignOn {
         self
     }
 
-    /// Lets somebody in, as far as their groups go. Whether they weren't seen for a while, too.
+    /// Admits an authenticated user with the role of their groups. Also returns whether this sign-on was stored, which
+    /// happens for their first in a while.
     pub(crate) async fn admit(
         &self,
         people: &Arc<People>,
         staff_groups: &BTreeSet<String>,
         who: Identity,
     ) -> Result<(Requester, bool), Problem> {
-        if who.groups_unknown && !self.roles.is_empty() {
+        let groups_decide = !self.roles.is_empty();
+        if groups_decide && who.groups_unknown {
             tracing::warn!(
                 name = who.name,
                 "the user's groups are unknown, so their role is not checked"
@@ -104,53 +106,69 @@ impl SignOn {
             let refusal = || Problem::new(StatusCode::FORBIDDEN, "no-group", detail);
             return Ok((people.last_verified(&who).ok_or_else(refusal)?, false));
         }
+
         let role = self.role_of(&who, staff_groups);
-        if role.is_none() && !self.roles.is_empty() {
-            let has_only_ids =
-                !who.groups.is_empty() && who.groups.iter().all(|group| is_group_id(group));
-            let hint = match has_only_ids && !self.roles.keys().any(|group| is_group_id(group)) {
-                true => ". The identity provider sends group IDs, but that option lists names",
-                false => "",
-            };
+        if groups_decide && role.is_none() {
             let received = describe_groups(&who.groups);
+            let refusal = self.no_group(&who, &received);
             tracing::info!(
                 name = who.name,
                 groups = received,
                 "refused a user without a listed group"
             );
-            let gone = people.change(move |people| people.sign_off(&who)).await?;
-            if let Some(account) = gone {
-                let name = account.author();
-                if let Err(error) = people.revoke_tickets(&account).await {
-                    tracing::warn!(name, %error, "cannot revoke the tickets of a removed user");
-                }
-                tracing::info!(name, "no longer belongs to an authorized group, and was removed");
-            }
-            let detail = format!(
-                "you are not in a group that has access to this node; ask its operator which group you need (fasti run --sign-on-role). Groups received: {received}{hint}"
-            );
-            return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
+            remove_user(people, who).await?;
+            return Err(refusal);
         }
+
         match people.recognise(&who, role) {
             Some(person) => Ok((person, false)),
             None => Ok((people.change(move |people| people.sign_on(&who, role)).await?, true)),
         }
     }
 
-    /// The highest role of a user's groups. Group IDs match in either case, and Keycloak's paths also without their first slash.
-    fn role_of(&self, who: &Identity, staff_groups: &BTreeSet<String>) -> Option<UserRole> {
-        let is_member = |listed: &str| {
-            let is_id = is_group_id(listed);
-            who.groups.iter().any(|group| {
-                group == listed
-                    || group.strip_prefix('/') == Some(listed)
-                    || is_id && group.eq_ignore_ascii_case(listed)
-            })
+    /// The error for a user none of whose groups has a role.
+    fn no_group(&self, who: &Identity, received: &str) -> Problem {
+        let has_only_ids =
+            !who.groups.is_empty() && who.groups.iter().all(|group| is_group_id(group));
+        let lists_only_names = !self.roles.keys().any(|group| is_group_id(group));
+        let hint = if has_only_ids && lists_only_names {
+            ". The identity provider sends group IDs, but that option lists names"
+        } else {
+            ""
         };
+
+        let detail = format!(
+            "you are not in a group that has access to this node; ask its operator which group you need (fasti run --sign-on-role). Groups received: {received}{hint}"
+        );
+        Problem::new(StatusCode::FORBIDDEN, "no-group", detail)
+    }
+
+    /// The highest role of a user's groups.
+    fn role_of(&self, who: &Identity, staff_groups: &BTreeSet<String>) -> Option<UserRole> {
+        let is_member = |listed: &str| who.groups.iter().any(|group| is_same_group(group, listed));
         let roles = self.roles.iter().map(|(group, role)| (group, UserRole::from(*role)));
         let staff = staff_groups.iter().map(|group| (group, UserRole::Staff));
         roles.chain(staff).filter(|(group, _)| is_member(group)).map(|(_, role)| role).max()
     }
+}
+
+/// Group IDs match in either case, and Keycloak's paths also without their first slash: `/legal` matches `legal`.
+fn is_same_group(received: &str, listed: &str) -> bool {
+    let is_same_id = received.eq_ignore_ascii_case(listed) && is_group_id(listed);
+    received == listed || received.strip_prefix('/') == Some(listed) || is_same_id
+}
+
+/// Removes the user with this identity, if there is one, and revokes their unused tickets.
+async fn remove_user(people: &Arc<People>, who: Identity) -> Result<(), Problem> {
+    let removed = people.change(move |people| people.sign_off(&who)).await?;
+    let Some(account) = removed else { return Ok(()) };
+
+    let name = account.author();
+    if let Err(error) = people.revoke_tickets(&account).await {
+        tracing::warn!(name, %error, "cannot revoke the tickets of a removed user");
+    }
+    tracing::info!(name, "no longer belongs to an authorized group, and was removed");
+    Ok(())
 }
 
 fn describe_groups(groups: &[String]) -> String {

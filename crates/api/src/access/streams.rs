@@ -13,35 +13,34 @@ pub(crate) struct OpenStream {
     pub(crate) revoked: Notify,
 }
 
-/// The last number, and the streams.
 #[derive(Default)]
-pub(crate) struct Streams(Mutex<(u64, Vec<Weak<OpenStream>>)>);
+pub(crate) struct Streams(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    last_number: u64,
+    open: Vec<Weak<OpenStream>>,
+}
 
 impl Streams {
     /// Lists a stream until the result is dropped.
     pub(crate) fn open(&self, author: &str) -> Arc<OpenStream> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (last, open) = &mut *state;
-        *last += 1;
-        let opened = Timestamp::now().as_millisecond();
+        state.last_number += 1;
         let stream = Arc::new(OpenStream {
-            number: *last,
+            number: state.last_number,
             author: author.into(),
-            opened,
+            opened: Timestamp::now().as_millisecond(),
             revoked: Notify::new(),
         });
-        open.retain(|other| other.strong_count() > 0);
-        open.push(Arc::downgrade(&stream));
+
+        state.open.retain(|other| other.strong_count() > 0);
+        state.open.push(Arc::downgrade(&stream));
         stream
     }
 
     pub(crate) fn list(&self) -> Vec<Arc<OpenStream>> {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .1
-            .iter()
-            .filter_map(Weak::upgrade)
-            .collect()
+        let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        state.open.iter().filter_map(Weak::upgrade).collect()
     }
 }

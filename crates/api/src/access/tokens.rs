@@ -73,10 +73,11 @@ struct Stored {
 }
 
 impl Stored {
+    /// Replaces all tokens, and remembers those that are gone or have a new secret as revoked.
     fn replace(&mut self, tokens: BTreeMap<String, Token>) {
         for (name, old) in std::mem::replace(&mut self.tokens, tokens) {
-            if !old.hash.is_empty() && self.tokens.get(&name).is_none_or(|new| new.hash != old.hash)
-            {
+            let is_revoked = self.tokens.get(&name).is_none_or(|new| new.hash != old.hash);
+            if is_revoked && !old.hash.is_empty() {
                 let author = old.person(&name).name;
                 self.revoked.push_back((old.hash, author));
             }
@@ -121,18 +122,21 @@ impl Tokens {
         handle: &Handle,
         change: impl FnOnce(&mut BTreeMap<String, Token>) -> Result<(), Problem> + Send + 'static,
     ) -> Result<(), Problem> {
-        let (tokens, store) = (self.clone(), Arc::clone(&handle.services().access));
+        let tokens = self.clone();
+        let store = Arc::clone(&handle.services().access);
         let write = move || -> Result<(), Problem> {
             let _turn = tokens.writing.lock().unwrap_or_else(PoisonError::into_inner);
             let mut changed = Stored::clone(&tokens.current.borrow());
             let mut list = changed.tokens.clone();
             change(&mut list)?;
             changed.replace(list);
+
             let bytes = serde_json::to_vec(&changed).map_err(io::Error::from);
             bytes.and_then(|bytes| store.save_tokens(&bytes)).map_err(|error| {
                 let detail = format!("the change could not be stored: {error}; try again");
                 Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
             })?;
+
             tokens.current.send_replace(changed);
             Ok(())
         };
@@ -141,20 +145,25 @@ impl Tokens {
 
     /// The token with this secret, even if it has expired, and the author that it acts as.
     pub(crate) fn find(&self, secret: &str) -> Option<(Requester, Token)> {
-        let (hash, stored) = (hash(secret), self.current.borrow());
-        let mut all = stored.tokens.iter();
-        let (name, token) =
-            all.find(|(_, token)| token.hash.as_bytes().ct_eq(hash.as_bytes()).into())?;
+        let hash = hash(secret);
+        let stored = self.current.borrow();
+        let (name, token) = stored
+            .tokens
+            .iter()
+            .find(|(_, token)| token.hash.as_bytes().ct_eq(hash.as_bytes()).into())?;
         Some((token.person(name), token.clone()))
     }
 
     /// The author name of the token with this secret, even if it was revoked.
     pub(crate) fn author_of(&self, secret: &str) -> Option<String> {
-        self.find(secret).map(|(person, _)| person.name).or_else(|| {
-            let (hash, stored) = (hash(secret), self.current.borrow());
-            let (_, author) = stored.revoked.iter().find(|(revoked, _)| *revoked == hash)?;
-            Some(author.clone())
-        })
+        if let Some((person, _)) = self.find(secret) {
+            return Some(person.name);
+        }
+
+        let hash = hash(secret);
+        let stored = self.current.borrow();
+        let (_, author) = stored.revoked.iter().find(|(revoked, _)| *revoked == hash)?;
+        Some(author.clone())
     }
 
     /// Notes in memory that a token was used.

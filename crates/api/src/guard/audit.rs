@@ -3,7 +3,7 @@
 use axum::Extension;
 use fasti_core::UserRole;
 
-/// What was done, in words that go on after a name. Part of a response.
+/// A request's action, as words that follow the caller's name, such as "logged in through the proxy".
 #[derive(Clone, Debug)]
 pub(crate) struct Did(pub(super) String);
 
@@ -16,11 +16,11 @@ pub(crate) fn attempted(action: &str, reason: &str) -> Extension<Did> {
     did(format!("tried to {action}: {reason}"))
 }
 
-/// Which role a request took. Part of a response.
+/// The role that the request required. It is present only if the caller passed the role check.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Took(pub(crate) UserRole);
 
-/// The account that a login names. Part of a response.
+/// The account that a login attempt names.
 #[derive(Clone, Debug)]
 pub(crate) struct Claimed(pub(super) String);
 

@@ -8,8 +8,8 @@
 use std::time::{Duration, Instant};
 
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
 use axum::http::header::AUTHORIZATION;
+use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use fasti_core::command::Person;
@@ -33,7 +33,7 @@ const REQUEST_BYTES_MAX: usize = 200;
 /// A diagnosis must arrive while the disk hangs. After this time, its record is written in the background.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// In a task of its own: whoever hangs up before the answer has done it all the same.
+/// The middleware. It runs the request in its own task, so that an action is recorded even if the client disconnects.
 pub(crate) async fn write(
     State(app): State<ServerState>,
     request: Request,
@@ -96,62 +96,45 @@ fn now() -> String {
     Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string()
 }
 
+/// The facts about a request that are needed after its handler has consumed it.
+struct RequestSummary {
+    source: Source,
+    uri: Uri,
+    method_and_path: String,
+    authorization: Option<HeaderValue>,
+    is_write: bool,
+}
+
+impl RequestSummary {
+    fn of(app: &ServerState, request: &Request) -> Self {
+        let mut method_and_path = format!("{} {}", request.method(), request.uri().path());
+        method_and_path.truncate(method_and_path.floor_char_boundary(REQUEST_BYTES_MAX));
+
+        Self {
+            source: auth::source(app, request),
+            uri: request.uri().clone(),
+            method_and_path,
+            authorization: request
+                .headers()
+                .get(AUTHORIZATION)
+                .filter(|value| !value.is_empty())
+                .cloned(),
+            is_write: !request.method().is_safe(),
+        }
+    }
+
+    fn has_credentials(&self) -> bool {
+        self.authorization.is_some() || self.method_and_path == "POST /v1/session"
+    }
+}
+
+/// Runs a request, and stores its record if it needs one.
 async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
-    let source = auth::source(&app, &request);
-    let uri = request.uri().clone();
-    let mut asked = format!("{} {}", request.method(), uri.path());
-    asked.truncate(asked.floor_char_boundary(REQUEST_BYTES_MAX));
-    let shown = request.headers().get(AUTHORIZATION).filter(|it| !it.is_empty()).cloned();
-    let is_write = !request.method().is_safe();
-    let is_bulk = private_access::is_bulk(request.uri().path());
-    let has_shown_something = shown.is_some() || asked == "POST /v1/session";
+    let summary = RequestSummary::of(&app, &request);
     let mut response = next.run(request).await;
-    let status = response.status();
-    let told = response.extensions_mut();
-    let (did, took) = (told.remove(), told.remove());
-    let (did, took): (Option<Did>, Option<Took>) = (did, took);
-    let (caller, refused): (Option<Caller>, Option<Refused>) = (told.remove(), told.remove());
-    // Apps ask without a password first, to hear that they need one.
-    let refused = refused.filter(|_| status != StatusCode::UNAUTHORIZED || has_shown_something);
-    let claimed: Option<Claimed> = told.remove();
-    let claimed = (refused.is_some() && caller.is_none())
-        .then(|| claimed.or_else(|| auth::claimed_account(&app, shown.as_ref()?)))
-        .flatten();
-    let did = did.or_else(|| claimed.as_ref().map(|_| Did("failed to authenticate".into())));
-    let is_notable_token = caller.as_ref().is_some_and(|caller| {
-        if Person::token_name(&caller.name).is_none() {
-            return is_bulk && caller.name.is_empty();
-        }
-        is_write
-            || status.is_success()
-                && app.token_reads.is_first(&caller.name, source, uri.path(), Instant::now())
-    });
-    let is_of_note =
-        did.is_some() || is_notable_token || took.is_some_and(|it| it.0 >= UserRole::Approver);
-    let unrecorded = match &refused {
-        Some(_) => {
-            let person = caller.as_ref().map(|it| Whom::Person(it.name.clone()));
-            app.refusals.count(person.unwrap_or(Whom::Stranger(source)), Instant::now())
-        }
-        None => is_of_note.then_some(0),
-    };
-    let Some(unrecorded) = unrecorded else { return response };
-    let record = Record {
-        time: now(),
-        person: caller
-            .as_ref()
-            .map(|it| it.name.clone())
-            .filter(|it| !it.is_empty())
-            .or(claimed.map(|account| account.0)),
-        role: caller.as_ref().map(|caller| caller.role.into()),
-        user_role: caller.as_ref().map(|it| it.role),
-        from: source.to_string(),
-        request: asked,
-        did: did.map(|it| it.0).unwrap_or_default(),
-        status: status.as_u16(),
-        refused: refused.map(|it| it.0.to_owned()),
-        unrecorded,
-    };
+    let source = summary.source;
+    let Some(record) = record_for(&app, summary, &mut response) else { return response };
+
     if !record.did.is_empty() {
         let by = match (&record.person, record.role) {
             (Some(name), _) => format!("{name:?}"),
@@ -160,7 +143,8 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
         };
         tracing::info!(from = %source, "{by} {}", record.did);
     }
-    let is_diagnosis = record.request == "GET /v1/doctor" && status.is_success();
+
+    let is_diagnosis = record.request == "GET /v1/doctor" && response.status().is_success();
     let written = append(app, record);
     if is_diagnosis {
         let _ = tokio::time::timeout(DIAGNOSIS_TIMEOUT, tokio::spawn(written)).await;
@@ -168,4 +152,86 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
         written.await;
     }
     response
+}
+
+/// Builds a record from the extensions that the guards and the handler put in the response. `None` if there is none to store.
+fn record_for(
+    app: &ServerState,
+    request: RequestSummary,
+    response: &mut Response,
+) -> Option<Record> {
+    let status = response.status();
+    let extensions = response.extensions_mut();
+    let mut action: Option<Did> = extensions.remove();
+    let required_role: Option<Took> = extensions.remove();
+    let caller: Option<Caller> = extensions.remove();
+    let refused: Option<Refused> = extensions.remove();
+    let claimed: Option<Claimed> = extensions.remove();
+
+    // Apps first ask without a password, to learn that they need one. That is not a refusal.
+    let is_challenge = status == StatusCode::UNAUTHORIZED && !request.has_credentials();
+    let refused = if is_challenge { None } else { refused };
+
+    let is_failed_login = refused.is_some() && caller.is_none();
+    let claimed = if is_failed_login {
+        claimed.or_else(|| auth::claimed_account(app, request.authorization.as_ref()?))
+    } else {
+        None
+    };
+    if action.is_none() && claimed.is_some() {
+        action = Some(Did("failed to authenticate".into()));
+    }
+
+    let is_notable_token =
+        caller.as_ref().is_some_and(|caller| is_notable_token_use(app, caller, &request, status));
+    let is_privileged = required_role.is_some_and(|Took(role)| role >= UserRole::Approver);
+
+    // Refusals are rate-limited. A record counts those that were skipped before it.
+    let unrecorded = if refused.is_some() {
+        let whom = match &caller {
+            Some(caller) => Whom::Person(caller.name.clone()),
+            None => Whom::Stranger(request.source),
+        };
+        app.refusals.count(whom, Instant::now())?
+    } else if action.is_some() || is_notable_token || is_privileged {
+        0
+    } else {
+        return None;
+    };
+
+    let caller_name =
+        caller.as_ref().map(|caller| caller.name.clone()).filter(|name| !name.is_empty());
+    Some(Record {
+        time: now(),
+        person: caller_name.or(claimed.map(|Claimed(account)| account)),
+        role: caller.as_ref().map(|caller| caller.role.into()),
+        user_role: caller.as_ref().map(|caller| caller.role),
+        from: request.source.to_string(),
+        request: request.method_and_path,
+        did: action.map(|Did(text)| text).unwrap_or_default(),
+        status: status.as_u16(),
+        refused: refused.map(|Refused(code)| code.to_owned()),
+        unrecorded,
+    })
+}
+
+/// Whether a request is recorded because a token made it: a named token's write, its first recent read of a kind, or a
+/// request of the node's own token that can reach private events.
+fn is_notable_token_use(
+    app: &ServerState,
+    caller: &Caller,
+    request: &RequestSummary,
+    status: StatusCode,
+) -> bool {
+    let path = request.uri.path();
+    if Person::token_name(&caller.name).is_none() {
+        let is_node_token = caller.name.is_empty();
+        return is_node_token && private_access::is_bulk(path);
+    }
+
+    if request.is_write {
+        return true;
+    }
+    status.is_success()
+        && app.token_reads.is_first(&caller.name, request.source, path, Instant::now())
 }

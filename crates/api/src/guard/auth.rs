@@ -1,5 +1,8 @@
 //! Authenticates the caller by a token, an app password, a proxy's headers or a session cookie, and checks their role
 //! or scopes. `routes` declares the requirements of each route.
+//!
+//! There are two kinds of token. The *node's token* is in the data directory, and makes its holder an operator without a
+//! name. A *named token* belongs to a program, and has a scope instead of a role.
 
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
@@ -35,10 +38,10 @@ use crate::state::ServerState;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Peer(pub(crate) IpAddr);
 
-/// Who asks. Without a name it is whoever has the node's token.
+/// The authenticated caller. An empty name stands for the node's token.
 pub(crate) type Caller = Arc<Requester>;
 
-/// By what somebody is known.
+/// How a caller was authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum By {
@@ -60,17 +63,17 @@ impl By {
     }
 }
 
-/// Who asks, as far as that is known.
+/// The result of a successful authentication.
 pub(crate) struct Known {
     pub(crate) caller: Caller,
     pub(crate) by: By,
-    /// By what a person is known; none for the token.
+    /// A user's credential, which is checked again if a body takes time to arrive. `None` for a token.
     proof: Option<Proof>,
     /// Present for a named token.
     token: Option<Token>,
-    /// The page's, if it asks.
+    /// Present for a session of the web UI.
     pub(crate) session: Option<SessionId>,
-    /// Whether the proxy named them for the first time in a while: that is their log-in.
+    /// Whether the proxy named this user for the first time in a while, which counts as a login.
     is_new: bool,
 }
 
@@ -84,7 +87,7 @@ impl Known {
         self.token.as_ref().map_or(self.caller.role >= role, |token| scopes.contains(&token.scope))
     }
 
-    /// Says in the audit log that they logged in, if they did; unless the request did something that is told there.
+    /// Marks a login through the proxy for the audit log, unless the response already describes another action.
     pub(crate) fn tell(&self, response: &mut Response) {
         if self.is_new && response.extensions().get::<audit::Did>().is_none() {
             response.extensions_mut().insert(audit::did("logged in through the proxy").0);
@@ -92,12 +95,12 @@ impl Known {
     }
 }
 
-/// Whoever has the node's token.
+/// The caller for the node's token.
 pub(crate) fn operator() -> Caller {
     Arc::new(Requester { name: String::new(), role: UserRole::Operator })
 }
 
-/// Lets those through who have this role, or a higher one, and named tokens with one of these scopes.
+/// Middleware that admits callers with at least this role, and named tokens with one of these scopes.
 pub(crate) async fn require(
     State((app, role, scopes)): State<(ServerState, UserRole, &'static [Scope])>,
     request: Request,
@@ -106,7 +109,7 @@ pub(crate) async fn require(
     pass(&app, role, scopes, request, next).await
 }
 
-/// The same, for whoever knows which role only when somebody asks.
+/// Like [`require`], for routes whose required role depends on the request.
 pub(crate) async fn pass(
     app: &ServerState,
     role: UserRole,
@@ -116,33 +119,21 @@ pub(crate) async fn pass(
 ) -> Response {
     let source = source(app, &request);
     let known = identify(app, request.method(), request.headers(), source).await;
-    // Nothing behind this has a use for them, and what isn't there is never logged.
+
+    // No handler needs the credentials, and removing them keeps them out of every log.
     request.headers_mut().remove(header::AUTHORIZATION);
     request.headers_mut().remove(header::COOKIE);
     request.headers_mut().remove(PROXY);
-    if let (Ok(_), Some(place)) = (&known, request.extensions().get::<Arc<Place>>()) {
+
+    // At the connection limit, unauthenticated connections are evicted first.
+    if known.is_ok()
+        && let Some(place) = request.extensions().get::<Arc<Place>>()
+    {
         place.know();
     }
+
     let mut response = match &known {
-        Ok(known) if known.may(role, scopes) => {
-            request.extensions_mut().insert(Arc::clone(&known.caller));
-            request.extensions_mut().insert(known.session);
-            request.extensions_mut().insert(known.by);
-            request.extensions_mut().insert(known.token.clone());
-            let visitor = Arc::new(Visitor {
-                app: app.clone(),
-                caller: Arc::clone(&known.caller),
-                proof: known.proof.clone(),
-                token: known.token.clone(),
-                role,
-                room: OnceLock::new(),
-                memory: OnceLock::new(),
-            });
-            let mut response = body::DOORKEEPER.scope(visitor, next.run(request)).await;
-            response.extensions_mut().insert(Took(role));
-            known.tell(&mut response);
-            response
-        }
+        Ok(known) if known.may(role, scopes) => run_admitted(app, known, role, request, next).await,
         Ok(Known { token: Some(token), .. }) => {
             let scope = serde_json::json!(token.scope);
             let detail = format!(
@@ -154,6 +145,7 @@ pub(crate) async fn pass(
             .into_response(),
         Err(problem) => problem.clone().into_response(),
     };
+
     if let Ok(known) = known {
         response.extensions_mut().insert(known.caller);
     }
@@ -161,19 +153,50 @@ pub(crate) async fn pass(
     response
 }
 
-/// Somebody who was let in with a request that is still arriving.
-struct Visitor {
+/// Runs the handler, with the caller's identity in the request's extensions.
+async fn run_admitted(
+    app: &ServerState,
+    known: &Known,
+    role: UserRole,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    request.extensions_mut().insert(Arc::clone(&known.caller));
+    request.extensions_mut().insert(known.session);
+    request.extensions_mut().insert(known.by);
+    request.extensions_mut().insert(known.token.clone());
+
+    let admitted = Arc::new(Admitted {
+        app: app.clone(),
+        caller: Arc::clone(&known.caller),
+        proof: known.proof.clone(),
+        token: known.token.clone(),
+        role,
+        room: OnceLock::new(),
+        memory: OnceLock::new(),
+    });
+    let mut response = body::DOORKEEPER.scope(admitted, next.run(request)).await;
+
+    response.extensions_mut().insert(Took(role));
+    known.tell(&mut response);
+    response
+}
+
+/// An admitted request whose body may still be arriving. The code that reads the body calls it, as a [`Doorkeeper`], to
+/// reserve capacity and to check the credentials again.
+struct Admitted {
     app: ServerState,
     caller: Caller,
     token: Option<Token>,
     proof: Option<Proof>,
+    /// The role that the route requires.
     role: UserRole,
-    /// For as long as it is being answered, if it is large.
+    /// A large request's slot, which it holds until its handler returns.
     room: OnceLock<Room>,
     memory: OnceLock<tokio::sync::OwnedSemaphorePermit>,
 }
 
-impl Doorkeeper for Visitor {
+impl Doorkeeper for Admitted {
     fn room(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             if self.room.get().is_none()
@@ -197,13 +220,16 @@ impl Doorkeeper for Visitor {
     }
 
     fn still(&self) -> Result<(), Problem> {
-        let found = |proof| self.app.people.find(&self.caller.name, proof);
-        let is_valid = self.token.as_ref().is_none_or(|token| self.app.tokens.is_valid(token));
-        match is_valid
-            && self.proof.as_ref().is_none_or(|it| found(it).is_ok_and(|it| it.role >= self.role))
-        {
-            true => Ok(()),
-            false => Err(refused("the credentials were revoked during this request")),
+        let has_role = |proof: &Proof| {
+            self.app.people.find(&self.caller.name, proof).is_ok_and(|user| user.role >= self.role)
+        };
+        let is_token_valid =
+            self.token.as_ref().is_none_or(|token| self.app.tokens.is_valid(token));
+
+        if is_token_valid && self.proof.as_ref().is_none_or(has_role) {
+            Ok(())
+        } else {
+            Err(refused("the credentials were revoked during this request"))
         }
     }
 }
@@ -246,29 +272,37 @@ async fn authenticate(
     let Some((scheme, secret)) = credentials(headers) else {
         return by_cookie(app, method, headers);
     };
+
     if scheme.eq_ignore_ascii_case("bearer") {
-        if let Some((person, token)) = app.tokens.find(secret) {
-            if token.is_expired() {
-                let detail = "this token has expired; an operator can replace it with fasti token remove and fasti token add";
-                return Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail));
-            }
-            return Ok(Known { token: Some(token), ..Known::new(person.into(), By::Token, None) });
-        }
-        return check_token(app, secret, source).map(|()| Known::new(operator(), By::Token, None));
+        return by_token(app, secret, source);
     }
-    let basic = scheme.eq_ignore_ascii_case("basic").then(|| name_and_password(secret)).flatten();
-    let Some((name, password)) = basic else {
-        return Err(refused("it contains neither a token nor a user name and password"));
-    };
-    let hash = Hash::of(&password);
-    let person = check_password(app, &app.people.author_of(&name), &hash, source)?;
-    Ok(Known::new(person.into(), By::Password, Some(Proof::Password(hash))))
+    if scheme.eq_ignore_ascii_case("basic")
+        && let Some((name, password)) = name_and_password(secret)
+    {
+        let hash = Hash::of(&password);
+        let person = check_password(app, &app.people.author_of(&name), &hash, source)?;
+        return Ok(Known::new(person.into(), By::Password, Some(Proof::Password(hash))));
+    }
+    Err(refused("it contains neither a token nor a user name and password"))
 }
 
-/// What the proxy shows with each request, so that nobody else can say who asks.
+fn by_token(app: &ServerState, secret: &str, source: Source) -> Result<Known, Problem> {
+    let Some((person, token)) = app.tokens.find(secret) else {
+        check_token(app, secret, source)?;
+        return Ok(Known::new(operator(), By::Token, None));
+    };
+
+    if token.is_expired() {
+        let detail = "this token has expired; an operator can replace it with fasti token remove and fasti token add";
+        return Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail));
+    }
+    Ok(Known { token: Some(token), ..Known::new(person.into(), By::Token, None) })
+}
+
+/// The header with the sign-on proxy's secret. It keeps other senders from naming a user in `Remote-User`.
 const PROXY: &str = "fasti-proxy";
 
-/// Whom the proxy names, if there is one that may. Otherwise they show something themselves, as calendar apps do.
+/// The user whom the sign-on proxy names. `None` if it names no user, as for calendar apps, which send their own credentials.
 async fn by_proxy(
     app: &ServerState,
     method: &Method,
@@ -282,35 +316,40 @@ async fn by_proxy(
         let other = "the Fasti-Proxy header does not match the secret in the --sign-on-proxy file";
         return Err(wrong(app, source, || refused(other)));
     }
-    let said = |name: &str| -> Result<String, Problem> {
-        let mut lines = headers.get_all(name).iter();
-        let line = lines.next().map_or(&b""[..], HeaderValue::as_bytes);
-        match (std::str::from_utf8(line), lines.next()) {
-            (Ok(line), None) => Ok(line.trim().to_owned()),
-            // One of them would be the client's own.
-            _ => Err(Problem::malformed(format!(
-                "{name}: expected one line of UTF-8; the proxy must replace any value that the client sends"
-            ))),
-        }
-    };
-    let (name, groups) = (said("remote-user")?, said("remote-groups")?);
+
+    let name = proxy_header(headers, "remote-user")?;
+    let groups = proxy_header(headers, "remote-groups")?;
     if name.is_empty() {
         return Ok(None);
     }
-    // The proxy knows a browser again, whichever page asks. Programs say nothing of pages; but a page of others could POST like
-    // them from an old browser.
+
+    // The proxy recognizes a browser regardless of which site's page sends the request, so the origin must be checked.
+    // Programs send neither of these headers. But an old browser also omits them when another site posts a form.
     let is_program = !headers.contains_key(header::ORIGIN)
         && !headers.contains_key("sec-fetch-site")
         && *method != Method::POST;
     if !is_program && !browser::is_from_own_page(app, method, headers) {
         return Err(foreign());
     }
-    let groups = groups.split([',', ';']).map(|it| it.trim().to_owned()).collect();
-    let who =
+
+    let groups = groups.split([',', ';']).map(|group| group.trim().to_owned()).collect();
+    let identity =
         Identity { subject: format!("{PROXY_SUBJECT}{name}"), name, groups, groups_unknown: false };
-    let proof = Proof::Subject(who.subject.clone());
-    let (person, is_new) = app.sign_on.admit(&app.people, &app.staff_groups, who).await?;
+    let proof = Proof::Subject(identity.subject.clone());
+    let (person, is_new) = app.sign_on.admit(&app.people, &app.staff_groups, identity).await?;
     Ok(Some(Known { is_new, ..Known::new(person.into(), By::Proxy, Some(proof)) }))
+}
+
+/// The value of a header that the proxy sets, or an empty string. Two values are an error, because one is the client's own.
+fn proxy_header(headers: &HeaderMap, name: &str) -> Result<String, Problem> {
+    let mut lines = headers.get_all(name).iter();
+    let line = lines.next().map_or(&b""[..], HeaderValue::as_bytes);
+    match (std::str::from_utf8(line), lines.next()) {
+        (Ok(line), None) => Ok(line.trim().to_owned()),
+        _ => Err(Problem::malformed(format!(
+            "{name}: expected one line of UTF-8; the proxy must replace any value that the client sends"
+        ))),
+    }
 }
 
 fn foreign() -> Problem {
@@ -318,14 +357,16 @@ fn foreign() -> Problem {
     Problem::new(StatusCode::FORBIDDEN, "foreign-origin", detail)
 }
 
-/// Browsers send cookies along whichever page asks. So a cookie counts only for what comes from our page:
-/// whoever would change something has to prove that, and nobody may say otherwise.
+/// Authenticates a session of the web UI. Browsers send cookies with requests from any page, so a cookie counts only in a
+/// request from the node's own.
 fn by_cookie(app: &ServerState, method: &Method, headers: &HeaderMap) -> Result<Known, Problem> {
-    let nobody = || refused("no token or password was sent");
-    let (id, whose) = cookie::session(app, headers).ok_or_else(nobody)?;
+    let Some((id, whose)) = cookie::session(app, headers) else {
+        return Err(refused("no token or password was sent"));
+    };
     if !browser::is_from_own_page(app, method, headers) {
         return Err(foreign());
     }
+
     let (caller, by, proof) = match whose {
         Whose::Operator => (operator(), By::Token, None),
         Whose::Person { name, proof } => match app.people.find(&name, &proof) {
@@ -339,6 +380,7 @@ fn by_cookie(app: &ServerState, method: &Method, headers: &HeaderMap) -> Result<
     Ok(Known { session: Some(id), ..Known::new(caller, by, proof) })
 }
 
+/// Checks the node's token.
 pub(crate) fn check_token(app: &ServerState, token: &str, source: Source) -> Result<(), Problem> {
     if token.as_bytes().ct_eq(app.token.as_bytes()).into() {
         return Ok(());
@@ -383,7 +425,7 @@ fn check_password(
     })
 }
 
-/// What is said to somebody who showed a wrong secret, and perhaps not for the first time.
+/// Counts a failed attempt. Returns `problem`, or a 429 error if the address is being rate-limited.
 pub(crate) fn wrong(
     app: &ServerState,
     source: Source,
@@ -404,7 +446,8 @@ pub(crate) fn claimed_account(app: &ServerState, authorization: &HeaderValue) ->
     if scheme.eq_ignore_ascii_case("bearer") {
         return app.tokens.author_of(secret.trim()).map(Claimed);
     }
-    claimed_user(app, &name_and_password(secret.trim())?.0)
+    let (name, _password) = name_and_password(secret.trim())?;
+    claimed_user(app, &name)
 }
 
 /// An unknown name is not recorded, because it may be a password in the wrong field.
@@ -417,22 +460,25 @@ fn credentials(headers: &HeaderMap) -> Option<(&str, &str)> {
     Some((scheme, secret.trim()))
 }
 
-/// RFC 7617, in UTF-8.
+/// Decodes Basic credentials (RFC 7617) as UTF-8.
 fn name_and_password(encoded: &str) -> Option<(String, Zeroizing<String>)> {
     let bytes = Zeroizing::new(BASE64.decode(encoded.as_bytes()).ok()?);
     let (name, password) = std::str::from_utf8(&bytes).ok()?.split_once(':')?;
     Some((name.to_owned(), Zeroizing::new(password.to_owned())))
 }
 
-/// The other end of the connection; or, if that is the proxy, whom the proxy says that it speaks for.
-/// What stands before the proxy's own words in the header was made up by anyone.
+/// The client's address: the other end of the connection, or the address that a configured proxy forwards.
 pub(crate) fn source(app: &ServerState, request: &Request) -> Source {
     let peer = request.extensions().get().map_or(IpAddr::from([0; 4]), |Peer(address)| *address);
-    let forwarded = || {
-        let lines = request.headers().get_all("x-forwarded-for");
-        lines.iter().next_back()?.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
-    };
-    Source::from(if app.behind_proxy { forwarded().unwrap_or(peer) } else { peer })
+    let forwarded = if app.behind_proxy { forwarded_for(request.headers()) } else { None };
+    Source::from(forwarded.unwrap_or(peer))
+}
+
+/// The last address in `X-Forwarded-For`, which the proxy added. A client can forge the earlier ones.
+fn forwarded_for(headers: &HeaderMap) -> Option<IpAddr> {
+    let last_line = headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?;
+    let last_address = last_line.rsplit(',').next()?;
+    last_address.trim().parse().ok()
 }
 
 fn refused(why: &str) -> Problem {

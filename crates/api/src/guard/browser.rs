@@ -12,45 +12,47 @@ use std::net::{IpAddr, Ipv6Addr};
 use crate::http::problem::Problem;
 use crate::state::ServerState;
 
-/// What a page of ours may do, and no answer needs more: scripts, styles and connections of our own,
-/// nothing inline, and no frame around it.
+/// The content security policy of every response: only the node's own scripts, styles and connections, nothing inline, and
+/// no embedding in a frame.
 const POLICY: &str = "default-src 'self'; base-uri 'none'; object-src 'none'; form-action 'self'; frame-ancestors 'none'";
 
-/// Whether a page's script asks, rather than a person who follows a link or a program that is no browser.
+/// Whether a web page's script sent the request, rather than a user who follows a link or a program that is not a browser.
 fn is_page(app: &ServerState, request: &Request) -> bool {
     let headers = request.headers();
     let is_script = headers.get("sec-fetch-mode").is_some_and(|mode| mode != "navigate")
         || headers.contains_key("x-requested-with");
-    // Thunderbird is made of a browser: it says the same as a page of ours, which never asks for calendars there.
+    // Thunderbird is built on a browser, and sends the same headers as the web UI. But the web UI never uses CalDAV.
     let is_calendar_app =
         is_for_apps(request.method(), request.uri().path()) && !is_foreign(app, headers);
     is_script && !is_calendar_app
 }
 
-/// Whether only calendar apps ask for this: all that leads to calendars, and what is no reading of the page at `/`.
+/// Whether only calendar apps send such a request: one under `/dav` or `/principals`, or a discovery request to `/`.
 fn is_for_apps(method: &Method, path: &str) -> bool {
-    let is_ancestor = |root: &str| {
+    let is_under = |root: &str| {
         path.strip_prefix(root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
-    is_ancestor("/dav")
-        || is_ancestor("/principals")
-        || path == "/" && !matches!(*method, Method::GET | Method::HEAD)
+    let is_discovery = path == "/" && !matches!(*method, Method::GET | Method::HEAD);
+    is_under("/dav") || is_under("/principals") || is_discovery
 }
 
-/// Whether TLS lies before this server: our own, or a proxy's, which the page's own origin tells.
+/// Whether the client uses TLS, either with this server or with a proxy in front of it.
 pub(crate) fn is_https(app: &ServerState, headers: &HeaderMap) -> bool {
-    let said = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    // Who follows a link sends no origin.
-    let forwarded = || said(FORWARDED_PROTO).filter(|_| app.behind_proxy);
-    app.https
-        || said(header::ORIGIN).is_some_and(|origin| origin.starts_with("https://"))
-        || forwarded().is_some_and(|scheme| scheme.eq_ignore_ascii_case("https"))
+    let text_of = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
+    let has_https_origin =
+        text_of(header::ORIGIN).is_some_and(|origin| origin.starts_with("https://"));
+    // Following a link sends no origin.
+    let is_forwarded_https = app.behind_proxy
+        && text_of(FORWARDED_PROTO).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https"));
+
+    app.https || has_https_origin || is_forwarded_https
 }
 
-/// Whether a request with a cookie comes from a page of ours. [`guard`] lets pass what says nothing of where
-/// it comes from, as programs do; but with a cookie, what changes something has to say it. All browsers send
-/// `Origin` with such requests. A reading one may come from the address bar (`none`), but from no other
-/// origin of this site, such as another port of this machine.
+/// Whether a request with a cookie comes from the node's own page.
+///
+/// This is stricter than [`guard`], which admits requests that name no origin, as programs do. A write with a cookie must
+/// name its origin, and all browsers send `Origin` with writes. A read may also come from the address bar (`none`), but not
+/// from another origin of the same site, such as another port of this machine.
 pub(crate) fn is_from_own_page(app: &ServerState, method: &Method, headers: &HeaderMap) -> bool {
     let site = headers.get("sec-fetch-site").map(HeaderValue::as_bytes);
     let origin = headers.get(header::ORIGIN).map(|origin| is_own_origin(app, origin, headers));
@@ -66,11 +68,11 @@ pub(crate) fn is_from_own_page(app: &ServerState, method: &Method, headers: &Hea
 
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
-/// No page of another origin may take an answer as its picture or script, not even to learn that there is one.
+/// Keeps pages of other origins from loading a response as an image or script, which would reveal that it exists.
 const CROSS_ORIGIN_RESOURCE_POLICY: HeaderName =
     HeaderName::from_static("cross-origin-resource-policy");
 
-/// Refuses what a foreign page sent, and marks all answers.
+/// Middleware that refuses requests from other origins' pages, and adds the security headers to every response.
 pub(crate) async fn guard(
     State(app): State<ServerState>,
     request: Request,
@@ -83,11 +85,13 @@ pub(crate) async fn guard(
         Some(problem) => problem.into_response(),
         None => next.run(request).await,
     };
+
     if is_page && response.status() == StatusCode::UNAUTHORIZED {
-        // Asked for Basic, browsers put a dialog of their own before the page, which knows better.
+        // A Basic challenge would make the browser show its own login dialog over the web UI's.
         let bearer = HeaderValue::from_static("Bearer realm=\"fasti\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, bearer);
     }
+
     let mut set = |name, value| {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     };
@@ -98,17 +102,22 @@ pub(crate) async fn guard(
     response
 }
 
-/// DNS rebinding: a foreign page's name that was made to lead here. Addresses can't be rebound, and with
-/// TLS no browser comes under a name that isn't in the certificate. Whatever is no browser may leave
-/// `Host` out.
+/// Refuses an unknown name in `Host`. In DNS rebinding, an attacker points their own site's name at this node.
+///
+/// An IP address cannot be rebound, and with TLS a browser accepts only the certificate's names. Clients other than browsers
+/// may omit `Host`.
 fn misdirected(app: &ServerState, headers: &HeaderMap) -> Option<Problem> {
-    let host = headers.get(header::HOST).filter(|_| !app.https)?;
+    if app.https {
+        return None;
+    }
+    let host = headers.get(header::HOST)?;
+
     let is_ours = host.to_str().is_ok_and(|authority| {
         let host = without_port(authority);
         host.eq_ignore_ascii_case("localhost")
             || is_address(host)
-            || is_told(app, authority)
-            || is_told(app, host)
+            || is_configured_name(app, authority)
+            || is_configured_name(app, host)
     });
     (!is_ours).then(|| {
         let detail = "unknown name in the Host header; use the node's IP address, or allow the name with fasti run --http-name \
@@ -117,7 +126,7 @@ fn misdirected(app: &ServerState, headers: &HeaderMap) -> Option<Problem> {
     })
 }
 
-/// Cross-site request forgery.
+/// Refuses a write from another origin's page (cross-site request forgery).
 fn forged(app: &ServerState, method: &Method, headers: &HeaderMap) -> Option<Problem> {
     (!method.is_safe() && is_foreign(app, headers)).then(|| {
         let detail = "cross-origin writes are not allowed; if this is the node's web UI behind a proxy, allow its name with \
@@ -126,8 +135,8 @@ fn forged(app: &ServerState, method: &Method, headers: &HeaderMap) -> Option<Pro
     })
 }
 
-/// Whether a page of others asks. Browsers say where a request comes from: `Sec-Fetch-Site` (another port of this
-/// machine is the same site, but not the same origin), and older ones `Origin`.
+/// Whether another origin's page sent the request. Browsers say so in `Sec-Fetch-Site`, and older ones only in `Origin`.
+/// Another port of this machine is the same site, but not the same origin.
 fn is_foreign(app: &ServerState, headers: &HeaderMap) -> bool {
     let site = headers.get("sec-fetch-site").map(HeaderValue::as_bytes);
     let is_foreign_site = !matches!(site, None | Some(b"same-origin" | b"none"));
@@ -140,15 +149,22 @@ fn is_own_origin(app: &ServerState, origin: &HeaderValue, headers: &HeaderMap) -
     else {
         return false;
     };
-    // Before a plain port may stand a proxy with TLS.
-    let fits = scheme == "https" || scheme == "http" && !app.https;
+    let is_possible_scheme = match scheme {
+        // Even if this server has no TLS, a proxy in front of it may.
+        "https" => true,
+        "http" => !app.https,
+        _ => false,
+    };
+
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let is_here = host.is_some_and(|host| host.eq_ignore_ascii_case(authority));
-    fits && (is_here || is_told(app, authority))
+    let matches_host = host.is_some_and(|host| host.eq_ignore_ascii_case(authority));
+    let is_own_name = matches_host || is_configured_name(app, authority);
+    is_possible_scheme && is_own_name
 }
 
-fn is_told(app: &ServerState, name: &str) -> bool {
-    app.names.iter().any(|told| told.eq_ignore_ascii_case(name))
+/// Whether the operator allowed this name with `--http-name`.
+fn is_configured_name(app: &ServerState, name: &str) -> bool {
+    app.names.iter().any(|allowed| allowed.eq_ignore_ascii_case(name))
 }
 
 fn without_port(authority: &str) -> &str {

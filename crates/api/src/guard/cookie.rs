@@ -9,18 +9,26 @@ use crate::state::ServerState;
 
 /// The session of a request's cookie.
 pub(crate) fn session(app: &ServerState, headers: &HeaderMap) -> Option<(SessionId, Whose)> {
-    let names = [true, false].map(|is_https| cookie_name(app, is_https).0);
-    // With TLS only what came over TLS: anybody on the way can set other cookies.
-    let names = if app.https { &names[..1] } else { &names[..] };
+    let (secure_name, _) = cookie_name(app, true);
+    let (plain_name, _) = cookie_name(app, false);
+    // A server with TLS accepts only the secure cookie, because an attacker on the network can set any other.
+    let accepts_plain = !app.https;
+    let is_ours = |name: &str| {
+        if name == plain_name { accepts_plain } else { name == secure_name }
+    };
+
     let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
-    let pairs =
+    let cookies =
         lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.trim().split_once('='));
-    let ours = pairs.filter(|(name, _)| names.iter().any(|ours| ours == name));
-    ours.filter_map(|(_, secret)| app.sessions.find(secret, Instant::now())).next()
+    cookies
+        .filter(|(name, _)| is_ours(name))
+        .find_map(|(_, secret)| app.sessions.find(secret, Instant::now()))
 }
 
-/// The cookie's name, and what marks it with TLS. Cookies don't know ports: nodes side by side on one machine
-/// each need their own. `__Host-` holds browsers to `Secure`, and to this host alone.
+/// The cookie's name, and its `Secure` attribute if the client uses TLS.
+///
+/// Cookies ignore ports, so the name includes the office's ID to separate nodes on one machine. The prefix `__Host-` makes
+/// browsers require `Secure`, and limits the cookie to this host.
 pub(crate) fn cookie_name(app: &ServerState, is_https: bool) -> (String, &'static str) {
     let office = app.node.services().network.office().to_string();
     let office = office.get(..16).unwrap_or(&office);

@@ -33,7 +33,8 @@ impl People {
         saving.await
     }
 
-    /// Adds an ID to a user's [`User::set_up`]. The change that it describes is already made, so a failure is only logged.
+    /// Records that a user set up a subscription or another user, in [`User::set_up`]. The change that this describes is
+    /// already made, so a failure is only logged.
     pub(crate) async fn note_set_up(self: &Arc<Self>, author: &str, id: String) {
         let author = author.to_owned();
         let noting = self.change(move |people| {

@@ -1,4 +1,5 @@
-//! Users as the assignees of duties and the recipients of notices.
+//! Users as the assignees of duties and the recipients of notices. A *duty* is something that awaits a user's action, such
+//! as a sign-off or an approval.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -87,12 +88,18 @@ impl Team {
 
     fn assignee(&self, user: &User) -> Assignee {
         let role = if can_act(user) { user.role } else { UserRole::Reader };
+
+        // Sign-offs fall to the responsible users. Without any, they fall to the approvers, and without those to everyone.
+        let is_fallback = match (self.has_responsible, self.has_approver) {
+            (true, _) => false,
+            (false, true) => role >= UserRole::Approver,
+            (false, false) => true,
+        };
         Assignee {
             viewer: Viewer::from(Requester { name: user.account.author().to_owned(), role }),
             authors: user.account.authors.clone(),
             roles: Arc::clone(&self.roles),
-            signs_off: user.responsible
-                || !self.has_responsible && (role >= UserRole::Approver || !self.has_approver),
+            signs_off: user.responsible || is_fallback,
             dismissed: user.dismissed_duties.clone(),
         }
     }

@@ -10,8 +10,9 @@ use crate::access::last_use::LastUse;
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct AppPassword {
     pub(super) hash: Hash,
-    /// What it is for, as its owner calls that.
+    /// Its owner's description, such as the name of a device.
     pub(crate) label: String,
+    /// Unix milliseconds.
     pub(crate) added: i64,
     #[serde(default)]
     pub(crate) last_used: LastUse,
@@ -22,38 +23,37 @@ impl AppPassword {
         self.hash.0.as_bytes().ct_eq(shown.0.as_bytes()).into()
     }
 
-    /// Names it to its owner.
+    /// The ID by which its owner lists and revokes it.
     pub(crate) fn id(&self) -> &str {
         self.hash.0.get(..12).unwrap_or_default()
     }
 }
 
-/// By what somebody is known.
+/// The credential with which a user authenticated, in a form that can be checked again later.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Proof {
+    /// They sent the app password that has this hash.
     Password(Hash),
     /// They entered the chosen password that has this salt.
-    Chosen {
-        salt: String,
-    },
-    /// They signed on: see [`crate::access::identity::Identity::subject`].
+    Chosen { salt: String },
+    /// They used single sign-on. See [`crate::access::identity::Identity::subject`].
     Subject(String),
 }
 
-/// Why somebody isn't known.
+/// Why a credential is refused.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Unknown {
     Wrong,
-    /// The password is right, but they didn't sign on for too long.
+    /// The credential is right, but the user's last single sign-on was too long ago.
     Lapsed,
 }
 
-/// What is kept of a password, in hex. It names the password as well: nobody else ever has the same.
+/// The SHA-256 of an app password, in hex. Passwords are random, so it also identifies the password.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Hash(pub(super) String);
 
 impl Hash {
-    /// However people type the groups and the letters.
+    /// Ignores hyphens, whitespace and case, in which typed passwords vary.
     pub(crate) fn of(password: &str) -> Self {
         let mut text = Zeroizing::new(String::with_capacity(password.len()));
         let typed = password.chars().filter(|c| *c != '-' && !c.is_whitespace());

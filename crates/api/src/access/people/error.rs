@@ -7,14 +7,17 @@ use axum::http::StatusCode;
 use super::{EACH_MAX, PASSWORDS_EACH_MAX};
 use crate::http::problem::Problem;
 
-/// Why people can't be changed.
+/// Why a change to a user failed. The messages below explain each case.
 #[derive(Debug)]
 pub(crate) enum PeopleError {
+    /// The user's name is invalid.
     Name,
+    /// An app password's label is invalid.
     Label,
     Exists,
-    /// Somebody else signed on by this name, or was added by it.
+    /// A first single sign-on has a name that another user already has.
     Taken(String),
+    /// The mail address is invalid.
     Address(String),
     AddressTaken {
         address: String,

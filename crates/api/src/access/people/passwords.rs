@@ -13,15 +13,15 @@ use super::{NAME_BYTES_MAX, PASSWORDS_EACH_MAX, People, PeopleError, User, now};
 use crate::access::chosen::ChosenPassword;
 use crate::access::last_use::LastUse;
 
-/// Letters and digits that aren't taken for each other (Crockford's base 32), 5 bits each.
+/// Crockford's base 32, which omits easily confused letters. Each character has 5 bits.
 const LETTERS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 
-/// 7 groups of 4: 140 bits, which nobody guesses.
+/// A password has 7 groups of 4 characters, or 140 bits.
 const GROUPS: usize = 7;
 const GROUP: usize = 4;
 
 impl People {
-    /// Whoever has this name and proves to be them.
+    /// Checks a user's credential, and returns the role that it grants.
     pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Requester, Unknown> {
         let users = self.users();
         let user = users.current.get(name).ok_or(Unknown::Wrong)?;
@@ -31,7 +31,9 @@ impl People {
         if self.time_left(user).is_none() {
             return Err(Unknown::Lapsed);
         }
-        // It lies in phones, and is for calendars: who signs on does so to approve, or to operate.
+
+        // App passwords are stored on phones, and are meant for calendars. A user with another way to sign in must use that
+        // one to approve or to operate.
         let has_other_sign_in = user.signs_on.is_some() || user.chosen.is_some();
         let is_for_apps = has_other_sign_in && matches!(proof, Proof::Password(_));
         let role = if is_for_apps { user.role.min(UserRole::Editor) } else { user.role };
@@ -48,8 +50,10 @@ impl People {
         if user.is_disabled() {
             return Err(PeopleError::Disabled);
         }
-        let (role, (password, kept)) = (user.role, new_password(String::new())?);
-        self.insert(&mut users, name, User { passwords: vec![kept], chosen: None, ..user })?;
+
+        let role = user.role;
+        let (password, stored) = new_password(String::new())?;
+        self.insert(&mut users, name, User { passwords: vec![stored], chosen: None, ..user })?;
         self.removed.send_replace(());
         Ok((password, role))
     }
@@ -63,13 +67,13 @@ impl People {
         chosen: ChosenPassword,
     ) -> Result<Option<Proof>, PeopleError> {
         let mut users = self.users();
-        let is_current = |user: &&User| {
-            user.accepts(current)
-                && user.chosen.is_some() == matches!(current, Proof::Chosen { .. })
-        };
-        let Some(user) = users.current.get(name).filter(is_current).cloned() else {
+        let Some(user) = users.current.get(name).cloned() else { return Ok(None) };
+        // Once a user has chosen a password, an app password no longer authorizes a change.
+        let is_right_kind = user.chosen.is_some() == matches!(current, Proof::Chosen { .. });
+        if !user.accepts(current) || !is_right_kind {
             return Ok(None);
-        };
+        }
+
         let proof = Proof::Chosen { salt: chosen.salt.clone() };
         self.insert(&mut users, name, User { chosen: Some(chosen), ..user })?;
         self.removed.send_replace(());
@@ -80,12 +84,16 @@ impl People {
         self.users().current.get(name)?.chosen.clone()
     }
 
-    /// A person's app passwords.
+    /// A user's app passwords.
     pub(crate) fn passwords(&self, name: &str) -> Result<Vec<AppPassword>, PeopleError> {
-        self.users().current.get(name).map(|it| it.passwords.clone()).ok_or(PeopleError::Unknown)
+        self.users()
+            .current
+            .get(name)
+            .map(|user| user.passwords.clone())
+            .ok_or(PeopleError::Unknown)
     }
 
-    /// Makes a password for one of a person's programs.
+    /// Creates an app password, and returns its text.
     pub(crate) fn add_password(
         &self,
         name: &str,
@@ -94,25 +102,27 @@ impl People {
         if label.is_empty() || label.len() > NAME_BYTES_MAX || label.contains(char::is_control) {
             return Err(PeopleError::Label);
         }
+
         let mut users = self.users();
         let mut changed = users.clone();
         let user = changed.current.get_mut(name).ok_or(PeopleError::Unknown)?;
         if user.passwords.len() >= PASSWORDS_EACH_MAX {
             return Err(PeopleError::ManyPasswords);
         }
-        let (password, kept) = new_password(label)?;
-        user.passwords.push(kept);
+
+        let (password, stored) = new_password(label)?;
+        user.passwords.push(stored);
         self.keep(&mut users, changed)?;
         Ok(password)
     }
 
-    /// Takes one of a person's passwords back, at once.
+    /// Revokes an app password, with immediate effect.
     pub(crate) fn remove_password(&self, name: &str, id: &str) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
         let passwords = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.passwords;
         let before = passwords.len();
-        passwords.retain(|it| it.id() != id);
+        passwords.retain(|password| password.id() != id);
         if passwords.len() == before {
             return Err(PeopleError::UnknownPassword);
         }
@@ -122,22 +132,24 @@ impl People {
     }
 }
 
+/// Returns a new app password's text, and its stored form.
 pub(super) fn new_password(label: String) -> Result<(Zeroizing<String>, AppPassword), PeopleError> {
-    let password = draw().map_err(PeopleError::Storage)?;
-    let kept = AppPassword {
+    let password = random_password().map_err(PeopleError::Storage)?;
+    let stored = AppPassword {
         hash: Hash::of(&password),
         label,
         added: now(),
         last_used: LastUse::default(),
     };
-    Ok((password, kept))
+    Ok((password, stored))
 }
 
 /// A new password, such as `k3nd-07qy-…`.
-fn draw() -> io::Result<Zeroizing<String>> {
+fn random_password() -> io::Result<Zeroizing<String>> {
     let mut random = Zeroizing::new([0; GROUPS * GROUP]);
     getrandom::fill(&mut *random)?;
-    // With its final capacity: growing would leave parts of it behind in memory.
+
+    // Allocate the final capacity, because growing would leave parts of the password behind in memory.
     let mut password = Zeroizing::new(String::with_capacity(GROUPS * (GROUP + 1)));
     for (place, byte) in random.iter().enumerate() {
         if place > 0 && place % GROUP == 0 {

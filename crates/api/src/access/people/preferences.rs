@@ -5,23 +5,22 @@ use std::collections::BTreeSet;
 use super::{People, PeopleError};
 
 impl People {
-    /// Calendars that somebody doesn't.
+    /// The IDs of the calendars that a user has hidden from their apps.
     pub(crate) fn hidden(&self, name: &str) -> BTreeSet<String> {
-        self.users().current.get(name).map(|it| it.hidden.clone()).unwrap_or_default()
+        self.users().current.get(name).map(|user| user.hidden.clone()).unwrap_or_default()
     }
 
-    /// Somebody wants to see a calendar no more, or again.
+    /// Hides a calendar from a user's apps, or shows it again.
     pub(crate) fn hide(&self, name: &str, calendar: &str, hides: bool) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
         let hidden = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.hidden;
-        let is_new = match hides {
-            true => hidden.insert(calendar.to_owned()),
-            false => hidden.remove(calendar),
-        };
-        if is_new { self.keep(&mut users, changed) } else { Ok(()) }
+        let is_change =
+            if hides { hidden.insert(calendar.to_owned()) } else { hidden.remove(calendar) };
+        if is_change { self.keep(&mut users, changed) } else { Ok(()) }
     }
 
+    /// Whether a user's apps get only their own events and the office's policies.
     pub(crate) fn syncs_only_mine(&self, name: &str) -> bool {
         self.users().current.get(name).is_some_and(|user| user.syncs_only_mine)
     }
@@ -33,12 +32,12 @@ impl People {
         self.keep(&mut users, changed)
     }
 
-    /// The messages that somebody has deleted.
+    /// The IDs of the inbox messages that a user has deleted.
     pub(crate) fn dismissed(&self, name: &str) -> BTreeSet<String> {
-        self.users().current.get(name).map(|it| it.dismissed.clone()).unwrap_or_default()
+        self.users().current.get(name).map(|user| user.dismissed.clone()).unwrap_or_default()
     }
 
-    /// Somebody deletes one of all the messages that there are. Those that are no more are forgotten.
+    /// Records the deletion of an inbox message. `all` has the IDs of the messages that still exist, and others are forgotten.
     pub(crate) fn dismiss(
         &self,
         name: &str,
@@ -48,7 +47,7 @@ impl People {
         let mut users = self.users();
         let mut changed = users.clone();
         let dismissed = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.dismissed;
-        dismissed.retain(|it| all.contains(it));
+        dismissed.retain(|id| all.contains(id));
         dismissed.insert(id);
         self.keep(&mut users, changed)
     }

@@ -1,4 +1,10 @@
 //! The stored users, and the rules that keep their names and addresses apart.
+//!
+//! A user signs in with a name that may later pass to another user. Their changes and private events belong to an *author
+//! name*, which never does. A new user called Sam therefore gets a numbered author name if there was a Sam before.
+//!
+//! Each author name implies a *derived address*, such as `sam@denver.fasti.invalid`. An operator can also assign real mail
+//! addresses. An address gives access to its meetings, so it passes to another user only on request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -33,7 +39,7 @@ pub(super) struct Office {
 }
 
 impl Office {
-    /// The removed user whom private events show to have had a name.
+    /// A stand-in for a user whom an earlier release removed without a record. `None` unless private events have this owner.
     pub(super) fn unlisted_user(&self, name: &str) -> Option<User> {
         let has_events = is_name(name)
             && !address::is_of_network(name)
@@ -54,6 +60,11 @@ impl Registry {
         if stored.contains_key("fasti:users") {
             return Ok(serde_json::from_slice(bytes)?);
         }
+        Ok(Self::from_release_0_2(stored))
+    }
+
+    /// Converts the plain map of users that releases up to 0.2 stored.
+    fn from_release_0_2(stored: BTreeMap<String, Value>) -> Self {
         let mut registry = Self::default();
         let mut by_address: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (name, user) in stored {
@@ -64,13 +75,15 @@ impl Registry {
             by_address.entry(address::of_person(&name, "")).or_default().push(name.clone());
             registry.put(User { account: Account::new(&name), name, ..user });
         }
+
+        // Different names can have the same derived address. Each of those users gets a new author name.
         for name in by_address.into_values().filter(|names| names.len() > 1).flatten() {
             let Some(mut user) = registry.current.remove(&name) else { continue };
             user.account.is_ambiguous = true;
             user.account.authors.push(registry.free_author(&name, &[], &Office::default()));
             registry.put(user);
         }
-        Ok(registry)
+        registry
     }
 
     pub(super) fn put(&mut self, user: User) {
@@ -84,11 +97,9 @@ impl Registry {
 
     /// The current user who signs in with a name.
     pub(super) fn named(&self, name: &str) -> Option<&User> {
-        self.current
-            .get(name)
-            .into_iter()
-            .chain(self.current.values())
-            .find(|user| user.name == name)
+        // The sign-in name is usually the author name too, which saves the search.
+        let likely = self.current.get(name);
+        likely.into_iter().chain(self.current.values()).find(|user| user.name == name)
     }
 
     /// The current user who has or had an author name.
@@ -111,12 +122,16 @@ impl Registry {
         if self.named(name).is_some() {
             return Err(PeopleError::Exists);
         }
+
         self.record_unlisted(name, &user.account, office);
-        let author =
-            self.free_author(name, &address::of_account(&user.account, &office.name), office);
+        let own_addresses = address::of_account(&user.account, &office.name);
+        let author = self.free_author(name, &own_addresses, office);
+
+        // The current author name is the last in the list, so one that returns moves to the end. The first always stays,
+        // because the user's local data is stored under it.
         let authors = &mut user.account.authors;
-        if let Some(position) =
-            authors.iter().rposition(|own| *own == author).filter(|position| *position > 0)
+        if let Some(position) = authors.iter().rposition(|own| *own == author)
+            && position > 0
         {
             authors.remove(position);
         }
@@ -139,6 +154,7 @@ impl Registry {
         if typed.len() > EACH_MAX {
             return Err(PeopleError::TooMany("addresses"));
         }
+
         let mut addresses = Vec::new();
         for text in typed {
             let address = parse_address(text).ok_or_else(|| PeopleError::Address(text.clone()))?;
@@ -147,6 +163,7 @@ impl Registry {
                 addresses.push(address);
             }
         }
+
         let mut former = std::mem::replace(&mut user.account.addresses, addresses);
         former.append(&mut user.former_addresses);
         former.retain(|address| !user.account.addresses.contains(address));
@@ -167,12 +184,15 @@ impl Registry {
         let address = address::of_person(name, &office.name);
         let has_address =
             |account: &Account| derived(account, &office.name).any(|own| own == address);
+
         let is_known = has_address(heir) || self.all().any(|user| has_address(&user.account));
         if !is_known && !self.erased.contains(&digest(&address)) {
             self.removed.insert(0, former);
         }
     }
 
+    /// Takes an address from every user who has or had it, so that `heir` can have it. That requires `reuses`, and is never
+    /// possible for the address that a current user's author name implies.
     fn release(
         &mut self,
         address: &String,
@@ -191,10 +211,13 @@ impl Registry {
                     is_fixed,
                 });
             }
-            let names =
-                other.account.authors.iter().cloned().chain(derived(&other.account, office));
-            heir.predecessors
-                .extend(names.map(|name| digest(&name)).chain(other.account.predecessors.clone()));
+
+            // The heir's account keeps the digests of the earlier user's names, and of that user's own predecessors.
+            let authors = other.account.authors.iter().cloned();
+            let names = authors.chain(derived(&other.account, office));
+            heir.predecessors.extend(names.map(|name| digest(&name)));
+            heir.predecessors.extend(other.account.predecessors.clone());
+
             other.account.addresses.retain(|own| own != address);
             other.former_addresses.retain(|own| own != address);
             if derived(&other.account, office).any(|own| own == *address) {
@@ -204,19 +227,22 @@ impl Registry {
         Ok(())
     }
 
-    /// `own` has the addresses of the user who needs it.
+    /// The first numbered form of `name` that no other user ever had as an author name. `own` has the addresses of the user
+    /// who needs it, and who may take back a name with their own private events.
     fn free_author(&self, name: &str, own: &[String], office: &Office) -> String {
-        let addresses = |user: &User| -> Vec<String> {
-            derived(&user.account, &office.name).chain(user.all_addresses(&office.name)).collect()
-        };
-        let taken: BTreeSet<String> = self.all().flat_map(addresses).collect();
+        let mut taken = BTreeSet::new();
+        for user in self.all() {
+            taken.extend(derived(&user.account, &office.name));
+            taken.extend(user.all_addresses(&office.name));
+        }
+
         let is_free = |author: &String| {
             let address = address::of_person(author, &office.name);
-            let has_events =
-                [author, &address].iter().any(|text| office.private_owners.contains(&digest(text)));
-            !taken.contains(&address)
-                && !self.erased.contains(&digest(&address))
-                && (!has_events || own.contains(&address))
+            let has_private_events = office.private_owners.contains(&digest(author))
+                || office.private_owners.contains(&digest(&address));
+            let has_events_of_another = has_private_events && !own.contains(&address);
+            let was_erased = self.erased.contains(&digest(&address));
+            !taken.contains(&address) && !was_erased && !has_events_of_another
         };
         (1..usize::MAX)
             .map(|number| Account::numbered(name, number))
@@ -225,24 +251,30 @@ impl Registry {
     }
 }
 
+/// A hash that recognizes a name or an address without storing it.
 fn digest(text: &str) -> String {
     Account::new(text).id().to_string()
 }
 
+/// The derived address of each of an account's author names.
 fn derived(account: &Account, office: &str) -> impl Iterator<Item = String> {
     account.authors.iter().map(move |author| address::of_person(author, office))
 }
 
+/// Normalizes a person's mail address. `None` if it is invalid, or has the form of a bookable resource's address.
 fn parse_address(text: &str) -> Option<String> {
     let address = address::in_uri(text);
     let (name, domain) = address.split_once('@')?;
-    let is_dotted = |part: &str, symbols: &str| {
-        part.split('.').all(|atom| {
-            !atom.is_empty() && atom.chars().all(|c| c.is_alphanumeric() || symbols.contains(c))
-        })
-    };
-    // RFC 5322, section 3.2.3.
-    let is_valid = is_dotted(name, "!#$%&'*+-/=?^_`{|}~") && is_dotted(domain, "-");
-    (is_valid && address.len() <= ADDRESS_BYTES_MAX && !address::is_of_resource(&address))
-        .then_some(address)
+
+    let is_valid = is_dot_atom(name, "!#$%&'*+-/=?^_`{|}~")
+        && is_dot_atom(domain, "-")
+        && address.len() <= ADDRESS_BYTES_MAX
+        && !address::is_of_resource(&address);
+    is_valid.then_some(address)
+}
+
+/// Whether the text is runs of letters, digits and `symbols`, separated by single dots (RFC 5322, section 3.2.3).
+fn is_dot_atom(text: &str, symbols: &str) -> bool {
+    let is_allowed = |c: char| c.is_alphanumeric() || symbols.contains(c);
+    text.split('.').all(|atom| !atom.is_empty() && atom.chars().all(is_allowed))
 }

@@ -1,4 +1,8 @@
 //! The rights of users as items of the office's logged revocations.
+//!
+//! Users are stored only on this node, so restoring a backup would bring back rights that were revoked after it. The core
+//! therefore gets an opaque ID for each right, and logs those that are revoked. After a restore, [`People::suspend`] takes
+//! them away again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,16 +21,18 @@ enum Right {
     Address(String),
 }
 
+/// One right of one user.
 struct Item {
     id: AccessId,
     /// The user's author name.
     author: String,
     right: Right,
+    /// How far the right goes: an account's expiry time, or the rank of a role. Zero for other rights.
     extent: i64,
 }
 
 impl People {
-    /// See [`fasti_core::access::SetAccess::granted`].
+    /// The extent of every right that a user has. See [`fasti_core::access::SetAccess::granted`].
     pub(crate) fn granted(&self, salt: &str) -> BTreeMap<AccessId, i64> {
         items(&self.users(), salt).into_iter().map(|item| (item.id, item.extent)).collect()
     }
@@ -38,16 +44,17 @@ impl People {
         salt: &str,
     ) -> Result<Vec<Suspension>, PeopleError> {
         let mut users = self.users();
-        let (mut changed, mut suspensions) = (users.clone(), Vec::new());
+        let mut changed = users.clone();
+        let mut suspensions = Vec::new();
         for item in items(&users, salt).into_iter().filter(|item| revoked.contains(&item.id)) {
             let Some(user) = changed.current.get_mut(&item.author) else { continue };
             let was_enabled = user.disabled.is_none();
             let action = item.right.take_from(user).into();
-            suspensions.extend(
-                was_enabled
-                    .then(|| Suspension { action, user: Some(user.account.id().to_string()) }),
-            );
+            if was_enabled {
+                suspensions.push(Suspension { action, user: Some(user.account.id().to_string()) });
+            }
         }
+
         self.keep(&mut users, changed)?;
         self.removed.send_replace(());
         Ok(suspensions)
@@ -55,15 +62,18 @@ impl People {
 }
 
 impl Right {
-    /// Returns the action, in words that precede the user's name.
+    /// Removes this right. Returns the action, in words that precede the user's name.
     fn take_from(&self, user: &mut User) -> &'static str {
         match self {
             Self::Account => {
-                (user.disabled, user.passwords, user.chosen) = (Some(now()), Vec::new(), None);
+                user.disabled = Some(now());
+                user.passwords = Vec::new();
+                user.chosen = None;
                 "disabled"
             }
             Self::Role => {
-                (user.role, user.responsible) = (UserRole::Reader, false);
+                user.role = UserRole::Reader;
+                user.responsible = false;
                 "gave the role reader to"
             }
             Self::AppPassword(hash) => {
@@ -84,31 +94,42 @@ impl Right {
     }
 }
 
+/// The rights of all current users.
 fn items(registry: &Registry, salt: &str) -> Vec<Item> {
-    let (mut users, mut items) = (Vec::from_iter(registry.all()), Vec::new());
+    // A user's ID is a hash of their name, so the time of creation identifies them instead. Users who were created in the
+    // same millisecond are numbered. Removed ones count too, so that a removal changes no number.
+    let mut users = Vec::from_iter(registry.all());
     users.sort_by_key(|user| (user.added, user.account.first_author()));
-    // A user's ID is a hash of their name, so the time of creation identifies them instead.
-    let numbered =
-        users.chunk_by(|a, b| a.added == b.added).flat_map(|same| same.iter().enumerate());
-    for (number, user) in numbered.filter(|(_, user)| user.removed.is_none()) {
-        let mut add = |kind: &str, key: &str, right, extent| {
-            let author = user.account.author().to_owned();
-            items.push(Item { id: AccessId::new(kind, key), author, right, extent });
-        };
-        let key = format!("{} {number}", user.added);
-        if user.disabled.is_none() {
-            add("user", &key, Right::Account, user.expires.unwrap_or(i64::MAX));
-        }
-        add("role", &key, Right::Role, user.role as i64);
-        for address in &user.account.addresses {
-            add("address", &format!("{salt} {key} {address}"), Right::Address(address.clone()), 0);
-        }
-        for password in &user.passwords {
-            add("password", &password.hash.0, Right::AppPassword(password.hash.clone()), 0);
-        }
-        if let Some(chosen) = &user.chosen {
-            add("chosen password", &chosen.salt, Right::ChosenPassword, 0);
+
+    let mut items = Vec::new();
+    for same_time in users.chunk_by(|a, b| a.added == b.added) {
+        for (number, user) in same_time.iter().enumerate() {
+            if user.removed.is_none() {
+                add_rights(&mut items, user, &format!("{} {number}", user.added), salt);
+            }
         }
     }
     items
+}
+
+/// Adds the rights of the user whom `user_key` identifies.
+fn add_rights(items: &mut Vec<Item>, user: &User, user_key: &str, salt: &str) {
+    let mut add = |kind: &str, key: &str, right, extent| {
+        let author = user.account.author().to_owned();
+        items.push(Item { id: AccessId::new(kind, key), author, right, extent });
+    };
+
+    if user.disabled.is_none() {
+        add("user", user_key, Right::Account, user.expires.unwrap_or(i64::MAX));
+    }
+    add("role", user_key, Right::Role, user.role as i64);
+    for address in &user.account.addresses {
+        add("address", &format!("{salt} {user_key} {address}"), Right::Address(address.clone()), 0);
+    }
+    for password in &user.passwords {
+        add("password", &password.hash.0, Right::AppPassword(password.hash.clone()), 0);
+    }
+    if let Some(chosen) = &user.chosen {
+        add("chosen password", &chosen.salt, Right::ChosenPassword, 0);
+    }
 }

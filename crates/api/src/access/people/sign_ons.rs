@@ -1,4 +1,7 @@
 //! Users who come from single sign-on, and the lapse of their access.
+//!
+//! The identity provider or proxy identifies a user by a *subject*. The node learns of changes there only when the user signs
+//! on, so access *lapses* after a configured time without a sign-on.
 
 use std::time::Duration;
 
@@ -10,7 +13,7 @@ use super::user::SignsOn;
 use super::{NAME_BYTES_MAX, People, PeopleError, User, now};
 use crate::access::identity::{Identity, PROXY_SUBJECT};
 
-/// How exactly it is known when somebody signed on last: it is written no more often.
+/// The time of a user's last sign-on is stored at most this often.
 const SIGNED_ON_EXACTNESS_MS: i64 = 3_600_000;
 
 /// The longest time for which a stream overlooks a jump of the clock.
@@ -21,14 +24,14 @@ impl People {
         self.users().current.get(name).is_some_and(|user| user.signs_on.is_some())
     }
 
-    /// Who this is, if they signed on not long ago and nothing about them has changed since.
+    /// The user, if they signed on within the last hour and their role is unchanged. Then there is nothing to store.
     pub(crate) fn recognise(&self, who: &Identity, role: Option<UserRole>) -> Option<Requester> {
         let users = self.users();
         let (name, user) = by_subject(&users, &who.subject)?;
         let last = user.signs_on.as_ref()?.last;
         let is_fresh = (0..SIGNED_ON_EXACTNESS_MS).contains(&(now() - last));
-        (is_fresh && role.is_none_or(|role| role == user.role))
-            .then(|| Requester { name: name.to_owned(), role: user.role })
+        let has_same_role = role.is_none_or(|role| role == user.role);
+        (is_fresh && has_same_role).then(|| Requester { name: name.to_owned(), role: user.role })
     }
 
     /// A user with the role from their last sign-in with known groups, unless that has lapsed.
@@ -40,21 +43,27 @@ impl People {
             .then(|| Requester { name: name.to_owned(), role: user.role })
     }
 
-    /// Somebody signed on, who may do this by their groups, if these say something. Whoever is new edits, and goes by the name
-    /// that they have elsewhere; they keep it here when it changes there, as histories have it.
+    /// Records a sign-on, and creates the user at their first. `role` is the one from their groups, if groups decide roles.
+    ///
+    /// A new user is an editor by default, and gets their name from the provider. A later change of name at the provider does
+    /// not rename them, because histories have the old one.
     pub(crate) fn sign_on(
         &self,
         who: &Identity,
         role: Option<UserRole>,
     ) -> Result<Requester, PeopleError> {
+        // Only a new user needs the office's data, which is read from the disk before the lock is taken.
         let is_known = by_subject(&self.users(), &who.subject).is_some();
         let office = if is_known { None } else { Some(self.office()?) };
+
         let mut users = self.users();
         let signs_on = Some(SignsOn { subject: who.subject.clone(), last: now() });
         let known = by_subject(&users, &who.subject).map(|(name, user)| (name.to_owned(), user));
         let Some((name, user)) = known else {
+            // Without `office`, the user was disabled or removed between the two lookups.
+            let office = office.ok_or(PeopleError::Disabled)?;
             let mut changed = users.clone();
-            let user = first_sign_on(&mut changed, who, &office.ok_or(PeopleError::Disabled)?)?;
+            let user = first_sign_on(&mut changed, who, &office)?;
             let person = Requester {
                 name: user.account.author().to_owned(),
                 role: role.unwrap_or(user.role),
@@ -63,21 +72,23 @@ impl People {
             self.keep(&mut users, changed)?;
             return Ok(person);
         };
+
         let role = role.unwrap_or(user.role);
-        let is_less = role < user.role;
+        let is_demoted = role < user.role;
         let user = User { role, signs_on, ..user.clone() };
         self.insert(&mut users, &name, user)?;
-        if is_less {
+        if is_demoted {
             self.removed.send_replace(());
         }
         Ok(Requester { name, role })
     }
 
-    /// Somebody signed on who has no business here any more. Returns their account, if they had one.
+    /// Removes a user who signed on without an authorized group. Returns their account, if they had one.
     pub(crate) fn sign_off(&self, who: &Identity) -> Result<Option<Account>, PeopleError> {
         let account = by_subject(&self.users(), &who.subject).map(|(_, user)| user.account.clone());
         let Some(account) = account else { return Ok(None) };
-        self.remove(account.author(), true).map(|()| Some(account))
+        self.remove(account.author(), true)?;
+        Ok(Some(account))
     }
 
     /// The current author name of the user who created a feed at a time, while that user has access.
@@ -105,19 +116,24 @@ impl People {
 
     /// The time until the account expires or the user's sign-on lapses. `None` if the user has no access.
     pub(super) fn time_left(&self, user: &User) -> Option<Duration> {
-        let age = |sign_on: &SignsOn| {
-            Duration::from_millis(now().saturating_sub(sign_on.last).max(0).unsigned_abs())
+        let until_lapse = match &user.signs_on {
+            Some(sign_on) => {
+                let age_ms = now().saturating_sub(sign_on.last).max(0).unsigned_abs();
+                self.lapse.checked_sub(Duration::from_millis(age_ms))?
+            }
+            None => Duration::MAX,
         };
-        let left = user
-            .signs_on
-            .as_ref()
-            .map_or(Some(Duration::MAX), |sign_on| self.lapse.checked_sub(age(sign_on)));
-        let until_expiry = user.expires.map_or(u64::MAX, |end| end.abs_diff(now()));
-        Some(left?.min(Duration::from_millis(until_expiry))).filter(|_| !user.is_disabled())
+        let until_expiry_ms = user.expires.map_or(u64::MAX, |end| end.abs_diff(now()));
+
+        // This includes an expiry in the past.
+        if user.is_disabled() {
+            return None;
+        }
+        Some(until_lapse.min(Duration::from_millis(until_expiry_ms)))
     }
 }
 
-/// The enabled user with a subject.
+/// The enabled user with a subject, and their author name.
 fn by_subject<'a>(users: &'a Registry, subject: &str) -> Option<(&'a str, &'a User)> {
     let user =
         users.current.values().find(|user| user.has_subject(subject) && !user.is_disabled())?;
@@ -130,17 +146,12 @@ fn first_sign_on(
     who: &Identity,
     office: &Office,
 ) -> Result<User, PeopleError> {
-    // A proxy may pass a name as it was typed, so another spelling must not evade the block.
-    let is_same = |user: &User| {
-        let subject = user.signs_on.as_ref().map(|sign_on| sign_on.subject.to_lowercase());
-        user.has_subject(&who.subject)
-            || who.subject.starts_with(PROXY_SUBJECT) && subject == Some(who.subject.to_lowercase())
-    };
-    if users.current.values().any(|user| user.is_disabled() && is_same(user)) {
+    if users.current.values().any(|user| user.is_disabled() && may_be_same(user, who)) {
         return Err(PeopleError::Disabled);
     }
+
     let mut user = User::new(UserRole::default(), Vec::new(), None);
-    if let Some(position) = users.removed.iter().rposition(is_same) {
+    if let Some(position) = users.removed.iter().rposition(|user| may_be_same(user, who)) {
         let former = &users.removed[position];
         user.role = user.role.min(former.role);
         if former.may_return && former.has_subject(&who.subject) {
@@ -148,13 +159,30 @@ fn first_sign_on(
             user = User { account, former_addresses, ..user };
         }
     }
-    // OpenID Connect limits neither the characters nor the length of a name.
-    let mut name = who.name.replace(':', "_");
-    if name.len() > NAME_BYTES_MAX {
-        name = name[..name.floor_char_boundary(NAME_BYTES_MAX)].trim_end().to_owned();
-    }
+
+    let name = sign_in_name(&who.name);
     match users.set_name(&mut user, &name, office) {
+        Ok(()) => Ok(user),
         Err(PeopleError::Exists) => Err(PeopleError::Taken(name)),
-        named => named.map(|()| user),
+        Err(error) => Err(error),
     }
+}
+
+/// A proxy may pass a name as it was typed, so its subjects match in any case. A disabled `sam` cannot sign on as `Sam`.
+fn may_be_same(user: &User, who: &Identity) -> bool {
+    let Some(sign_on) = &user.signs_on else { return false };
+    if who.subject.starts_with(PROXY_SUBJECT) {
+        sign_on.subject.to_lowercase() == who.subject.to_lowercase()
+    } else {
+        sign_on.subject == who.subject
+    }
+}
+
+/// Adapts a provider's name to the rules here. OpenID Connect limits neither the characters nor the length of a name.
+fn sign_in_name(provider_name: &str) -> String {
+    let name = provider_name.replace(':', "_");
+    if name.len() <= NAME_BYTES_MAX {
+        return name;
+    }
+    name[..name.floor_char_boundary(NAME_BYTES_MAX)].trim_end().to_owned()
 }

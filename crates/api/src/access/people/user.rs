@@ -61,18 +61,18 @@ pub(crate) struct User {
     #[serde(default)]
     pub(super) may_return: bool,
     pub(crate) role: UserRole,
-    /// Milliseconds since 1970, as all times here.
+    /// The time of creation. All times here are Unix milliseconds.
     pub(crate) added: i64,
     pub(crate) passwords: Vec<AppPassword>,
     /// The password for the web UI, if the user has chosen one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) chosen: Option<ChosenPassword>,
-    /// None for those whom the operator added.
+    /// `None` for a user whom an operator added.
     pub(crate) signs_on: Option<SignsOn>,
-    /// Calendars that they don't want to see, by id.
+    /// The IDs of the calendars that they have hidden from their apps.
     #[serde(default)]
     pub(super) hidden: BTreeSet<String>,
-    /// Messages that they have deleted from their scheduling inbox, by id.
+    /// The IDs of the messages that they have deleted from their scheduling inbox.
     #[serde(default)]
     pub(super) dismissed: BTreeSet<String>,
     /// Whether their calendar apps get only their own events and the office's policies.
@@ -122,16 +122,19 @@ impl User {
     pub(super) fn accepts(&self, proof: &Proof) -> bool {
         match proof {
             Proof::Password(shown) => self.passwords.iter().any(|password| password.matches(shown)),
-            Proof::Chosen { salt } => self.chosen.as_ref().is_some_and(|it| it.salt == *salt),
+            Proof::Chosen { salt } => {
+                self.chosen.as_ref().is_some_and(|chosen| chosen.salt == *salt)
+            }
             Proof::Subject(subject) => self.has_subject(subject),
         }
     }
 }
 
+/// A user's link to single sign-on.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct SignsOn {
     /// See [`crate::access::identity::Identity`].
     pub(super) subject: String,
-    /// When they did so last.
+    /// The time of their last sign-on.
     pub(crate) last: i64,
 }

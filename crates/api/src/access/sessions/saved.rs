@@ -52,7 +52,8 @@ impl SessionStore {
         store: Arc<dyn AccessStore>,
         token: &str,
     ) -> Arc<Self> {
-        let (token, bytes) = (hash(token), store.load_sessions().ok().flatten());
+        let token = hash(token);
+        let bytes = store.load_sessions().ok().flatten();
         let saved = bytes.as_deref().and_then(|bytes| serde_json::from_slice::<Saved>(bytes).ok());
         if let Some(saved) = saved.filter(|saved| saved.token == token) {
             sessions.lock().sessions.extend(saved.resume(SystemTime::now(), Instant::now()));
@@ -62,8 +63,8 @@ impl SessionStore {
 
     /// Stores the sessions after each change. Runs until it is dropped.
     pub(crate) async fn follow(self: Arc<Self>) {
-        let (mut changes, mut removals) =
-            (self.sessions.changed.subscribe(), self.people.removals());
+        let mut changes = self.sessions.changed.subscribe();
+        let mut removals = self.people.removals();
         loop {
             Arc::clone(&self).save().await;
             tokio::select! {
@@ -112,13 +113,17 @@ impl Saved {
 
     /// The sessions, older by the downtime. There are none if the clock was set back, because their age is then unknown.
     fn resume(self, time: SystemTime, now: Instant) -> impl Iterator<Item = (SessionId, Session)> {
-        let saved_at = time.duration_since(self.time).ok().and_then(|down| now.checked_sub(down));
-        self.sessions.into_iter().filter_map(
-            move |SavedSession { id, whose, limits, age, idle }| {
-                let (begun, used) = (saved_at?.checked_sub(age)?, saved_at?.checked_sub(idle)?);
-                Some((SessionId(id), Session { whose, limits, begun, used }))
-            },
-        )
+        let downtime = time.duration_since(self.time).ok();
+        let saved_at = downtime.and_then(|downtime| now.checked_sub(downtime));
+
+        self.sessions.into_iter().filter_map(move |saved| {
+            let begun = saved_at?.checked_sub(saved.age)?;
+            let used = saved_at?.checked_sub(saved.idle)?;
+            Some((
+                SessionId(saved.id),
+                Session { whose: saved.whose, limits: saved.limits, begun, used },
+            ))
+        })
     }
 }
 
