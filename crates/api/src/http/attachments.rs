@@ -59,7 +59,9 @@ pub(crate) async fn omit_on_request(request: Request, next: Next) -> Response {
 /// Shortens each `href` that is a data URL to `data:`.
 #[derive(Clone, Copy)]
 enum Filter {
+    /// Passes bytes through. The last `matched` of them are the beginning of [`START`].
     Copying { matched: usize },
+    /// Drops a data URL's bytes up to its closing quote. `is_escaped` is set after a backslash.
     Skipping { is_escaped: bool },
 }
 
@@ -74,6 +76,7 @@ impl Filter {
                 let matched = if byte == START.as_bytes()[matched] {
                     matched + 1
                 } else {
+                    // A quote may begin a new match.
                     usize::from(byte == b'"')
                 };
                 *self = match matched == START.len() {

@@ -13,16 +13,16 @@ use serde_json::Value;
 
 use crate::http::problem::Problem;
 
-/// The limit on ordinary request bodies, in bytes. Longer ones wait for room.
+/// The limit on ordinary request bodies, in bytes. Where a route allows more, a longer body waits for a slot.
 pub(crate) const EVENT_BYTES_MAX: usize = 256 * 1024;
 
 /// The limit on one event in JSON, in bytes. The core enforces the lower limit on its stored size.
 pub(crate) const LARGE_EVENT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Most bytes of a batch of events.
+/// The limit on a batch of events, in bytes.
 pub(crate) const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Most of them: each gets an answer, which may be longer than it.
+/// The most items in a batch. Each gets a result, which may be longer than the item.
 const BATCH_ITEMS_MAX: usize = 10_000;
 
 /// The most memory that a parsed batch may take. A full batch of ordinary events needs less.
@@ -31,35 +31,36 @@ const PARSED_BYTES_MAX: usize = 128 << 20;
 /// The memory that processing a body can take, as a multiple of its size.
 const EXPANSION: usize = 64;
 
-/// Most bytes that are read of a body that is too long.
+/// The most bytes that are read and discarded from an oversized body.
 const THROWN_AWAY_MAX: usize = 8 * BATCH_BYTES_MAX;
 
 /// How long a client may take to send a body: [`BATCH_BYTES_MAX`] over a slow line. A client that
-/// sends byte by byte must not hold a connection for ever.
+/// sends byte by byte must not hold a connection forever.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Whoever let a request in, and has a say while its body arrives.
+/// The hooks through which the authentication middleware limits and rechecks a request while its body arrives.
 pub(crate) trait Doorkeeper: Send + Sync {
-    /// Completes when there is room for a body of more than [`EVENT_BYTES_MAX`].
+    /// Waits for one of the slots for bodies of more than [`EVENT_BYTES_MAX`].
     fn room(&self) -> BoxFuture<'_, ()>;
 
     /// Reserves memory for processing the body, for as long as this value lives.
     fn reserve(&self, bytes: usize) -> BoxFuture<'_, Result<(), Problem>>;
 
-    /// Why the request must not be done after all, once it has arrived as a whole.
+    /// Checks that the caller's credentials are still valid, once the body has arrived.
     fn still(&self) -> Result<(), Problem>;
 }
 
 /// A condition that a route puts on every body that [`read`] returns.
 pub(super) type Check = Box<dyn Fn(&[u8]) -> Result<(), Problem> + Send + Sync>;
 
+// Middleware sets these for the duration of a handler.
 tokio::task_local! {
     pub(super) static CHECK: Check;
     pub(crate) static DOORKEEPER: Arc<dyn Doorkeeper>;
 }
 
-/// The media type without its parameters, in lower case; empty if there is none. That is not taken for JSON,
-/// as a foreign page may send a body without one and be asked by nobody.
+/// The media type in lowercase, without its parameters. Empty if there is none. A missing type is never treated as JSON,
+/// because another origin's page can send such a body without a CORS preflight.
 pub(crate) fn media_type(headers: &HeaderMap) -> String {
     headers
         .get(header::CONTENT_TYPE)
@@ -79,7 +80,7 @@ pub(crate) fn require_media_type(headers: &HeaderMap, accepted: &[&str]) -> Resu
     Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "media-type", detail))
 }
 
-/// Reads a JSON object as what it should be.
+/// Reads a JSON object, and converts it to `T`. A mismatch gets 422.
 pub(crate) async fn parsed<T: DeserializeOwned>(
     headers: &HeaderMap,
     body: Body,
@@ -92,7 +93,7 @@ pub(crate) fn typed<T: DeserializeOwned>(value: Value) -> Result<T, Problem> {
     serde_json::from_value(value).map_err(|error| Problem::unprocessable(error.to_string()))
 }
 
-/// Reads what is asked in JSON, of at most [`EVENT_BYTES_MAX`].
+/// Reads JSON of at most [`EVENT_BYTES_MAX`] as a `T`. A mismatch gets 400.
 pub(crate) async fn asked<T: DeserializeOwned>(
     headers: &HeaderMap,
     body: Body,
@@ -104,7 +105,10 @@ pub(crate) async fn asked<T: DeserializeOwned>(
 /// Reads a body of at most `max` bytes, and reserves the memory to process it.
 pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
     let doorkeeper = DOORKEEPER.try_with(Arc::clone).ok();
-    let (mut parts, mut bytes) = (body.into_data_stream(), Vec::new());
+    let mut parts = body.into_data_stream();
+    let mut bytes = Vec::new();
+
+    // Only a body that turns out to be large needs a slot.
     let small = EVENT_BYTES_MAX.min(max);
     let mut is_whole = in_time(collect(&mut parts, &mut bytes, small)).await?;
     if !is_whole && small < max {
@@ -118,14 +122,19 @@ pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
         in_time(throw_away(&mut parts, THROWN_AWAY_MAX)).await?;
         return Err(too_large(max));
     }
+
     if let Some(doorkeeper) = &doorkeeper {
         // The size of a zip archive says nothing about its content.
         let is_archive = bytes.starts_with(b"PK");
         doorkeeper.reserve(if is_archive { usize::MAX } else { bytes.len() * EXPANSION }).await?;
     }
+
     CHECK.try_with(|check| check(&bytes)).unwrap_or(Ok(()))?;
-    // That took as long as the client wanted: they may have been shown the door meanwhile.
-    doorkeeper.map_or(Ok(()), |it| it.still()).map(|()| bytes.into())
+    // The client decides how long its body takes, so its credentials may have been revoked in the meantime.
+    if let Some(doorkeeper) = doorkeeper {
+        doorkeeper.still()?;
+    }
+    Ok(bytes.into())
 }
 
 /// Reads about `size` bytes of a body that is processed as it arrives. Returns whether it has ended.
@@ -155,7 +164,7 @@ async fn in_time<T>(arriving: impl Future<Output = Result<T, axum::Error>>) -> R
     }
 }
 
-/// Reads on until there are more than `max` bytes. Whether it ended before.
+/// Reads until `bytes` has more than `max`. Returns whether the body ended first.
 async fn collect(
     parts: &mut BodyDataStream,
     bytes: &mut Vec<u8>,
@@ -170,8 +179,8 @@ async fn collect(
     Ok(false)
 }
 
-/// Most clients look for an answer only when they have sent everything, and find a closed connection if nobody reads
-/// that: so what is too long is read on for a while.
+/// Reads and discards about `max` bytes. Most clients read the response only after sending their whole body, and would
+/// otherwise find a closed connection instead of the error.
 pub(super) async fn throw_away(parts: &mut BodyDataStream, max: usize) -> Result<(), axum::Error> {
     let mut length = 0;
     while length <= max
@@ -187,7 +196,7 @@ pub(crate) fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Problem> {
         .map_err(|error| Problem::malformed(format!("invalid JSON body: {error}")))
 }
 
-/// Reads one thing, or an array of several, which may be as long as a batch.
+/// Reads one JSON item, or a batch of them in an array.
 pub(crate) async fn read_one_or_many(body: Body) -> Result<Value, Problem> {
     let bytes = read(body, BATCH_BYTES_MAX).await?;
     match parse_large(&bytes)? {
@@ -227,7 +236,9 @@ impl ParseBudget {
 
 /// Estimates the memory that parsing takes, which can be a hundred times the text's size.
 fn parsed_size(json: &[u8]) -> usize {
-    let (mut slots, mut in_string, mut bytes) = (0, false, json.iter());
+    let mut slots = 0;
+    let mut in_string = false;
+    let mut bytes = json.iter();
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => in_string = !in_string,

@@ -30,24 +30,27 @@ pub(crate) fn layer() -> CompressionLayer<impl Predicate + Send + Sync> {
 pub(crate) async fn in_chunks(request: Request, next: Next) -> Response {
     let may_compress = request.headers().contains_key(header::ACCEPT_ENCODING);
     let mut response = next.run(request).await;
-    let length = response.body().size_hint().exact();
-    let Some(length) = length.filter(|length| may_compress && *length > CHUNK_BYTES as u64) else {
-        return response;
-    };
-    if !is_compressible(
-        response.status(),
-        response.version(),
-        response.headers(),
-        response.extensions(),
-    ) {
+    let Some(length) = response.body().size_hint().exact() else { return response };
+
+    let is_large = length > CHUNK_BYTES as u64;
+    let will_compress = may_compress
+        && is_large
+        && is_compressible(
+            response.status(),
+            response.version(),
+            response.headers(),
+            response.extensions(),
+        );
+    if !will_compress {
         return response;
     }
+
     // Compression removes this header. It stays for a client that accepts only other encodings.
     response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
     response.map(|body| chunks::yielding(body.into_data_stream().map_err(io::Error::other)))
 }
 
-/// A strong ETag identifies exact bytes, and clients send it back in `If-Match`.
+/// A response with a strong ETag is not compressed: the tag identifies exact bytes, and clients send it back in `If-Match`.
 fn is_compressible(_: StatusCode, _: Version, headers: &HeaderMap, _: &Extensions) -> bool {
     let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let has_strong_etag =

@@ -68,15 +68,13 @@ impl Input for IfNoneMatch {
     }
 }
 
-/// What a header lists.
+/// The value of an `If-Match` or `If-None-Match` header.
 #[derive(Debug, PartialEq, Eq)]
 enum Tags {
+    /// `*`
     Any,
-    /// The strong ones and the weak ones.
-    Listed {
-        strong: Vec<String>,
-        weak: Vec<String>,
-    },
+    /// Entity tags, without quotes.
+    Listed { strong: Vec<String>, weak: Vec<String> },
 }
 
 /// The condition of a write.
@@ -98,7 +96,7 @@ pub(crate) fn of_write(headers: &HeaderMap) -> Result<Condition, Problem> {
     }
 }
 
-/// Whether a reader already has what bears this tag.
+/// Whether `If-None-Match` shows that the client has cached the version with this tag.
 pub(crate) fn is_fresh(headers: &HeaderMap, etag: &str) -> Result<bool, Problem> {
     Ok(IfNoneMatch(tags(headers, &header::IF_NONE_MATCH)?).matches(etag))
 }
@@ -130,7 +128,8 @@ fn tags(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Tags>, Problem>
 
 /// A comma-separated list of `"tag"` and `W/"tag"`; a tag may hold commas.
 fn listed(text: &str) -> Option<Tags> {
-    let (mut strong, mut weak) = (Vec::new(), Vec::new());
+    let mut strong = Vec::new();
+    let mut weak = Vec::new();
     let mut rest = text.trim();
     while !rest.is_empty() {
         let (list, quoted) = match rest.strip_prefix("W/") {

@@ -7,8 +7,8 @@ pub(crate) fn row(cells: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     Vec::from_iter(cells.into_iter().map(|cell| quoted(cell.as_ref()))).join(",") + "\r\n"
 }
 
-/// A cell of CSV. One that a spreadsheet would take for a formula is made a text: names and titles come from
-/// other offices.
+/// Escapes a cell. One that a spreadsheet would run as a formula gets a leading apostrophe, because names and titles come
+/// from other offices.
 fn quoted(cell: &str) -> String {
     let cell = printable(cell);
     let cell =

@@ -1,7 +1,9 @@
 //! Refuses a write that asks for a dry run in a place where its route does not read that flag, and warns of any other
 //! member that it does not read.
 //!
-//! The places come from the handler's signature, so the rule covers every new route.
+//! A client that sends `?dry_run=true` to a route without dry runs would otherwise make a real change. The *places* are the
+//! query, the headers and the body. The parameters that a route reads in each come from the JSON schemas of its handler's
+//! signature, so the rule covers every new route.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -26,6 +28,7 @@ const FLAGS: [&str; 2] = ["dry_run", "preview"];
 
 /// The rule for one route.
 pub(crate) struct Rule {
+    /// The functions that add the handler's signature to an OpenAPI operation.
     describers: Vec<fn(&mut Operation<'_>)>,
     /// Found on first use, because generating all schemas would delay the node's start.
     places: OnceLock<Places>,
@@ -38,6 +41,7 @@ impl Rule {
 
     /// For a handler without a description, which reads its own body and has no dry run.
     pub(crate) fn undescribed() -> Arc<Self> {
+        // The schema `true` accepts anything, and names no member.
         let places = Places { query: true.into(), body: true.into(), has_warnings: false };
         Arc::new(Self { describers: Vec::new(), places: places.into() })
     }
@@ -52,6 +56,7 @@ pub(crate) fn describe(operation: &mut Operation<'_>) {
     operation.errors.extend([400, 408, 413]);
 }
 
+/// The middleware for writes.
 pub(crate) async fn guard(
     State(rule): State<Arc<Rule>>,
     request: Request,
@@ -60,32 +65,45 @@ pub(crate) async fn guard(
     if request.method().is_safe() {
         return Ok(next.run(request).await);
     }
-    let (places, (parts, mut content)) = (rule.places(), request.into_parts());
+    let places = rule.places();
+    let (parts, mut content) = request.into_parts();
     let query = parts.uri.query().unwrap_or_default();
-    places.refuse(in_form(query, &places.query), "query")?;
-    places.refuse(in_headers(&parts.headers), "headers")?;
-    let mut unread = Vec::from_iter(pairs(query).map(|(name, _)| name));
-    unread.retain(|name| ignored::is_lenient(&places.query) && !reads(&places.query, name));
-    let in_body = Arc::new(OnceLock::new());
+    places.refuse(unread_flag_in_form(query, &places.query), "query")?;
+    places.refuse(flag_in_headers(&parts.headers), "headers")?;
+
+    let mut unread = Vec::new();
+    if ignored::is_lenient(&places.query) {
+        let names = pairs(query).map(|(name, _)| name);
+        unread.extend(names.filter(|name| !reads(&places.query, name)));
+    }
+
+    // If the handler reads no body, it is checked here, both as JSON and as a form.
+    let unread_in_body = Arc::new(OnceLock::new());
     if places.body.is_null() && !content.is_end_stream() {
         let bytes = body::read(content, body::EVENT_BYTES_MAX).await?;
-        places.check_json(&bytes, &in_body)?;
-        places.refuse(in_form(&String::from_utf8_lossy(&bytes), &Value::Null), "body")?;
+        places.check_json(&bytes, &unread_in_body)?;
+        places
+            .refuse(unread_flag_in_form(&String::from_utf8_lossy(&bytes), &Value::Null), "body")?;
         content = bytes.into();
     }
+
     // Other bodies are checked when the handler reads them, within its own size limit.
-    let (shared, found) = (Arc::clone(&rule), Arc::clone(&in_body));
-    let check: body::Check = Box::new(move |bytes| shared.places().check_json(bytes, &found));
+    let check: body::Check = {
+        let rule = Arc::clone(&rule);
+        let unread_in_body = Arc::clone(&unread_in_body);
+        Box::new(move |bytes| rule.places().check_json(bytes, &unread_in_body))
+    };
     let response = body::CHECK.scope(check, next.run(Request::from_parts(parts, content))).await;
-    unread.extend(in_body.get().into_iter().flatten().cloned());
-    // A flag that gets here is off, which every route honors.
-    unread.retain(|name| !asks(name, "true"));
+
+    unread.extend(unread_in_body.get().into_iter().flatten().cloned());
+    // A flag that gets here is off, as in `dry_run=false`. Every route honors that, so it needs no warning.
+    unread.retain(|name| !is_flag(name));
     Ok(ignored::warn(response, &unread, places.has_warnings).await)
 }
 
 /// Whether a query asks for a dry run. On a route that reads `dry_run`, [`guard`] has refused every other spelling.
 pub(crate) fn is_in_query(uri: &Uri) -> bool {
-    in_form(uri.query().unwrap_or_default(), &Value::Null).is_some()
+    unread_flag_in_form(uri.query().unwrap_or_default(), &Value::Null).is_some()
 }
 
 /// The schemas of what a route reads. Null if it reads nothing there.
@@ -102,16 +120,18 @@ impl Places {
         let mut operation = Operation::new(&mut schemas);
         describers.iter().for_each(|describe| describe(&mut operation));
         let Operation { query, body, successes, .. } = operation;
-        let resolve = |schema: Schema, generator: &SchemaGenerator| {
-            let name = schema.get("$ref").and_then(|path| path.as_str()?.rsplit('/').next());
-            name.and_then(|name| generator.definitions().get(name).cloned())
-                .unwrap_or(schema.into())
+
+        let query = match query {
+            Some(schema) => resolve(schema, &schemas.requests),
+            None => Value::Null,
         };
-        let body = body.map(|body| body.content.into_iter().find_map(|(_, schema)| schema));
-        let [query, body] =
-            [query, body.map(|schema| schema.unwrap_or(true.into()))].map(|schema| {
-                schema.map(|schema| resolve(schema, &schemas.requests)).unwrap_or_default()
-            });
+        let body = match body {
+            Some(body) => {
+                let schema = body.content.into_iter().find_map(|(_, schema)| schema);
+                resolve(schema.unwrap_or(true.into()), &schemas.requests)
+            }
+            None => Value::Null,
+        };
         let has_warnings = successes
             .into_iter()
             .filter_map(|success| success.content)
@@ -119,22 +139,25 @@ impl Places {
         Self { query, body, has_warnings }
     }
 
-    /// Also finds the members that the route ignores.
+    /// Refuses a JSON body with a flag that the route does not read. Stores the other ignored members in `unread`.
     fn check_json(&self, bytes: &[u8], unread: &OnceLock<Vec<String>>) -> Result<(), Problem> {
         let mut names =
             if ignored::is_lenient(&self.body) { ignored::members(bytes) } else { Vec::new() };
         names.retain(|name| !reads(&self.body, name));
-        for event in ["event", "patch"].into_iter().filter(|name| reads(&self.body, name)) {
-            names.extend(ignored::derived_times(bytes, event));
+        for member in ["event", "patch"].into_iter().filter(|name| reads(&self.body, name)) {
+            names.extend(ignored::derived_times(bytes, member));
         }
         unread.get_or_init(|| names);
+
         // The handler reports a malformed body.
         let found = serde_json::Deserializer::from_slice(bytes).deserialize_any(InJson(&self.body));
         self.refuse(found.unwrap_or_default(), "body")
     }
 
+    /// Fails if a misplaced flag was found, and says where the route expects it.
     fn refuse(&self, found: Option<String>, place: &str) -> Result<(), Problem> {
         let Some(name) = found else { return Ok(()) };
+
         let flag = |schema| FLAGS.into_iter().find(|flag| reads(schema, flag));
         let hint = match (flag(&self.query), flag(&self.body)) {
             (Some(flag), _) => format!("send ?{flag}=true in the query instead"),
@@ -147,36 +170,52 @@ impl Places {
     }
 }
 
-/// Whether a parameter asks for a dry run, in any spelling such as `dryRun` or `dry-run`.
-fn asks(name: &str, value: &str) -> bool {
-    let letters = name.bytes().filter(|byte| !b"-_".contains(byte));
-    let letters = letters.map(|byte| byte.to_ascii_lowercase());
-    let value = value.trim().trim_matches('"');
-    let is_any = |words: &[&str]| words.iter().any(|word| value.eq_ignore_ascii_case(word));
-    ["dryrun", "preview"].iter().any(|flag| letters.clone().eq(flag.bytes()))
-        && !is_any(&["false", "0", "null"])
+/// Replaces a schema that is a `$ref` with its definition.
+fn resolve(schema: Schema, generator: &SchemaGenerator) -> Value {
+    let name = schema.get("$ref").and_then(|path| path.as_str()?.rsplit('/').next());
+    let definition = name.and_then(|name| generator.definitions().get(name).cloned());
+    definition.unwrap_or(schema.into())
 }
 
-fn in_form(form: &str, schema: &Value) -> Option<String> {
+/// Whether a name is one of [`FLAGS`], in any spelling such as `dryRun` or `dry-run`.
+fn is_flag(name: &str) -> bool {
+    let letters = name.bytes().filter(|byte| !b"-_".contains(byte));
+    let letters = letters.map(|byte| byte.to_ascii_lowercase());
+    ["dryrun", "preview"].iter().any(|flag| letters.clone().eq(flag.bytes()))
+}
+
+/// Whether a parameter is a flag that is not explicitly off.
+fn asks_for_dry_run(name: &str, value: &str) -> bool {
+    let value = value.trim().trim_matches('"');
+    let is_off = ["false", "0", "null"].iter().any(|word| value.eq_ignore_ascii_case(word));
+    is_flag(name) && !is_off
+}
+
+/// The first parameter of a query or form that asks for a dry run, and that the schema lacks.
+fn unread_flag_in_form(form: &str, schema: &Value) -> Option<String> {
     pairs(form)
-        .find(|(name, value)| asks(name, value) && !reads(schema, name))
+        .find(|(name, value)| asks_for_dry_run(name, value) && !reads(schema, name))
         .map(|(name, _)| name)
 }
 
+/// The decoded names and raw values in a query or form.
 fn pairs(form: &str) -> impl Iterator<Item = (String, &str)> {
     let pairs = form.split_terminator('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
     pairs.map(|(name, value)| (percent_decode_str(name).decode_utf8_lossy().into(), value))
 }
 
+/// Whether an object's schema has this member.
 fn reads(schema: &Value, name: &str) -> bool {
     schema["properties"].get(name).is_some()
 }
 
-fn in_headers(headers: &HeaderMap) -> Option<String> {
+/// The first header that asks for a dry run, such as `X-Dry-Run`. No route reads the flag there.
+fn flag_in_headers(headers: &HeaderMap) -> Option<String> {
     headers.iter().find_map(|(name, value)| {
         let name = name.as_str();
         let bare = ["x-", "fasti-", "ce-"].into_iter().find_map(|prefix| name.strip_prefix(prefix));
-        asks(bare.unwrap_or(name), value.to_str().unwrap_or_default()).then(|| name.to_owned())
+        let value = value.to_str().unwrap_or_default();
+        asks_for_dry_run(bare.unwrap_or(name), value).then(|| name.to_owned())
     })
 }
 
@@ -196,7 +235,7 @@ impl<'de> Visitor<'de> for InJson<'_> {
             // A CloudEvent's data or extensions can have a text with this name.
             let is_content =
                 name == "preview" && !["true", "1"].contains(&value.get().trim_matches('"'));
-            if asks(&name, value.get()) && !is_content && !reads(self.0, &name) {
+            if asks_for_dry_run(&name, value.get()) && !is_content && !reads(self.0, &name) {
                 found = Some(name);
             }
         }

@@ -17,9 +17,12 @@ const NAMED_MAX: usize = 20;
 ///
 /// A schema that says anything about other members either refuses or stores them.
 pub(super) fn is_lenient(schema: &Value) -> bool {
-    let is_silent =
-        ["additionalProperties", "unevaluatedProperties"].iter().all(|key| schema[key].is_null());
-    schema.is_null() || schema["properties"].is_object() && is_silent
+    if schema.is_null() {
+        return true;
+    }
+    let says_nothing_of_others =
+        schema["additionalProperties"].is_null() && schema["unevaluatedProperties"].is_null();
+    schema["properties"].is_object() && says_nothing_of_others
 }
 
 /// The names of a body's members that are not null. Any other content counts as one member.
@@ -29,11 +32,12 @@ pub(super) fn members(body: &[u8]) -> Vec<String> {
             let given = members.into_iter().flatten().filter(|(_, value)| value.get() != "null");
             given.map(|(name, _)| name).collect()
         }
-        Err(_) => Vec::from_iter((!body.trim_ascii().is_empty()).then(|| "body".into())),
+        Err(_) if body.trim_ascii().is_empty() => Vec::new(),
+        Err(_) => vec!["body".into()],
     }
 }
 
-/// The times that Fasti derives, if a body's member with an event or its patch sets them.
+/// The paths of `created` and `updated`, if the event or patch in a body's `member` sets them. Fasti derives these times.
 pub(super) fn derived_times(body: &[u8], member: &str) -> Vec<String> {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let given = ["created", "updated"].into_iter().filter(|name| !body[member][name].is_null());
@@ -47,6 +51,7 @@ pub(super) async fn warn(response: Response, names: &[String], has_member: bool)
     }
     let names = Vec::from_iter(names.iter().take(NAMED_MAX).map(|name| format!("{name:?}")));
     let warning = format!("{}: ignored, because this route does not read it", names.join(", "));
+
     let (mut parts, mut body) = response.into_parts();
     if has_member {
         let bytes = to_bytes(body, usize::MAX).await.unwrap_or_default();

@@ -10,21 +10,21 @@ use serde::Serialize;
 
 use crate::http::operation::{Operation, Output, Success};
 
-/// Seconds after which a caller should try again what the node could not do yet.
+/// The default `Retry-After` of a 503 response, in seconds.
 const RETRY_AFTER_S: u64 = 1;
 
-/// The name of a problem for which the caller is told to go. Part of its response.
+/// A response extension with the name of a 401, 403 or 429 problem, for the audit log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Refused(pub(crate) &'static str);
 
-/// What went wrong, and what would help.
+/// An error response, and its remedy.
 #[derive(Clone, Debug)]
 pub(crate) struct Problem {
     status: StatusCode,
     /// The last part of `type`: a stable name for programs.
     name: &'static str,
     detail: String,
-    /// What helps, in terms of this API, where `detail` doesn't say it.
+    /// The remedy in terms of this API, if `detail` lacks one.
     hint: Option<&'static str>,
     more: Option<Extra>,
     /// Seconds.
@@ -73,7 +73,7 @@ impl Problem {
         self.status
     }
 
-    /// What went wrong, for people.
+    /// The message for users.
     pub(crate) fn detail(&self) -> &str {
         &self.detail
     }
@@ -82,7 +82,7 @@ impl Problem {
         Self { retry_after: Some(seconds), ..self }
     }
 
-    /// The request can't be read.
+    /// The request cannot be parsed.
     pub(crate) fn malformed(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "malformed", detail)
     }
@@ -96,18 +96,18 @@ impl Problem {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason.to_string())
     }
 
-    /// The core answered something else than it was asked: a bug, but not the caller's.
+    /// An internal error, such as a response of the wrong type from the core.
     pub(crate) fn unexpected() -> Self {
         let detail = "internal error: unexpected response from the node; please report this";
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", detail)
     }
 
-    /// Whether it says that nobody knows who asks.
+    /// Whether authentication failed.
     pub(crate) fn is_unauthorized(&self) -> bool {
         self.status == StatusCode::UNAUTHORIZED
     }
 
-    /// The document; also an item of a batch's answer.
+    /// The response's body, or an item in the response to a batch.
     pub(crate) fn into_document(self) -> ProblemDocument {
         let (path, etag) = match self.more {
             Some(Extra::Path(path)) => (Some(path), None),
@@ -139,7 +139,7 @@ impl Output for Problem {
     }
 }
 
-/// `unknown-event` as people read it.
+/// Turns `unknown-event` into `Unknown event`.
 fn title(name: &str) -> String {
     let mut text = name.replace('-', " ");
     if let Some(first) = text.get_mut(..1) {
@@ -160,10 +160,14 @@ impl IntoResponse for Problem {
         if let Some(seconds) = self.retry_after {
             headers.insert(header::RETRY_AFTER, seconds.into());
         }
-        let (status, name) = (self.status, self.name);
-        let mut response = (status, headers, Json(self.into_document())).into_response();
-        let (unknown, forbidden) = (StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN);
-        if [unknown, forbidden, StatusCode::TOO_MANY_REQUESTS].contains(&status) {
+
+        let is_refusal = matches!(
+            self.status,
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::TOO_MANY_REQUESTS
+        );
+        let name = self.name;
+        let mut response = (self.status, headers, Json(self.into_document())).into_response();
+        if is_refusal {
             response.extensions_mut().insert(Refused(name));
         }
         response
@@ -204,6 +208,7 @@ impl From<CommandError> for Problem {
             CommandError::Collection(_) => (StatusCode::FORBIDDEN, "not-allowed"),
             CommandError::AlreadyProcessed => (StatusCode::CONFLICT, "already-processed"),
         };
+
         let problem = Self { hint: hint(&error), ..Self::new(status, name, error.to_string()) };
         match error {
             CommandError::Precondition { now: Some(etag) } => {

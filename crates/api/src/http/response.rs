@@ -59,6 +59,7 @@ impl Output for () {
     }
 }
 
+/// Declares a wrapper that gives a response another status, as in `Created(Json(body))`.
 macro_rules! statuses {
     ($($name:ident = $status:ident;)+) => {$(
         pub(crate) struct $name<R>(pub(crate) R);
@@ -86,6 +87,7 @@ statuses! {
     NotModified = NOT_MODIFIED;
 }
 
+/// Declares a body with a fixed content type.
 macro_rules! media_types {
     ($($name:ident = $content_type:literal;)+) => {$(
         pub(crate) struct $name(pub(crate) Body);
@@ -203,10 +205,12 @@ headers! {
 pub(crate) fn header_text(lines: &[String]) -> Option<HeaderValue> {
     const BYTES_MAX: usize = 1000;
     let text = lines.join("; ");
+    if text.is_empty() {
+        return None;
+    }
+
     let ascii = text.chars().map(|c| if matches!(c, ' '..='~') { c } else { '?' });
-    HeaderValue::try_from(String::from_iter(ascii.take(BYTES_MAX)))
-        .ok()
-        .filter(|_| !text.is_empty())
+    HeaderValue::try_from(String::from_iter(ascii.take(BYTES_MAX))).ok()
 }
 
 /// Headers that instruct browsers and caches, and are not described.
@@ -214,6 +218,7 @@ pub(crate) type Directive = [(HeaderName, &'static str); 1];
 
 impl Part for Directive {}
 
+/// Describes a tuple of parts and a body, such as `(ETag, Json<T>)`.
 macro_rules! tuples {
     ($($part:ident)+) => {
         impl<$($part: Part,)+ R: Output> Output for ($($part,)+ R) {
