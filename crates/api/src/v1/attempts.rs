@@ -63,31 +63,49 @@ pub(crate) async fn list(
 ) -> Result<Json<AttemptList>, Problem> {
     let subscription = find(&app, system).await?.id;
     let mut records = app.handle.services().targets.attempts(subscription);
-    records.retain(|record| !errors || record.error.is_some());
-    let read = move |reader: Reader<'_>| {
-        if let Some(uid) = uid {
-            let is_visible = visible_title(&reader, &uid)?.is_some();
-            records.retain(|record| is_visible && record.uid == uid);
+    if errors {
+        records.retain(|record| record.error.is_some());
+    }
+
+    let paging = Paging::new(limit, after);
+    app.handle.read(move |reader| visible_page(&reader, records, uid, &paging).map(Json)).await
+}
+
+/// One page of the attempts that the caller may see, optionally only those for one event.
+fn visible_page(
+    reader: &Reader<'_>,
+    mut records: Vec<AttemptRecord>,
+    only_uid: Option<String>,
+    paging: &Paging,
+) -> Result<AttemptList, Problem> {
+    if let Some(uid) = only_uid {
+        let is_visible = visible_title(reader, &uid)?.is_some();
+        records.retain(|record| is_visible && record.uid == uid);
+    }
+    let mut listed = Vec::new();
+    for record in records {
+        if !reader.hides(&record.uid)? {
+            listed.push(record);
         }
-        let mut listed = Vec::new();
-        for record in records {
-            if !reader.hides(&record.uid)? {
-                listed.push(record);
-            }
+    }
+
+    // Inverting the bits reverses the order.
+    let newest_first = |record: &AttemptRecord| format!("{:016x}", !record.sequence);
+    let (page, next) = paging.page(listed, newest_first)?;
+
+    let uids: BTreeSet<&String> = page.iter().map(|record| &record.uid).collect();
+    let mut titles = BTreeMap::new();
+    for uid in uids {
+        if let Some(title) = visible_title(reader, uid)? {
+            titles.insert(uid.clone(), title);
         }
-        let newest_first = |record: &AttemptRecord| format!("{:016x}", !record.sequence);
-        let (page, next) = Paging::new(limit, after).page(listed, newest_first)?;
-        let mut titles = BTreeMap::new();
-        for uid in page.iter().map(|record| &record.uid).collect::<BTreeSet<_>>() {
-            titles.extend(visible_title(&reader, uid)?.map(|title| (uid.clone(), title)));
-        }
-        let attempts = page.into_iter().map(|record| {
-            let title = titles.get(&record.uid).cloned();
-            DeliveryAttempt { uid: title.is_some().then(|| record.uid.clone()), title, record }
-        });
-        Ok(Json(AttemptList { attempts: attempts.collect(), next }))
-    };
-    app.handle.read(read).await
+    }
+
+    let attempts = page.into_iter().map(|record| {
+        let title = titles.get(&record.uid).cloned();
+        DeliveryAttempt { uid: title.is_some().then(|| record.uid.clone()), title, record }
+    });
+    Ok(AttemptList { attempts: attempts.collect(), next })
 }
 
 /// A missing event counts as hidden, because it may have been confidential.

@@ -50,7 +50,7 @@ pub(crate) async fn is_catching_up(app: &AppState) -> Result<bool, Problem> {
     app.handle.read(|reader| Ok(backup::is_catching_up(reader.disk())?)).await
 }
 
-/// Streams what a node writes, once its first piece has come.
+/// Turns a stream into a response. It waits for the first piece, so that an early failure still gets an error status.
 pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Binary, Problem> {
     let mut pieces = begun.map_err(Problem::unavailable)?;
     let first = match pieces.recv().await {

@@ -62,8 +62,8 @@ pub(crate) fn describe_body<T: JsonSchema>(
         The items have the same schema in every media type.";
 }
 
-/// Does what the items ask for, in their order; those that can't be read bring their problem along. `refused` says how an
-/// error of the core is told.
+/// Writes the items in order. An item that could not be parsed is already an error, and stays one. `refused` converts the
+/// core's errors.
 pub(crate) async fn write<R: Request<Answer = Written>>(
     app: &AppState,
     mode: Mode,
@@ -74,28 +74,24 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
     if mode.dry_run && items.len() > DRY_RUN_MAX {
         return Err(Problem::malformed(format!("a dry run takes at most {DRY_RUN_MAX} items")));
     }
-    if let Some(key) = key.filter(|_| !mode.dry_run) {
+    if let Some(key) = key
+        && !mode.dry_run
+    {
         // Refuses a different batch as a whole. A retry goes on, to finish an interrupted batch.
         app.handle.ask(ClaimKey { key }).await?;
     }
-    let items = items.into_iter().enumerate().map(|(index, item)| {
-        item.map(|request| Once { key: key.map(|key| key.item(index)), request })
-    });
-    let mut requests = Vec::with_capacity(items.len());
-    let unread: Vec<Result<(), Problem>> =
-        items.map(|item| item.map(|request| requests.push(request))).collect();
-    let mut answers = mode.write_all(app, requests).await.into_iter();
-    let answer = |item: Result<(), Problem>| {
-        item.and_then(|()| answers.next().ok_or_else(Problem::unexpected)?.map_err(refused))
-    };
-    let answers: Vec<Result<Outcome<Written>, Problem>> = unread.into_iter().map(answer).collect();
-    let is_written = answers.iter().any(Result::is_ok);
-    let failure = answers.iter().filter_map(|it| it.as_ref().err());
-    if let Some(failure) = failure.clone().find(|it| !is_written && it.status().is_server_error()) {
-        // The node fails, whatever is asked: all of it is to be tried again.
-        return Err(failure.clone());
+
+    let answers = write_items(app, mode, key, items, refused).await;
+
+    // If the node itself is failing and nothing was written, the client should retry the whole batch.
+    if answers.iter().all(Result::is_err) {
+        let mut failures = answers.iter().filter_map(|answer| answer.as_ref().err());
+        if let Some(failure) = failures.find(|problem| problem.status().is_server_error()) {
+            return Err(failure.clone());
+        }
     }
-    let is_complete = failure.count() == 0;
+
+    let is_complete = answers.iter().all(Result::is_ok);
     let item = |answer: Result<Outcome<Written>, Problem>| match answer {
         Ok(outcome) => {
             let written = mode.outcome(outcome);
@@ -108,4 +104,32 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
         true => BatchResponse::Complete(Created(items)),
         false => BatchResponse::Partial(MultiStatus(items)),
     })
+}
+
+/// Sends the parsed items to the core, and returns a result for every item, in the original order.
+async fn write_items<R: Request<Answer = Written>>(
+    app: &AppState,
+    mode: Mode,
+    key: Option<IdempotencyKey>,
+    items: Vec<Result<R, Problem>>,
+    refused: fn(CommandError) -> Problem,
+) -> Vec<Result<Outcome<Written>, Problem>> {
+    let mut requests = Vec::with_capacity(items.len());
+    let mut parse_errors = Vec::with_capacity(items.len());
+    for (index, item) in items.into_iter().enumerate() {
+        match item {
+            Ok(request) => {
+                requests.push(Once { key: key.map(|key| key.item(index)), request });
+                parse_errors.push(None);
+            }
+            Err(problem) => parse_errors.push(Some(problem)),
+        }
+    }
+
+    let mut answers = mode.write_all(app, requests).await.into_iter();
+    let result = |parse_error: Option<Problem>| match parse_error {
+        Some(problem) => Err(problem),
+        None => answers.next().ok_or_else(Problem::unexpected)?.map_err(refused),
+    };
+    parse_errors.into_iter().map(result).collect()
 }

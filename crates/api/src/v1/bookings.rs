@@ -25,7 +25,7 @@ use crate::v1::effects::Mode;
 use crate::v1::events::random_uid;
 use crate::v1::idempotency::Idempotent;
 
-/// Bookings in an answer.
+/// The most bookings in a page.
 const BOOKINGS: usize = 1000;
 
 const RESOURCE: &str = "The resource's name or ID.";
@@ -125,7 +125,7 @@ pub(crate) struct BookBody {
     zone: Option<String>,
 }
 
-/// The office that is to own something.
+/// Parses the ID of the office that is to own a resource.
 fn owner(text: Option<String>) -> Result<Option<OfficeId>, Problem> {
     let Some(text) = text else { return Ok(None) };
     let mut id = [0; 32];
@@ -222,15 +222,18 @@ pub(crate) async fn resources(
         }
         _ => return Err(Problem::malformed("from and to must be used together")),
     };
+
     let mut zones = app.handle.ask(ResourceZones {}).await?;
     let mut resources = Vec::new();
     let (page, next) = paging.page(crate::resources::all(&app.handle).await?, Listed::key)?;
+
     for Listed { view: resource, is_local } in page {
         let free = match range {
             None => None,
             Some((from, to)) => {
                 let resource = resource.id.to_string();
-                Some(app.handle.ask(Free { resource, from, to }).await?.1)
+                let (_, free) = app.handle.ask(Free { resource, from, to }).await?;
+                Some(free)
             }
         };
         let time_zone = zones.remove(&resource.id);
@@ -289,7 +292,7 @@ async fn described(app: &AppState, resource: ResourceView) -> Result<Resource, P
     Ok(Resource { resource, local, time_zone, free: None })
 }
 
-/// A moment: seconds since 1970.
+/// Parses the parameter `name` as a timestamp, and returns Unix seconds.
 fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     let at: Timestamp = text.parse().map_err(|_| {
         Problem::malformed(format!("{name} must be a timestamp such as 2024-04-01T09:00:00Z"))
@@ -305,7 +308,8 @@ pub(crate) async fn free(
     Id(resource): Id,
     Query(Span { from, to, limit, after }): Query<Span>,
 ) -> Result<Json<FreeTimes>, Problem> {
-    let (from, to) = (moment("from", &from)?, moment("to", &to)?);
+    let from = moment("from", &from)?;
+    let to = moment("to", &to)?;
     let (resource, free) = app.handle.ask(Free { resource, from, to }).await?;
     let (free, next) = Paging::new(limit, after).page(free, |free| free.start.clone())?;
     Ok(Json(FreeTimes { resource, free, next }))
@@ -315,22 +319,23 @@ pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[
 
 pub(crate) async fn list(
     app: AppState,
-    Query(asked): Query<ListQuery>,
+    Query(params): Query<ListQuery>,
 ) -> Result<Rendered<Json<BookingPage>>, Problem> {
-    let limit = asked.limit.unwrap_or(BOOKINGS);
+    let limit = params.limit.unwrap_or(BOOKINGS);
     if !(1..=BOOKINGS).contains(&limit) {
         return Err(Problem::malformed(format!("limit must be from 1 to {BOOKINGS}")));
     }
-    let moment = |name: &str, text: Option<String>| text.map(|it| moment(name, &it)).transpose();
+
     let query = BookingsQuery {
-        resource: asked.resource,
-        uid: asked.uid,
-        from: moment("from", asked.from)?,
-        to: moment("to", asked.to)?,
-        state: asked.state,
+        resource: params.resource,
+        uid: params.uid,
+        from: params.from.map(|text| moment("from", &text)).transpose()?,
+        to: params.to.map(|text| moment("to", &text)).transpose()?,
+        state: params.state,
         limit,
-        after: asked.after,
+        after: params.after,
     };
+
     let Page { items: bookings, next } = match query.uid {
         Some(_) => app.handle.short_page(ListBookings::new(query)).await?,
         None => app.handle.page(ListBookings::new(query)).await?,
@@ -352,12 +357,13 @@ pub(crate) async fn book(
     mode: Mode,
     Idempotent(key, BookBody { resource, uid, event, zone }): Idempotent<BookBody>,
 ) -> Result<Created<Json<BookingList>>, Problem> {
-    let said = event.as_ref().and_then(|event| event.get("uid")?.as_str());
-    let uid = match uid.or_else(|| said.map(str::to_owned)) {
+    let uid_in_event = event.as_ref().and_then(|event| event.get("uid")?.as_str());
+    let uid = match uid.or_else(|| uid_in_event.map(str::to_owned)) {
         Some(uid) => uid,
         None if event.is_some() => random_uid()?,
         None => return Err(invalid("event", "missing: the event to book for, or its uid")),
     };
+
     let request =
         Once { key, request: BookRequest { resource, uid, event, slots: Vec::new(), zone } };
     let Outcome { answer: bookings, warnings, .. } = mode.write(&app, request).await?;

@@ -67,7 +67,7 @@ pub(crate) async fn list(
     Extension(caller): Extension<Caller>,
     paging: Paging,
 ) -> Result<Json<CalendarList>, Problem> {
-    let calendars = app.handle.read(|it| Ok::<_, Problem>(it.calendars()?)).await?;
+    let calendars = app.handle.read(|reader| Ok::<_, Problem>(reader.calendars()?)).await?;
     let hidden = app.people.hidden(&caller.name);
     let calendars = calendars.iter().map(|(id, about)| shown(id, about, &hidden)).collect();
     let (calendars, next) = paging.page(calendars, |calendar| calendar.id.clone())?;
@@ -136,29 +136,34 @@ pub(crate) const EDIT: Doc = Doc::new("editCalendar", "Create or edit a calendar
 pub(crate) async fn edit(
     app: AppState,
     Extension(caller): Extension<Caller>,
-    Id(id): Id,
+    Id(name): Id,
     patch: CalendarPatch,
 ) -> Result<(Option<Warning>, Json<Calendar>), Problem> {
-    if !is_name(&id) {
+    if !is_name(&name) {
         return Err(Problem::unprocessable(
             "a calendar ID must be 1 to 259 bytes without control characters",
         ));
     }
-    let (names, name) = (names(&app).await?, id);
+
+    // The path has an existing calendar's ID or title, or else the ID of a new one.
+    let names = names(&app).await?;
     let found =
         names.destination(&name).map_err(|error| Problem::unprocessable(error.to_string()))?;
     let id = found.unwrap_or(&name).to_owned();
     // These members also create a calendar, so the caller may not mean the one with that title.
-    if id != name && (patch.title.is_some() || patch.privacy.is_some()) {
+    let may_mean_new = patch.title.is_some() || patch.privacy.is_some();
+    if id != name && may_mean_new {
         return Err(Problem::unprocessable(format!(
             "{name:?} is the calendar {id:?}; use that ID to change its title or privacy, or another ID to add a calendar"
         )));
     }
+
     let patch = body::object(json!(patch))?;
     app.handle.ask(EditCalendar { calendar: id.clone(), patch: Some(patch) }).await?;
+
     let hidden = app.people.hidden(&caller.name);
-    let read = move |it: Reader<'_>| {
-        let about = it.calendar(&id)?.ok_or_else(Problem::unexpected)?;
+    let read = move |reader: Reader<'_>| {
+        let about = reader.calendar(&id)?.ok_or_else(Problem::unexpected)?;
         Ok::<_, Problem>(shown(&id, &about, &hidden))
     };
     Ok((warning(&names, &name), Json(app.handle.read(read).await?)))
@@ -195,6 +200,7 @@ pub(crate) async fn hide(
             "only a user can hide a calendar; authenticate with a user name and app password";
         return Err(Problem::new(StatusCode::FORBIDDEN, "people-only", detail));
     }
+
     let names = names(&app).await?;
     let id = names
         .find(&name)
@@ -202,6 +208,7 @@ pub(crate) async fn hide(
             Problem::new(StatusCode::NOT_FOUND, "unknown-calendar", error.to_string())
         })?
         .to_owned();
+
     let answer = CalendarVisibility { id: id.clone(), hidden };
     app.people.change(move |people| people.hide(&caller.name, &id, hidden)).await?;
     Ok((warning(&names, &name), Json(answer)))

@@ -53,15 +53,19 @@ pub(crate) async fn change(
         );
         return Err(Problem::unprocessable(detail));
     }
+
     // A 401 would tell the web UI that its session has ended.
     let (person, old) = match auth::check_sign_in(&app, &name, current, source).await {
         Err(problem) if problem.is_unauthorized() => return Err(wrong_password()),
         checked => checked?,
     };
-    let (chosen, user) = (app.hasher.hash(new).await?, name.clone());
+
+    let chosen = app.hasher.hash(new).await?;
+    let user = name.clone();
     let proof =
         app.people.change(move |people| people.choose_password(&user, &old, chosen)).await?;
     let proof = proof.ok_or_else(wrong_password)?;
+
     app.sessions.end_all(&name);
     let cookie = login::begin_session(&app, &headers, Whose::Person { name, proof }, person.role)?;
     Ok((SetCookie(cookie), audit::did("changed their password"), NoContent))

@@ -13,7 +13,7 @@ use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
-/// Most changes in an answer.
+/// The most changes in a response.
 const CHANGES_MAX: usize = 200;
 
 #[derive(Deserialize, JsonSchema)]
@@ -67,9 +67,10 @@ pub(crate) async fn list(
     Query(query): Query<ListQuery>,
 ) -> Result<Json<ChangeList>, Problem> {
     let last = app.handle.services().storage.last_change();
-    // Numbers are the node's own: who knows a greater one knows another node's.
-    let after = Some(query.after).filter(|it| *it <= last).unwrap_or_default();
+    // Each node numbers its own changes. A higher number came from another node, and is ignored.
+    let after = if query.after <= last { query.after } else { 0 };
     let limit = Paging::new(query.limit, None).limit(CHANGES_MAX)?;
+
     let read = move |reader: Reader<'_>| {
         let first =
             if limit.is_some() { 0 } else { reader.number_before(last, CHANGES_MAX as u64)? };

@@ -50,39 +50,48 @@ pub(crate) async fn compare(
     Id(policy): Id,
     Query(query): Query<CompareQuery>,
 ) -> Result<Json<Effects>, Problem> {
-    let mut list = if let Some(name) = change_name(&query)? {
-        let detail = format!("policy {policy:?} has no such change");
-        let reading = (app.handle).read_planned(ReadScope::One(policy), move |plan, disk| {
-            plan.change_effects(disk, &name)
-        });
-        reading
-            .await?
-            .ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail))?
-    } else {
-        let other = query.against.unwrap_or_else(|| policy.clone());
-        let older = read(&app, other, query.from.as_deref().unwrap_or("adopted")).await?;
-        let newer = read(&app, policy, query.to.as_deref().unwrap_or("working")).await?;
-        app.handle.aside(move || newer.effects_since(older)).await?
+    let mut list = match change_name(&query)? {
+        Some(name) => effects_of_change(&app, policy, name).await?,
+        None => {
+            let other = query.against.unwrap_or_else(|| policy.clone());
+            let older = read(&app, other, query.from.as_deref().unwrap_or("adopted")).await?;
+            let newer = read(&app, policy, query.to.as_deref().unwrap_or("working")).await?;
+            app.handle.aside(move || newer.effects_since(older)).await?
+        }
     };
-    for effect in list.effects.iter_mut().filter(|_| !query.values) {
-        effect.values = None;
+
+    if !query.values {
+        list.effects.iter_mut().for_each(|effect| effect.values = None);
     }
     Ok(Json(list))
 }
 
+/// The single change that the query names. `None` if it compares two versions instead.
 fn change_name(query: &CompareQuery) -> Result<Option<ChangeName>, Problem> {
-    let versions = query.from.as_ref().or(query.to.as_ref()).or(query.against.as_ref());
-    let name = match (&query.entry, &query.amendment, &query.only, versions) {
-        (None, None, None, _) => return Ok(None),
-        (Some(hash), None, None, None) => hash.parse().ok().map(ChangeName::Entry),
-        (None, Some(day), None, None) => day.parse().ok().map(ChangeName::Amendment),
-        (None, None, Some(names), None) => {
-            serde_json::from_str(names).ok().map(ChangeName::Pending)
-        }
+    let names_versions = query.from.is_some() || query.to.is_some() || query.against.is_some();
+    let name = match (&query.entry, &query.amendment, &query.only) {
+        (None, None, None) => return Ok(None),
+        _ if names_versions => None,
+        (Some(hash), None, None) => hash.parse().ok().map(ChangeName::Entry),
+        (None, Some(day), None) => day.parse().ok().map(ChangeName::Amendment),
+        (None, None, Some(names)) => serde_json::from_str(names).ok().map(ChangeName::Pending),
         _ => None,
     };
+
     let expected = "expected either two versions, a hash in entry, a day in amendment, or a JSON array of names in only";
     name.map(Some).ok_or_else(|| Problem::malformed(expected))
+}
+
+async fn effects_of_change(
+    app: &AppState,
+    policy: String,
+    name: ChangeName,
+) -> Result<Effects, Problem> {
+    let detail = format!("policy {policy:?} has no such change");
+    let reading = app
+        .handle
+        .read_planned(ReadScope::One(policy), move |plan, disk| plan.change_effects(disk, &name));
+    reading.await?.ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail))
 }
 
 async fn read(app: &AppState, policy: String, version: &str) -> Result<VersionState, Problem> {

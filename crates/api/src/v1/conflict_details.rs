@@ -1,4 +1,7 @@
 //! Adds cards and the authors' times to conflicts, whose public type has no fields for them.
+//!
+//! A *card* presents a conflict's choices to the user who decides it. An *author's time* is when a value was written,
+//! according to its sender. Both are added to the conflict's JSON after it is serialized.
 
 use std::collections::BTreeMap;
 
@@ -33,15 +36,20 @@ impl Details {
         let ranked = conflicts.iter().filter(|conflict| RANKED.contains(&conflict.kind));
         let entries =
             Vec::from_iter(ranked.flat_map(|conflict| &conflict.values).map(|side| side.entry));
+
         let mut details = Self::default();
         for batch in entries.chunks(TIMES_AT_ONCE) {
             let found = client.ask(AuthorTimes::of(batch.to_vec())).await?;
             details.times.extend(found.into_iter().map(|(entry, time)| (entry.to_string(), time)));
         }
+
         for batch in conflicts.chunks(CARDS_AT_ONCE) {
             let request = ConflictCards { conflicts: batch.iter().copied().cloned().collect() };
-            let cards = client.ask(request).await?.into_iter().zip(batch);
-            details.cards.extend(cards.filter_map(|(card, view)| Some((view.id.clone(), card?))));
+            for (card, conflict) in client.ask(request).await?.into_iter().zip(batch) {
+                if let Some(card) = card {
+                    details.cards.insert(conflict.id.clone(), card);
+                }
+            }
         }
         Ok(details)
     }
@@ -60,14 +68,16 @@ impl Details {
                 side["changed"] = json!(time);
             }
         }
+
         let Some(card) = conflict["id"].as_str().and_then(|id| self.cards.get(id)) else { return };
-        if !offers_same_texts(card, conflict) {
+        // The passages are the parts in which the texts differ. The card reuses the conflict's own where it can.
+        if offers_same_texts(card, conflict) {
+            conflict["card"] = json!(card);
+            if let Some(passages) = conflict.get("passages").cloned() {
+                conflict["card"]["passages"] = passages;
+            }
+        } else {
             conflict["card"] = json!(card.clone().with_passages());
-            return;
-        }
-        conflict["card"] = json!(card);
-        if let Some(passages) = conflict.get("passages").cloned() {
-            conflict["card"]["passages"] = passages;
         }
     }
 }

@@ -41,6 +41,7 @@ pub(crate) struct Credential {
     target: Target,
 }
 
+/// The object to revoke.
 enum Target {
     Password(String),
     WebPassword(String),
@@ -131,7 +132,7 @@ pub(crate) async fn revoke(
     Ok((done, Json(Revocations { revoked: vec![credential], warnings })))
 }
 
-/// All users' credentials except tickets.
+/// All users' credentials except tickets, which only the core knows.
 pub(super) fn local(app: &AppState) -> Vec<Credential> {
     let mut all = Vec::new();
     for user in app.people.list() {
@@ -142,14 +143,11 @@ pub(super) fn local(app: &AppState) -> Vec<Credential> {
             all.push(Credential { last_used: password.last_used.time(), ..credential });
         }
         if user.has_chosen_password() {
-            all.push(Credential::new(
-                Target::WebPassword(user.account.id().to_string()),
-                author,
-                "",
-                None,
-            ));
+            let target = Target::WebPassword(user.account.id().to_string());
+            all.push(Credential::new(target, author, "", None));
         }
     }
+
     for (id, whose, age) in app.sessions.list(Instant::now()) {
         if let Whose::Person { name, proof } = whose
             && app.people.find(&name, &proof).is_ok()
@@ -158,21 +156,15 @@ pub(super) fn local(app: &AppState) -> Vec<Credential> {
             all.push(Credential::new(Target::Session(id), &name, "", begun));
         }
     }
+
     for stream in app.streams.list() {
-        all.push(Credential::new(
-            Target::Stream(Arc::clone(&stream)),
-            &stream.author,
-            "",
-            Some(stream.opened),
-        ));
+        let target = Target::Stream(Arc::clone(&stream));
+        all.push(Credential::new(target, &stream.author, "", Some(stream.opened)));
     }
+
     for (id, feed) in app.feeds.list() {
-        all.push(Credential::new(
-            Target::Feed(id),
-            &feed.user.unwrap_or(feed.creator),
-            &feed.calendar,
-            Some(feed.added),
-        ));
+        let owner = feed.user.unwrap_or(feed.creator);
+        all.push(Credential::new(Target::Feed(id), &owner, &feed.calendar, Some(feed.added)));
     }
     all
 }
@@ -193,6 +185,7 @@ pub(super) async fn revoke_all(
             .push(format!("the user's tickets are still valid: {}", problem.detail())),
     }
     held.retain(|credential| account.has_author(&credential.author));
+
     for credential in held {
         let is_deleted = matches!(credential.target, Target::Password(_) | Target::WebPassword(_));
         let ended = if is_deleted { Ok(None) } else { end(app, &credential).await };
@@ -219,7 +212,9 @@ pub(super) async fn remove_feeds(
     if !app.feeds.list().iter().any(|(id, feed)| matches(id, feed)) {
         return Ok(());
     }
-    let (feeds, node) = (app.feeds.clone(), app.node.clone());
+
+    let feeds = app.feeds.clone();
+    let node = app.node.clone();
     let remove = move || {
         feeds.change(&node, |feeds| {
             feeds.retain(|id, feed| !matches(id, feed));
@@ -238,11 +233,12 @@ async fn issued_tickets(app: &AppState) -> Result<Vec<Credential>, Problem> {
     Ok(own.filter_map(describe).collect())
 }
 
-/// Returns a warning if the credential may still work elsewhere.
+/// Revokes one credential. Returns a warning if it may still work elsewhere.
 async fn end(app: &AppState, credential: &Credential) -> Result<Option<String>, Problem> {
     match &credential.target {
         Target::Password(id) => {
-            let (author, id) = (credential.author.clone(), id.clone());
+            let author = credential.author.clone();
+            let id = id.clone();
             app.people.change(move |people| people.remove_password(&author, &id)).await?;
         }
         // Without it, the user's app passwords would gain the user's full role.

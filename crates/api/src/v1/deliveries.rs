@@ -1,4 +1,5 @@
-//! Lists and previews deliveries to external systems.
+//! Lists and previews deliveries. A *delivery* sends one event to the external system of one subscription, and is *confirmed*
+//! once that system has accepted it.
 
 use axum::Json;
 use fasti_core::CommandError;
@@ -87,25 +88,33 @@ pub(crate) async fn deliveries(
         let (deliveries, more) = app.handle.ask(Unconfirmed { office }).await?;
         return Ok(DeliveriesResponse::OfOffice(Json(UnconfirmedList { deliveries, more })));
     }
+
     let limit = limit.unwrap_or(PAGE).clamp(1, PAGE_MAX);
-    let after = after.as_deref().map(place).transpose()?;
-    let query = DeliveriesQuery { system, uid, status, after, limit };
-    let page = if status == Some(DeliveryStatus::Confirmed) {
-        confirmed(&app, query).await?
-    } else {
-        let Page { mut items, next } =
-            app.handle.ask(ListDeliveries { query: query.clone() }).await?;
-        if query.uid.is_some() && status.is_none() {
-            let query = DeliveriesQuery { after: None, limit: PAGE_MAX, ..query };
-            let mut done = confirmed(&app, query).await?.items;
-            done.retain(|done| items.iter().all(|owed| owed.subscription != done.subscription));
-            items.extend(done);
-        }
-        Page { items, next }
-    };
+    let after = after.as_deref().map(parse_cursor).transpose()?;
+    let page = local_page(&app, DeliveriesQuery { system, uid, status, after, limit }).await?;
+
     let next = page.next.map(|(subscription, uid)| format!("{subscription}/{uid}"));
     let deliveries = titled(&app, page.items).await?;
     Ok(DeliveriesResponse::Local(Json(DeliveryPage { deliveries, next })))
+}
+
+async fn local_page(
+    app: &AppState,
+    query: DeliveriesQuery,
+) -> Result<Page<DeliveryView, (SubscriptionId, String)>, Problem> {
+    if query.status == Some(DeliveryStatus::Confirmed) {
+        return confirmed(app, query).await;
+    }
+    let mut page = app.handle.ask(ListDeliveries { query: query.clone() }).await?;
+
+    // For one event, the list also has the subscriptions that have confirmed it.
+    if query.uid.is_some() && query.status.is_none() {
+        let query = DeliveriesQuery { after: None, limit: PAGE_MAX, ..query };
+        let mut done = confirmed(app, query).await?.items;
+        done.retain(|done| page.items.iter().all(|open| open.subscription != done.subscription));
+        page.items.extend(done);
+    }
+    Ok(page)
 }
 
 /// A delivery and the message that its next attempt would send.
@@ -125,21 +134,25 @@ pub(crate) async fn delivery_of(
     app: AppState,
     Id((system, uid)): Id<(String, String)>,
 ) -> Result<Json<DeliveryPreview>, Problem> {
-    let asked = command::Delivery { system: system.clone(), uid: uid.clone() };
-    let (subscription, delivery) = app.handle.ask(asked).await?;
+    let request = command::Delivery { system: system.clone(), uid: uid.clone() };
+    let (subscription, delivery) = app.handle.ask(request).await?;
+
     let query = DeliveriesQuery {
         system: Some(subscription.id.to_string()),
         uid: Some(delivery.uid.clone()),
         limit: 1,
         ..DeliveriesQuery::default()
     };
-    let view = titled(&app, app.handle.ask(ListDeliveries { query }).await?.items).await?.pop();
+    let listed = app.handle.ask(ListDeliveries { query }).await?.items;
+    let view = titled(&app, listed).await?.pop();
     // The system may have confirmed it between the two requests.
     let view = view.ok_or(CommandError::NotOwed { system, uid })?;
+
     let (kind, body) = app.handle.services().targets.preview(&subscription.target, &delivery);
     Ok(Json(DeliveryPreview { delivery: view, content_type: kind, body }))
 }
 
+/// Adds the events' titles, and redacts the errors of the subscriptions whose details the caller may not see.
 async fn titled(
     app: &AppState,
     mut deliveries: Vec<DeliveryView>,
@@ -151,15 +164,16 @@ async fn titled(
             delivery.problem = delivery.problem.as_deref().map(redact::problem);
         }
     }
-    let titled = |reader: Reader<'_>| {
+
+    let add_titles = |reader: Reader<'_>| {
         let titled = deliveries.into_iter().map(|delivery| {
-            let event = reader.event(&delivery.uid)?.map(|it| it.event).unwrap_or_default();
+            let event = reader.event(&delivery.uid)?.map(|view| view.event).unwrap_or_default();
             let title = text(&event, "title").unwrap_or(&delivery.uid).to_owned();
             Ok(Delivery { delivery, title })
         });
         titled.collect()
     };
-    app.handle.read(titled).await
+    app.handle.read(add_titles).await
 }
 
 async fn confirmed(
@@ -173,12 +187,12 @@ async fn confirmed(
     app.handle.read(move |reader| Ok(confirmed_deliveries(reader, systems, &query)?)).await
 }
 
-/// Where the page before ended: a subscription and a uid.
-fn place(text: &str) -> Result<(SubscriptionId, String), Problem> {
-    let parts = text.split_once('/');
-    let id = parts.and_then(|it| u64::from_str_radix(it.0, 16).ok());
-    match (id, parts) {
-        (Some(id), Some((_, uid))) => Ok((SubscriptionId(id), uid.to_owned())),
-        _ => Err(invalid("after", "expected the value of \"next\" from the previous page")),
+/// Parses `after`: the previous page's last subscription ID in hex, a slash, and a UID.
+fn parse_cursor(text: &str) -> Result<(SubscriptionId, String), Problem> {
+    if let Some((id, uid)) = text.split_once('/')
+        && let Ok(id) = u64::from_str_radix(id, 16)
+    {
+        return Ok((SubscriptionId(id), uid.to_owned()));
     }
+    Err(invalid("after", "expected the value of \"next\" from the previous page"))
 }

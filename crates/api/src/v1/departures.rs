@@ -11,7 +11,8 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::credentials::{self, Credential, Revocations};
-use super::{hand_over, subscriptions};
+use super::hand_over::{self, Successor};
+use super::subscriptions;
 use crate::access::people::{User, UserEdit};
 use crate::guard::{audit, audit_log};
 use crate::http::problem::Problem;
@@ -56,15 +57,31 @@ impl Offboarding {
 pub(super) async fn depart(app: &AppState, user: &User, held: Vec<Credential>) -> Offboarding {
     let mut revocations = credentials::revoke_all(app, &user.account, held).await;
     let warnings = &mut revocations.warnings;
+
     let set_up = set_up_by(app, user).await.unwrap_or_else(|problem| {
         warnings.push(format!("cannot list what the user set up: {}", problem.detail()));
         Vec::new()
     });
-    for (kind, advice) in [
+    warnings.extend(set_up_warnings(&set_up));
+
+    let count = count_upcoming_events(app, user).await;
+    if count > 0 {
+        let id = user.account.id();
+        warnings.push(format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
+    }
+    Offboarding { revocations, set_up }
+}
+
+/// One warning for each kind of thing that the user set up.
+fn set_up_warnings(set_up: &[SetUp]) -> Vec<String> {
+    const ADVICE: [(&str, &str); 3] = [
         ("token", "replace each token of which they may have a copy"),
         ("subscription", "check their URLs, and rotate their secrets"),
         ("user", "reset each password that they may know"),
-    ] {
+    ];
+
+    let mut warnings = Vec::new();
+    for (kind, advice) in ADVICE {
         let of_kind = set_up.iter().filter(|item| item.kind == kind);
         let names = Vec::from_iter(of_kind.map(|item| item.name.clone()));
         if !names.is_empty() {
@@ -73,13 +90,15 @@ pub(super) async fn depart(app: &AppState, user: &User, held: Vec<Credential>) -
                 .push(format!("the user set up the {kind}s {names}, which keep working; {advice}"));
         }
     }
-    let placeholder = (address::of_person("successor", "office"), None);
-    let left = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
-    if let Some(count) = left.ok().map(|events| events.len()).filter(|count| *count > 0) {
-        let id = user.account.id();
-        warnings.push(format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
-    }
-    Offboarding { revocations, set_up }
+    warnings
+}
+
+/// Counts the events in a dry run of a hand-over to a placeholder. Zero if that fails.
+async fn count_upcoming_events(app: &AppState, user: &User) -> usize {
+    let placeholder =
+        Successor { address: address::of_person("successor", "office"), author: None };
+    let events = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
+    events.map_or(0, |events| events.len())
 }
 
 /// Disables each user whose account has expired, as an operator would. Runs until it is dropped.
@@ -88,7 +107,8 @@ pub(crate) async fn disable_expired(server: ServerState) {
     loop {
         tokio::time::sleep(EXPIRY_CHECK_INTERVAL).await;
         for user in app.people.newly_expired() {
-            let (author, held) = (user.account.author().to_owned(), credentials::local(&app));
+            let author = user.account.author().to_owned();
+            let held = credentials::local(&app);
             let edit = UserEdit { disabled: Some(true), ..UserEdit::default() };
             if let Err(problem) = app.people.change(move |people| people.edit(&author, &edit)).await
             {
@@ -98,6 +118,7 @@ pub(crate) async fn disable_expired(server: ServerState) {
                 );
                 continue;
             }
+
             let result = depart(&app, &user, held).await.for_audit();
             let did = format!("disabled {}, whose account has expired{result}", user.label());
             audit_log::write_internal(server.clone(), did).await;
@@ -106,8 +127,10 @@ pub(crate) async fn disable_expired(server: ServerState) {
 }
 
 async fn set_up_by(app: &AppState, user: &User) -> Result<Vec<SetUp>, Problem> {
-    let (ids, mut found) = (BTreeSet::from_iter(&user.set_up), Vec::new());
+    let ids = BTreeSet::from_iter(&user.set_up);
     let word = |value: serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+
+    let mut found = Vec::new();
     for (name, token) in app.tokens.list() {
         if user.account.has_author(&token.creator) && !token.is_expired() {
             found.push(SetUp { kind: "token", name, detail: word(json!(token.scope)) });

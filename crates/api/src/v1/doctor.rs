@@ -70,11 +70,29 @@ pub(super) async fn unless_stalled<T>(
 }
 
 async fn run_checks(app: &AppState) -> Vec<Check> {
-    let services = app.handle.services();
-    let health = Arc::clone(&services.health);
-    let Ok(host) = tokio::task::spawn_blocking(move || health.host()).await else {
+    let Some(facts) = gather_facts(app).await else {
         return vec![Check::error("node", "The checks failed.", "See the node's log.")];
     };
+
+    let mut checks = doctor::run(&facts);
+    checks.push(booking_zones(app).await);
+    checks.push(crate::token_expiry::check(&app.node).await);
+    checks.extend(super::documents::status::check(app).await);
+    checks.extend(super::automerge::health::check(app));
+    checks.extend(super::automerge::health::check_stray_edits(app));
+    checks.push(doctor::audit_log(&app.handle.services().audit.failures()));
+    checks.extend(super::revocations::check(app).await);
+    checks.extend(super::users::check_ambiguous(app).await);
+    checks
+}
+
+/// Collects the input of the checks in `crate::doctor`. Most facts that cannot be read count as empty. `None` if examining the
+/// host panics.
+async fn gather_facts(app: &AppState) -> Option<Facts> {
+    let services = app.handle.services();
+    let health = Arc::clone(&services.health);
+    let host = tokio::task::spawn_blocking(move || health.host()).await.ok()?;
+
     let subscriptions = app.handle.ask(Subscriptions).await.unwrap_or_default();
     let expiry = |subscription: &SubscriptionView| {
         let target =
@@ -82,6 +100,11 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         Some((subscription.name.clone(), services.targets.certificate_expires(&target)?))
     };
     let client_certificates = subscriptions.iter().filter_map(expiry).collect();
+
+    let status = app.handle.ask(DescribeNode).await.map_err(|error| error.to_string());
+    let retention_rules = status.as_ref().map_or(&[][..], |status| &status.kept);
+    let unmatched = unmatched_names(app, &subscriptions, retention_rules).await.unwrap_or_default();
+
     let is_flagged = |subscription: &&SubscriptionView| {
         let attempts = services.targets.attempts(subscription.id);
         attempts.iter().any(|attempt| attempt.status == AttemptStatus::Flagged && !attempt.resolved)
@@ -90,10 +113,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         let error = services.targets.read_problem(subscription.id);
         (subscription, error)
     };
-    let status = app.handle.ask(DescribeNode).await.map_err(|error| error.to_string());
-    let rules = status.as_ref().map_or(&[][..], |status| &status.kept);
-    let unmatched = unmatched_names(app, &subscriptions, rules).await.unwrap_or_default();
-    let facts = Facts {
+    Some(Facts {
         host,
         background: services.health.background(),
         erasures: app.handle.ask(ErasureBacklog).await.unwrap_or_default(),
@@ -119,17 +139,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         subscriptions: subscriptions.into_iter().map(with_read_error).collect(),
         client_certificates,
         now: Timestamp::now().as_millisecond(),
-    };
-    let mut checks = doctor::run(&facts);
-    checks.push(booking_zones(app).await);
-    checks.push(crate::token_expiry::check(&app.node).await);
-    checks.extend(super::documents::status::check(app).await);
-    checks.extend(super::automerge::health::check(app));
-    checks.extend(super::automerge::health::check_stray_edits(app));
-    checks.push(doctor::audit_log(&services.audit.failures()));
-    checks.extend(super::revocations::check(app).await);
-    checks.extend(super::users::check_ambiguous(app).await);
-    checks
+    })
 }
 
 /// Reuses a recent result, but never a failure to read the bookings.
@@ -164,6 +174,7 @@ async fn shifted_bookings(app: &AppState) -> Result<Vec<String>, CommandError> {
     Ok(shifted)
 }
 
+/// Describes each name in a subscription's filter, a retention period or a legal hold that matches nothing.
 async fn unmatched_names(
     app: &AppState,
     subscriptions: &[SubscriptionView],
@@ -171,11 +182,14 @@ async fn unmatched_names(
 ) -> Result<Vec<String>, Problem> {
     // A name can match another user's private calendar or event.
     let app = &AppState::of_node(ServerState::clone(app));
-    let (names, mut found) = (FilterNames::load(app).await?, Vec::new());
+    let names = FilterNames::load(app).await?;
+
+    let mut found = Vec::new();
     for SubscriptionView { name, filter, .. } in subscriptions {
         let values = names.unmatched(filter).into_iter();
         found.extend(values.map(|(value, _)| format!("{value:?} in the filter of {name}")));
     }
+
     for rule in rules {
         if let Some(name) = &rule.calendar {
             let ids = names.calendars.held_by(name);

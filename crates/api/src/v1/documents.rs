@@ -1,4 +1,7 @@
 //! Uploads, downloads and lists policies' documents. No request holds a whole document in memory.
+//!
+//! A document is a file that a policy names by its SHA-256. Its content is stored outside the log, and offices fetch it from
+//! each other, so an office can know of a document that it does not have yet.
 
 pub(super) mod status;
 
@@ -16,11 +19,12 @@ use fasti_core::UserRole;
 use fasti_core::command::{CheckAdmission, DescribeNode, ReadPlan, ReadScope};
 use fasti_core::level::{Feature, Level};
 use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
+use fasti_core::query::Reader;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::policies::POLICY;
-use crate::files::BUFFER_BYTES;
+use crate::files::{BUFFER_BYTES, DocumentFiles};
 use crate::http::body;
 use crate::http::extract::{Id, Query, path_segment};
 use crate::http::operation::{Doc, Input, Operation};
@@ -79,6 +83,7 @@ pub(crate) async fn upload(
     Ok(Created(Json(result?)))
 }
 
+/// Writes an upload to the disk piece by piece, and stores it under its hash.
 async fn receive(
     app: &AppState,
     name: String,
@@ -90,13 +95,14 @@ async fn receive(
         app.handle.ask(CheckAdmission).await?;
         return Err(CommandError::FeatureInactive { feature: FEATURE, active }.into());
     }
+
     let inventory = app.handle.inventory()?;
     let opener = Arc::clone(&inventory);
     let mut incoming = app.handle.aside(move || opener.files().begin()).await?.map_err(storage)?;
-    let (mut size, mut is_last) = (0, false);
-    while !is_last {
-        let piece;
-        (piece, is_last) = body::read_piece(content, BUFFER_BYTES).await?;
+
+    let mut size = 0;
+    loop {
+        let (piece, is_last) = body::read_piece(content, BUFFER_BYTES).await?;
         size += piece.len() as u64;
         if size > DOCUMENT_BYTES_MAX {
             let detail = format!(
@@ -105,15 +111,18 @@ async fn receive(
             );
             return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail));
         }
-        incoming = app
-            .handle
-            .aside(move || incoming.write(&piece).map(|()| incoming))
-            .await?
-            .map_err(storage)?;
+
+        // The file moves to a blocking thread for the write, and comes back.
+        let write = move || incoming.write(&piece).map(|()| incoming);
+        incoming = app.handle.aside(write).await?.map_err(storage)?;
+        if is_last {
+            break;
+        }
     }
     if size == 0 {
         return Err(Problem::unprocessable(format!("{name:?} is empty")));
     }
+
     let sha256 = incoming.hash();
     app.handle.aside(move || inventory.files().store_upload(incoming)).await?.map_err(storage)?;
     let document = Document { name, sha256, size };
@@ -144,43 +153,57 @@ pub(crate) async fn download(
     Id(hash): Id,
     Query(DownloadQuery { name }): Query<DownloadQuery>,
 ) -> Result<(Disposition, Length, Binary), Problem> {
-    let unknown = || {
-        Problem::new(
-            StatusCode::NOT_FOUND,
-            "unknown-document",
-            "no policy has a document with this SHA-256",
-        )
-    };
-    let hash: DocumentHash = hash.parse().map_err(|_| unknown())?;
+    let hash: DocumentHash = hash.parse().map_err(|_| unknown_document())?;
     let name = name.as_deref().map(Document::file_name).transpose()?;
-    let (inventory, is_editor) =
-        (app.handle.inventory()?, app.handle.viewer.user_role() >= UserRole::Editor);
-    let opening = app.handle.read(move |reader| {
-        let (files, reference) = (inventory.files(), status::visible_reference(reader, hash)?);
-        let stored_name = match reference {
-            Some(reference) => Document::file_name(&reference.document.name)?,
-            None if is_editor && files.is_upload(hash) => hash.to_string(),
-            None => return Err(unknown()),
-        };
-        let Some(file) = files.open(hash).map_err(storage)? else {
-            files.note_missing();
-            let problem = if files.is_damaged(hash) {
-                format!("this office's copy of {stored_name:?} is damaged")
-            } else {
-                format!("this office does not have {stored_name:?}")
-            };
-            let detail = format!(
-                "{problem}; the node asks connected offices for it, so try again, or upload a copy"
-            );
-            return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "document-missing", detail));
-        };
-        Ok((stored_name, file.metadata().map_err(storage)?.len(), file))
-    });
-    let (stored_name, size, file) = opening.await?;
+    let inventory = app.handle.inventory()?;
+    let is_editor = app.handle.viewer.user_role() >= UserRole::Editor;
+
+    let Download { stored_name, size, file } =
+        app.handle.read(move |reader| open(reader, inventory.files(), hash, is_editor)).await?;
+
     let disposition =
         format!("attachment; filename*=UTF-8''{}", path_segment(&name.unwrap_or(stored_name)));
     let disposition = HeaderValue::try_from(disposition).map_err(|_| Problem::unexpected())?;
     Ok((Disposition(disposition), Length(size.into()), Binary(streamed(file))))
+}
+
+struct Download {
+    stored_name: String,
+    size: u64,
+    file: File,
+}
+
+/// Opens a document of a policy that the caller may see. Editors can also download an upload that no policy names yet.
+fn open(
+    reader: Reader<'_>,
+    files: &DocumentFiles,
+    hash: DocumentHash,
+    is_editor: bool,
+) -> Result<Download, Problem> {
+    let stored_name = match status::visible_reference(reader, hash)? {
+        Some(reference) => Document::file_name(&reference.document.name)?,
+        None if is_editor && files.is_upload(hash) => hash.to_string(),
+        None => return Err(unknown_document()),
+    };
+
+    let Some(file) = files.open(hash).map_err(storage)? else {
+        files.note_missing();
+        let problem = if files.is_damaged(hash) {
+            format!("this office's copy of {stored_name:?} is damaged")
+        } else {
+            format!("this office does not have {stored_name:?}")
+        };
+        let detail = format!(
+            "{problem}; the node asks connected offices for it, so try again, or upload a copy"
+        );
+        return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "document-missing", detail));
+    };
+    Ok(Download { stored_name, size: file.metadata().map_err(storage)?.len(), file })
+}
+
+fn unknown_document() -> Problem {
+    let detail = "no policy has a document with this SHA-256";
+    Problem::new(StatusCode::NOT_FOUND, "unknown-document", detail)
 }
 
 fn streamed(file: File) -> Body {
@@ -222,15 +245,17 @@ pub(crate) async fn list(
 ) -> Result<Json<DocumentList>, Problem> {
     let (mut found, _) =
         app.handle.read_planned(ReadScope::One(policy), ReadPlan::policies).await?;
-    let (uid, inventory) =
-        (found.pop().ok_or_else(Problem::unexpected)?.uid, app.handle.inventory()?);
+    let uid = found.pop().ok_or_else(Problem::unexpected)?.uid;
+    let inventory = app.handle.inventory()?;
+
     let listing = app.handle.read(move |reader| {
-        let (mut references, mut seen) = (reader.document_references(None)?, BTreeSet::new());
-        references.retain(|found| {
-            found.uid == uid
-                && found.is_shared()
-                && seen.insert((found.document.sha256, found.document.name.clone()))
-        });
+        let mut references = reader.document_references(None)?;
+        references.retain(|found| found.uid == uid && found.is_shared());
+        // Several versions can name the same document.
+        let mut seen = BTreeSet::new();
+        references
+            .retain(|found| seen.insert((found.document.sha256, found.document.name.clone())));
+
         let (page, next) = paging.page(references, |found| {
             format!("{:08x}{}", found.entry.unwrap_or_default(), found.document.sha256)
         })?;

@@ -1,4 +1,5 @@
-//! Sends the writes that can change a policy, for real or as a dry run, and returns their effects.
+//! Sends the writes that can change a policy, for real or as a dry run, and returns their *effects*: a description of how
+//! they change the policy's terms and the offices that it binds.
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
@@ -58,6 +59,7 @@ pub(crate) struct WriteOutcome {
 pub(crate) type WriteResult = (ETag, Json<WriteOutcome>);
 
 impl Mode {
+    /// Sends one write to the core.
     pub(crate) async fn write<R: Request>(
         self,
         app: &AppState,
@@ -80,6 +82,7 @@ impl Mode {
         if !self.dry_run {
             return app.handle.ask_all(requests).await;
         }
+
         let mut answers = Vec::new();
         while !requests.is_empty() {
             let count = requests.len().min(DRY_RUN_MAX);

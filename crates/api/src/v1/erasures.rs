@@ -1,4 +1,7 @@
 //! Erases events at all offices, and reports the progress.
+//!
+//! An erasure hides events at once. Their data is destroyed after every writing office has acknowledged it, and leaves the
+//! database file with the next compaction.
 
 use std::collections::BTreeSet;
 
@@ -130,45 +133,57 @@ pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every offic
 pub(crate) async fn add(
     app: AppState,
     header: KeyHeader,
-    JsonBody(asked): JsonBody<EraseEventsBody>,
+    JsonBody(body): JsonBody<EraseEventsBody>,
 ) -> (Extension<Did>, Result<EraseResponse, Problem>) {
-    let (uids, keep) = (asked.events, asked.keep_present);
+    let EraseEventsBody { events: uids, keep_present: keep, dry_run } = body;
     let scope = if keep { "the history of events" } else { "events" };
     let listed = audit::uids(&Vec::from_iter(uids.iter().cloned()));
+    // Failed attempts are audited too.
+    let failed = |action: &str, problem: Problem| {
+        (audit::attempted(&format!("{action} {scope} {listed}"), problem.detail()), Err(problem))
+    };
+
     let warnings = if keep { history_warnings(&app, &uids).await } else { Ok(Vec::new()) };
     let warnings = match warnings {
         Ok(warnings) => warnings,
-        Err(problem) => {
-            return (
-                audit::attempted(&format!("erase {scope} {listed}"), problem.detail()),
-                Err(problem),
-            );
-        }
+        Err(problem) => return failed("erase", problem),
     };
-    let mode = Mode { dry_run: asked.dry_run };
-    let (action, done, result) = if mode.dry_run {
-        let preview = async {
-            let plan = app.handle.ask(PlanErasure { uids: uids.clone() }).await?;
-            let mut outcome = mode.write(&app, Erase { uids, keep }).await?;
-            Ok(EraseResponse::Plan(WithWarnings::new(plan, &mut outcome, warnings)))
+
+    let request = Erase { uids, keep };
+    if dry_run {
+        return match preview(&app, request, warnings).await {
+            Ok(response) => (audit::did(format!("previewed an erasure of {listed}")), Ok(response)),
+            Err(problem) => failed("preview the erasure of", problem),
         };
-        let result = preview.await;
-        ("preview the erasure of", format!("previewed an erasure of {listed}"), result)
-    } else {
-        let (done, key) =
-            (format!("erased {scope}: {}", json!(uids)), header.key(&json!([uids, keep])));
-        let erasure = mode.write(&app, Once { key, request: Erase { uids, keep } }).await;
-        let erasure =
-            erasure.map(|mut done| WithWarnings::new(done.answer.clone(), &mut done, warnings));
-        ("erase", done, erasure.map(|erasure| EraseResponse::Started(Accepted(erasure))))
-    };
-    match result.map_err(Problem::from) {
-        Ok(response) => (audit::did(done), Ok(response)),
-        Err(problem) => (
-            audit::attempted(&format!("{action} {scope} {listed}"), problem.detail()),
-            Err(problem),
-        ),
     }
+
+    let done = format!("erased {scope}: {}", json!(request.uids));
+    match start(&app, &header, request, warnings).await {
+        Ok(response) => (audit::did(done), Ok(response)),
+        Err(problem) => failed("erase", problem),
+    }
+}
+
+async fn preview(
+    app: &AppState,
+    request: Erase,
+    warnings: Vec<String>,
+) -> Result<EraseResponse, Problem> {
+    let plan = app.handle.ask(PlanErasure { uids: request.uids.clone() }).await?;
+    let mut outcome = Mode { dry_run: true }.write(app, request).await?;
+    Ok(EraseResponse::Plan(WithWarnings::new(plan, &mut outcome, warnings)))
+}
+
+async fn start(
+    app: &AppState,
+    header: &KeyHeader,
+    request: Erase,
+    warnings: Vec<String>,
+) -> Result<EraseResponse, Problem> {
+    let key = header.key(&json!([request.uids, request.keep]));
+    let mut outcome = Mode { dry_run: false }.write(app, Once { key, request }).await?;
+    let erasure = outcome.answer.clone();
+    Ok(EraseResponse::Started(Accepted(WithWarnings::new(erasure, &mut outcome, warnings))))
 }
 
 async fn history_warnings(app: &AppState, uids: &BTreeSet<String>) -> Result<Vec<String>, Problem> {
@@ -178,8 +193,8 @@ async fn history_warnings(app: &AppState, uids: &BTreeSet<String>) -> Result<Vec
 
 /// Names the subscriptions of all offices that keep their state for an event that outlives its erasure.
 pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>, Problem> {
-    const NAMED_MAX: usize = 20;
-    let (mut feeds, mut mail) = (Vec::new(), Vec::new());
+    let mut feeds = Vec::new();
+    let mut mail = Vec::new();
     for own in app.handle.ask(Subscriptions).await? {
         let target = Target { url: own.url, options: own.options };
         match target.kind() {
@@ -188,6 +203,7 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
             _ => {}
         }
     }
+
     let status = app.handle.ask(DescribeNode).await?;
     for system in status.systems.iter().filter(|system| system.office != status.office) {
         let name = format!("{:?} at {}", system.name, system.office_name);
@@ -199,22 +215,31 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
             _ => {}
         }
     }
-    let kinds = [
-        (feeds, "a feed subscription keeps the text that it imported"),
-        (mail, "a mail subscription keeps the addresses of the organizer and the invited guests"),
-    ];
-    let warnings =
-        kinds.into_iter().filter(|(names, _)| !names.is_empty()).map(|(mut names, kept)| {
-            let more = if names.len() > NAMED_MAX { " and more" } else { "" };
-            names.truncate(NAMED_MAX);
-            format!(
-                "{kept} until the whole event is erased or the subscription is removed: {}{more}",
-                names.join(", ")
-            )
-        });
-    Ok(warnings.collect())
+
+    let feed_keeps = "a feed subscription keeps the text that it imported";
+    let mail_keeps =
+        "a mail subscription keeps the addresses of the organizer and the invited guests";
+    let mut warnings = Vec::new();
+    warnings.extend(kept_data_warning(feed_keeps, feeds));
+    warnings.extend(kept_data_warning(mail_keeps, mail));
+    Ok(warnings)
 }
 
+fn kept_data_warning(kept: &str, mut names: Vec<String>) -> Option<String> {
+    const NAMED_MAX: usize = 20;
+    if names.is_empty() {
+        return None;
+    }
+
+    let more = if names.len() > NAMED_MAX { " and more" } else { "" };
+    names.truncate(NAMED_MAX);
+    Some(format!(
+        "{kept} until the whole event is erased or the subscription is removed: {}{more}",
+        names.join(", ")
+    ))
+}
+
+/// Adds each erasure's progress at this node. `entry` returns the log entry that started an erasure.
 async fn with_details<T>(
     app: &AppState,
     erasures: Vec<T>,
@@ -225,6 +250,7 @@ async fn with_details<T>(
     for batch in entries.chunks(DESCRIBED_AT_ONCE) {
         details.extend(app.handle.ask(DescribeErasures { entries: batch.to_vec() }).await?);
     }
+
     let node = app.node.clone();
     let compacted = app.node.aside(move || node.services().health.compacted()).await?;
     let listed = erasures.into_iter().zip(details).map(|(erasure, details)| Listed {

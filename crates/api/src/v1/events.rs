@@ -1,4 +1,7 @@
-//! Events: JSCalendar (RFC 8984) over HTTP, with entity tags against lost updates.
+//! Lists, searches, reads and writes events: JSCalendar (RFC 8984) over HTTP, with entity tags against lost updates.
+//!
+//! A policy has two versions: its *working copy* includes changes that await approval, and its *effective version* is the one
+//! that calendars show. The node's token can read every user's private events, so such reads go into the audit log.
 
 mod bodies;
 
@@ -39,10 +42,10 @@ use crate::v1::effects::{self, Explained, Mode, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::{me, report};
 
-/// Events on a page, unless the caller wants another number of at most [`PAGE_MAX`].
+/// The default number of events in a page.
 const PAGE: usize = 100;
 const PAGE_MAX: usize = 1000;
-/// The same for occurrences.
+/// The most occurrences in an agenda.
 const OCCURRENCES_MAX: usize = 10_000;
 
 #[derive(Deserialize, JsonSchema)]
@@ -116,88 +119,112 @@ pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurr
 pub(crate) async fn list(
     app: AppState,
     headers: HeaderMap,
-    Query(asked): Query<ListQuery>,
+    Query(params): Query<ListQuery>,
 ) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
-    me::check_mine(&app, asked.mine)?;
-    if asked.omit_private && !asked.export {
+    me::check_mine(&app, params.mine)?;
+    if params.omit_private && !params.export {
         return Err(Problem::malformed("omit_private requires export=true"));
     }
-    if asked.expand {
-        return expanded(&app, asked, attachments::is_omission_requested(&headers)).await;
+    if params.expand {
+        return expanded(&app, params, attachments::is_omission_requested(&headers)).await;
     }
-    if asked.zone.is_some() {
+    if params.zone.is_some() {
         return Err(Problem::malformed("zone requires expand=true"));
     }
-    let limit = Paging::new(asked.limit, None).limit(PAGE_MAX)?.unwrap_or(PAGE);
-    let events = EventsQuery {
-        after: asked.after,
-        from: asked.from.map(|text| moment("from", &text, false)).transpose()?,
-        to: asked.to.map(|text| moment("to", &text, true)).transpose()?,
+
+    let limit = Paging::new(params.limit, None).limit(PAGE_MAX)?.unwrap_or(PAGE);
+    let query = EventsQuery {
+        after: params.after,
+        from: params.from.map(|text| moment("from", &text, false)).transpose()?,
+        to: params.to.map(|text| moment("to", &text, true)).transpose()?,
         limit,
     };
+
     let is_audited = app.has_node_token();
-    // It is put into words by whoever reads the disk as well: nobody else waits for a long answer.
+    // The reader's thread also serializes the page, so that a long response delays no other request.
     let read = move |reader: Reader<'_>| {
-        let reader = reader.with_only_mine(asked.mine).with_export(asked.export);
-        let Page { items, next } = reader.events(&events, asked.version.unwrap_or_default())?;
-        let (mut events, mut private) = (Vec::new(), Vec::new());
+        let reader = reader.with_only_mine(params.mine).with_export(params.export);
+        let Page { items, next } = reader.events(&query, params.version.unwrap_or_default())?;
+
+        let mut events = Vec::new();
+        let mut private = Vec::new();
         for view in items {
-            let is_private = asked.export && reader.has_private_text(&view)?;
-            if !(is_private && asked.omit_private) {
-                private.extend(is_private.then(|| view.uid.clone()));
-                events.push(view);
+            if params.export && reader.has_private_text(&view)? {
+                if params.omit_private {
+                    continue;
+                }
+                private.push(view.uid.clone());
             }
+            events.push(view);
         }
-        let uids = events.iter().filter(|_| is_audited).map(|view| &view.uid);
-        let access = private_access::describe(&reader, "read", uids)?;
-        let export = asked.export.then(|| format!("exported {} events", events.len()));
-        let action =
-            export.into_iter().chain(access).reduce(|first, second| format!("{first}; {second}"));
-        Ok((
-            action.map(audit::did),
-            ListResponse::Page(Rendered::new(Json(EventPage { events, next, private }))),
-        ))
+
+        let access = private_read(&reader, &events, is_audited)?;
+        let action = match (params.export, access) {
+            (true, Some(access)) => Some(format!("exported {} events; {access}", events.len())),
+            (true, None) => Some(format!("exported {} events", events.len())),
+            (false, access) => access,
+        };
+        let page = Rendered::new(Json(EventPage { events, next, private }));
+        Ok((action.map(audit::did), ListResponse::Page(page)))
     };
     app.handle.read(read).await
 }
 
-/// What takes place in a range: each event once, and its occurrences.
+/// The action for the audit log, if the caller's reads are audited and any of these events is private.
+fn private_read(
+    reader: &Reader<'_>,
+    events: &[EventView<EventText>],
+    is_audited: bool,
+) -> Result<Option<String>, CommandError> {
+    if !is_audited {
+        return Ok(None);
+    }
+    private_access::describe(reader, "read", events.iter().map(|view| &view.uid))
+}
+
+/// Lists the agenda of a range: each event once, and its occurrences.
 async fn expanded(
     app: &AppState,
-    asked: ListQuery,
+    params: ListQuery,
     omits_documents: bool,
 ) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
-    let (Some(from), Some(to), None, false) = (asked.from, asked.to, asked.after, asked.export)
+    let (Some(from), Some(to), None, false) = (params.from, params.to, params.after, params.export)
     else {
         let detail = "expand=true requires from and to, and does not support after or export";
         return Err(Problem::malformed(detail));
     };
-    let limit = Paging::new(asked.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
-    let query = AgendaQuery { limit, ..range(&from, &to, asked.zone)? };
+    let limit = Paging::new(params.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
+    let query = AgendaQuery { limit, ..range(&from, &to, params.zone)? };
+    let version = params.version.unwrap_or_default();
+
     let is_audited = app.has_node_token();
     let is_staff = app.handle.viewer.user_role() == UserRole::Staff;
-    let (version, is_long) = (asked.version.unwrap_or_default(), exceeds_a_week(&query));
+    let pool = if exceeds_a_week(&query) { &app.node.long_reads } else { &app.node.short_reads };
     let read = move |reader: Reader<'_>| {
-        let (mut agenda, queries) = reader.with_only_mine(asked.mine).agenda_with_collisions(
-            &query,
-            version,
-            Timestamp::now(),
-        )?;
+        let selected = reader.with_only_mine(params.mine);
+        let (mut agenda, collision_queries) =
+            selected.agenda_with_collisions(&query, version, Timestamp::now())?;
         let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
         if omits_documents {
             let events = agenda.events.iter_mut().map(|view| &mut view.event);
             let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());
             events.chain(overridden).for_each(attachments::omit_documents);
         }
-        let uids = agenda.events.iter().filter(|_| is_audited).map(|view| &view.uid);
-        let action = private_access::describe(&reader, "read", uids)?;
-        Ok::<_, Problem>((action, Agenda { agenda, editable, collisions: Vec::new() }, queries))
+
+        let action = private_read(&reader, &agenda.events, is_audited)?;
+        Ok::<_, Problem>((
+            action,
+            Agenda { agenda, editable, collisions: Vec::new() },
+            collision_queries,
+        ))
     };
-    let pool = if is_long { &app.node.long_reads } else { &app.node.short_reads };
-    let (action, mut agenda, queries) = app.handle.read_in(pool, read).await?;
-    for found in app.handle.ask_all(queries).await {
+    let (action, mut agenda, collision_queries) = app.handle.read_in(pool, read).await?;
+
+    // The snapshot yields only the queries for collisions. The core answers them.
+    for found in app.handle.ask_all(collision_queries).await {
         agenda.collisions.extend(found?);
     }
+
     let render = move |_: Reader<'_>| Ok::<_, Problem>(Rendered::new(Json(agenda)));
     let body = app.handle.read_in(pool, render).await?;
     Ok((action.map(audit::did), ListResponse::Agenda(body)))
@@ -205,11 +232,12 @@ async fn expanded(
 
 /// Whether a range is longer than the week that most pages show. A day's allowance covers inclusive ends.
 fn exceeds_a_week(query: &AgendaQuery) -> bool {
-    let [from, to] = [&query.from, &query.to].map(|text| text.parse::<DateTime>().ok());
-    from.zip(to).is_some_and(|(from, to)| to.duration_since(from).as_hours() > 8 * 24)
+    let Ok(from) = query.from.parse::<DateTime>() else { return false };
+    let Ok(to) = query.to.parse::<DateTime>() else { return false };
+    to.duration_since(from).as_hours() > 8 * 24
 }
 
-/// What happens in a range, as much as can be asked for at once.
+/// The query for a range's agenda, with the largest limit.
 pub(crate) fn range(from: &str, to: &str, zone: Option<String>) -> Result<AgendaQuery, Problem> {
     Ok(AgendaQuery {
         from: moment("from", from, false)?,
@@ -219,9 +247,9 @@ pub(crate) fn range(from: &str, to: &str, zone: Option<String>) -> Result<Agenda
     })
 }
 
-/// Most events that are found by words.
+/// The most events in a page of search results.
 const FOUND_MAX: usize = 50;
-/// Longest text that is looked for, in bytes.
+/// The longest search text, in bytes.
 const WORDS_MAX: usize = 200;
 
 #[derive(Deserialize, JsonSchema)]
@@ -256,19 +284,20 @@ pub(crate) async fn search(
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words must be at most {WORDS_MAX} bytes")));
     }
+
     let now = Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S").to_string();
     let paging = Paging::new(limit, after);
     let limit = paging.limit(FOUND_MAX)?.unwrap_or(FOUND_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
     let is_audited = app.has_node_token();
+
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.search_index().await;
     let read = move |reader: Reader<'_>| {
         let version = version.unwrap_or_default();
         let query = reader::SearchQuery { words: &words, now: &now, skip, limit, version };
         let page = reader.search(&mut index, query)?;
-        let uids = page.items.iter().filter(|_| is_audited).map(|view| &view.uid);
-        let action = private_access::describe(&reader, "read", uids)?;
+        let action = private_read(&reader, &page.items, is_audited)?;
         Ok::<_, Problem>((action, page))
     };
     let (action, Page { items: events, next }) = app.handle.read(read).await?;
@@ -293,19 +322,14 @@ pub(crate) async fn create(
     Events(value): Events,
 ) -> Result<CreateResponse, Problem> {
     let key = header.key(&value);
-    let event = match value {
-        Value::Array(events) => {
-            let all = events.into_iter().map(|event| Ok(reason.attach(creation(event)?))).collect();
-            return batch::write(&app, mode, key, all, not_created)
-                .await
-                .map(CreateResponse::Batch);
-        }
-        event => event,
-    };
-    let outcome = mode
-        .write(&app, Once { key, request: reason.attach(creation(event)?) })
-        .await
-        .map_err(not_created)?;
+    if let Value::Array(events) = value {
+        let items = events.into_iter().map(|event| Ok(reason.attach(creation(event)?))).collect();
+        let results = batch::write(&app, mode, key, items, not_created).await?;
+        return Ok(CreateResponse::Batch(results));
+    }
+
+    let request = reason.attach(creation(value)?);
+    let outcome = mode.write(&app, Once { key, request }).await.map_err(not_created)?;
     let location = format!("/v1/events/{}", path_segment(&outcome.answer.uid));
     let location = HeaderValue::try_from(location).ok().map(Location);
     Ok(CreateResponse::One(Created((location, mode.result(outcome)?))))
@@ -362,7 +386,8 @@ pub(crate) async fn read(
     let view = match (as_of, version.unwrap_or_default()) {
         (None, version) => event(&app, uid, version).await?,
         (Some(as_of), Version::Working) => {
-            let (scope, as_of) = (ReadScope::One(uid), report::as_of(&as_of)?);
+            let scope = ReadScope::One(uid);
+            let as_of = report::as_of(&as_of)?;
             app.handle.read_planned(scope, move |plan, disk| plan.event_as_of(disk, &as_of)).await?
         }
         (Some(_), Version::Effective) => {
@@ -371,6 +396,7 @@ pub(crate) async fn read(
             ));
         }
     };
+
     let response = match cached.matches(&view.etag) {
         true => ReadResponse::Cached(NotModified(())),
         false => ReadResponse::Current(Event(view.event)),
@@ -406,7 +432,9 @@ pub(crate) async fn history(
     Query(query): Query<HistoryQuery>,
 ) -> Result<Json<EventHistory>, Problem> {
     let paging = Paging::new(query.limit, query.after);
-    let (limit, before) = (paging.limit(PAGE_MAX)?.unwrap_or(PAGE), paging.position()?);
+    let limit = paging.limit(PAGE_MAX)?.unwrap_or(PAGE);
+    let before = paging.position()?;
+
     let scope = ReadScope::One(uid);
     let reading = app
         .handle
@@ -502,6 +530,7 @@ pub(crate) async fn cancel(
     if mode.dry_run {
         return Ok(CancelResponse::DryRun(Accepted(mode.result(outcome)?)));
     }
+
     let pending = outcome.answer.pending.then(|| Pending(HeaderValue::from_static("true")));
     let warning = header_text(&outcome.answer.warnings).map(Warning);
     let effects = header_text(&outcome.effects.lines()).map(EffectList);
@@ -511,19 +540,26 @@ pub(crate) async fn cancel(
 }
 
 async fn event(app: &AppState, uid: String, version: Version) -> Result<EventView, Problem> {
-    let read =
-        move |it: Reader<'_>| it.event_in(&uid, version)?.ok_or(CommandError::UnknownEvent(uid));
+    let read = move |reader: Reader<'_>| {
+        reader.event_in(&uid, version)?.ok_or(CommandError::UnknownEvent(uid))
+    };
     Ok(app.handle.read(read).await?)
 }
 
-/// A day or a local date-time as a local date-time. A day as the end of a span belongs to it, as it
-/// does when people say "to the 30th".
+/// Normalizes a day or a local date-time to a local date-time. A range includes its last day: `to=2024-04-30` ends at
+/// `2024-05-01T00:00:00`.
 fn moment(name: &str, text: &str, is_end: bool) -> Result<String, Problem> {
-    let day = text.parse::<Date>().ok().filter(|_| text.len() == 10);
-    let moment = match day {
-        Some(day) if is_end => day.tomorrow().ok().map(|day| day.to_datetime(Time::midnight())),
-        Some(day) => Some(day.to_datetime(Time::midnight())),
-        None => text.parse::<DateTime>().ok().filter(|_| text.len() == 19),
+    const DAY_BYTES: usize = "2024-04-01".len();
+    const DATE_TIME_BYTES: usize = "2024-04-01T09:00:00".len();
+
+    let moment = match text.len() {
+        DAY_BYTES => match text.parse::<Date>() {
+            Ok(day) if is_end => day.tomorrow().ok().map(|day| day.to_datetime(Time::midnight())),
+            Ok(day) => Some(day.to_datetime(Time::midnight())),
+            Err(_) => None,
+        },
+        DATE_TIME_BYTES => text.parse::<DateTime>().ok(),
+        _ => None,
     };
     match moment {
         Some(moment) => Ok(moment.strftime("%Y-%m-%dT%H:%M:%S").to_string()),
@@ -537,6 +573,7 @@ fn moment(name: &str, text: &str, is_end: bool) -> Result<String, Problem> {
 pub(crate) fn random_uid() -> Result<String, Problem> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Problem::unexpected())?;
+    // These bits hold the version and the variant.
     bytes[6] = bytes[6] & 0x0f | 0x40;
     bytes[8] = bytes[8] & 0x3f | 0x80;
     let hex = hex::encode(bytes);

@@ -1,4 +1,4 @@
-//! The policy workbook.
+//! Exports all policies as an xlsx workbook, which can be edited and imported again.
 
 use std::collections::BTreeMap;
 
@@ -25,15 +25,17 @@ pub(crate) async fn policies(app: AppState) -> Result<(Extension<Did>, Binary), 
     let _turn = app.whole_reports.lock().await;
     let payloads = payloads(&app).await?;
     let workbook = app.handle.aside(move || fasti_import::policy_workbook(&payloads)).await?;
-    workbook
-        .map(|bytes| (audit::did("exported the policies"), Binary(bytes.into())))
-        .map_err(|_| Problem::unexpected())
+    let bytes = workbook.map_err(|_| Problem::unexpected())?;
+    Ok((audit::did("exported the policies"), Binary(bytes.into())))
 }
 
+/// The rows of all policies, sorted by policy ID. A snapshot suffices for some policies, and the core provides the remaining
+/// ones in batches.
 async fn payloads(app: &AppState) -> Result<Vec<Object>, Problem> {
     let offices = app.handle.ask(Offices).await?;
     let read = move |reader: Reader<'_>| -> Result<_, Problem> {
-        let (mut sheet, mut remaining) = (Sheet::default(), Vec::new());
+        let mut sheet = Sheet::default();
+        let mut remaining = Vec::new();
         for id in reader.policy_ids().map_err(CommandError::from)? {
             match reader.workbook_rows(&id, &offices).map_err(CommandError::from)? {
                 Some(rows) => sheet.add(id, rows)?,
@@ -43,6 +45,7 @@ async fn payloads(app: &AppState) -> Result<Vec<Object>, Problem> {
         Ok((sheet, remaining))
     };
     let (mut sheet, remaining) = app.handle.read_in(&app.node.long_reads, read).await?;
+
     for ids in remaining.chunks(PLANNED_POLICIES_MAX) {
         let all = app.handle.workbook_rows(ids.to_vec()).await?;
         for (id, rows) in ids.iter().zip(all) {

@@ -31,9 +31,15 @@ pub(crate) async fn set(
     JsonBody(faults): JsonBody<SetFaultsBody>,
 ) -> Result<NoContent, Problem> {
     let node = &app.handle.services().faults;
-    if node.cut(faults.cut) && (!faults.panic || node.panic_once()) {
+    // Each call returns whether fault injection is enabled.
+    let mut is_enabled = node.cut(faults.cut);
+    if is_enabled && faults.panic {
+        is_enabled = node.panic_once();
+    }
+    if is_enabled {
         return Ok(NoContent);
     }
+
     let detail =
         "fault injection is disabled; set FASTI_FAULTS=1 in the environment of `fasti run`";
     Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail))

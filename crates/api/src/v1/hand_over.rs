@@ -23,8 +23,12 @@ use crate::state::AppState;
 /// The events that share a transaction. Other requests run in between.
 const BATCH: usize = 32;
 
-/// An address, and the author name if the user is at this office.
-type Successor = (String, Option<String>);
+/// The new organizer.
+pub(super) struct Successor {
+    pub(super) address: String,
+    /// Their author name, if they are a user of this office.
+    pub(super) author: Option<String>,
+}
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -62,17 +66,20 @@ pub(crate) async fn hand_over(
         .change(move |people| people.resolve_any(&name)?.ok_or(PeopleError::Unknown))
         .await?;
     let successor = successor(&app, &from, &body.to).await?;
-    let (to, private) = (successor.0.clone(), body.private.unwrap_or_default());
+    let to = successor.address.clone();
+    let private = body.private.unwrap_or_default();
     let warning = mail_warning(&app, &from.account).await?;
+
     let events = run(&app, &from.account, successor, private, body.dry_run).await?;
     let count = events.iter().filter(|event| event.outcome != HandOverOutcome::Kept).count();
+
     let action = if body.dry_run { "previewed handing over" } else { "handed over" };
     let access = describe_access(&app, &events, body.dry_run).await?;
     let done = audit::did(format!(
         "{action} {count} events of {} to {to}; private events: {private:?}{access}",
         from.label()
     ));
-    let warnings = warning.filter(|_| count > 0).into_iter().collect();
+    let warnings = if count > 0 { Vec::from_iter(warning) } else { Vec::new() };
     Ok((done, Json(HandedOver { to, events, warnings })))
 }
 
@@ -82,15 +89,19 @@ async fn describe_access(
     events: &[HandedEvent],
     dry_run: bool,
 ) -> Result<String, Problem> {
+    let mut listed = Vec::new();
+    let mut changed = Vec::new();
+    for event in events {
+        if dry_run || event.outcome == HandOverOutcome::Kept {
+            listed.push(event.uid.clone());
+        } else {
+            changed.push(event.uid.clone());
+        }
+    }
+
     let mut text = String::new();
-    for (verb, is_changed) in [("; listed", false), ("; changed", true)] {
-        let selected = events
-            .iter()
-            .filter(|event| is_changed == (!dry_run && event.outcome != HandOverOutcome::Kept));
-        let uids: Vec<String> = selected.map(|event| event.uid.clone()).collect();
-        let access = app
-            .handle
-            .read(move |reader| Ok::<_, Problem>(private_access::describe(&reader, verb, &uids)?));
+    for (verb, uids) in [("; listed", listed), ("; changed", changed)] {
+        let access = app.handle.read(move |reader| private_access::describe(&reader, verb, &uids));
         text.extend(access.await?);
     }
     Ok(text)
@@ -102,17 +113,22 @@ async fn mail_warning(app: &AppState, from: &Account) -> Result<Option<String>, 
     let sends_mail = subscriptions
         .iter()
         .any(|subscription| TargetKind::from_scheme(&subscription.url) == Some(TargetKind::Mail));
+    if !sends_mail {
+        return Ok(None);
+    }
+
     let mailbox =
         address::of_account(from, "").into_iter().find(|own| !address::is_of_network(own));
-    Ok(mailbox.filter(|_| sends_mail).map(|mailbox| {
+    Ok(mailbox.map(|mailbox| {
         format!("guests who were invited by mail still reply to {mailbox}, unless the mail subscription has the option replies; forward that mailbox")
     }))
 }
 
+/// Hands over each of a user's events that has not ended, and returns the result for each.
 pub(super) async fn run(
     app: &AppState,
     from: &Account,
-    (address, author): Successor,
+    Successor { address, author }: Successor,
     private: PrivateHandOver,
     dry_run: bool,
 ) -> Result<Vec<HandedEvent>, Problem> {
@@ -120,7 +136,9 @@ pub(super) async fn run(
     let uids = app
         .handle
         .read(move |reader| Ok::<_, Problem>(reader.events_of(&account, Timestamp::now())?));
-    let (uids, mut events) = (Vec::from_iter(uids.await?), Vec::new());
+    let uids = Vec::from_iter(uids.await?);
+
+    let mut events = Vec::new();
     let template =
         HandOver { uid: String::new(), from: from.clone(), address, author, private, dry_run };
     for batch in uids.chunks(BATCH) {
@@ -133,13 +151,16 @@ pub(super) async fn run(
     Ok(events)
 }
 
+/// Finds the user whom `text` names: one of this office who can edit meetings, or else one of another office.
 async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor, Problem> {
-    let (office, typed) = (app.address_name().await?, address::in_uri(text));
+    let office = app.address_name().await?;
+    let typed = address::in_uri(text);
     let has_address = |user: &User| {
         user.removed.is_none() && address::of_account(&user.account, &office).contains(&typed)
     };
     let local =
         app.people.current(text).ok().or_else(|| app.people.list().into_iter().find(has_address));
+
     let addresses = match &local {
         Some(user) if user.account.id() == from.account.id() => {
             return Err(invalid("to", "expected another user"));
@@ -156,14 +177,12 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor,
         Some(user) => address::of_account(&user.account, &office),
         None => app.handle.ask(UserAddresses { addresses: vec![typed] }).await?.concat(),
     };
-    let unknown = || {
-        invalid(
+
+    let Some(address) = addresses.into_iter().next() else {
+        return Err(invalid(
             "to",
             format!("no user at this office has the name or address {text:?}; see fasti user list"),
-        )
+        ));
     };
-    Ok((
-        addresses.into_iter().next().ok_or_else(unknown)?,
-        local.map(|user| user.account.author().to_owned()),
-    ))
+    Ok(Successor { address, author: local.map(|user| user.account.author().to_owned()) })
 }

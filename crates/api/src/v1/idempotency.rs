@@ -1,4 +1,5 @@
-//! The `Idempotency-Key` header.
+//! The `Idempotency-Key` header, which makes it safe to retry a write. The core stores a hash of the key, the path and the
+//! body, and does not repeat a request that has succeeded.
 
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
@@ -114,6 +115,7 @@ pub(crate) async fn at_most_once(
     if !request.headers().contains_key(HEADER) {
         return Ok(next.run(request).await);
     }
+
     let (parts, body) = request.into_parts();
     let bytes = body::read(body, body::LARGE_EVENT_BYTES_MAX).await?;
     // The handler reports a malformed body.
@@ -122,6 +124,7 @@ pub(crate) async fn at_most_once(
     if !app.handle.ask(ClaimKey { key }).await? {
         return Err(CommandError::AlreadyProcessed.into());
     }
+
     let response = next.run(Request::from_parts(parts, bytes.into())).await;
     if !response.status().is_success() {
         app.handle.ask(ReleaseKey { key }).await?;

@@ -1,4 +1,10 @@
-//! Importing files: iCalendar, CSV, xlsx and zip.
+//! Imports events and policies from files: iCalendar, CSV, xlsx and zip.
+//!
+//! `fasti-import` reads a file into *items*, one for each event or row. This module sends them to the core in batches, and
+//! adds up the results in a report. A client can also read a file itself, send its [`items`], and then call [`finish`].
+//!
+//! A *source* is a named list that is imported repeatedly. The node remembers its rows and its *mapping*, which says how to
+//! read its columns. A remembered row that a later file lacks is *missing*, and can be canceled.
 
 mod bodies;
 mod legacy;
@@ -14,7 +20,7 @@ use fasti_core::CommandError;
 use fasti_core::command::{Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome};
 use fasti_core::import::{ItemContext, ItemImport, ItemImported};
 use fasti_core::policy::Standing;
-use fasti_import::{Item, Mapping, Message, Report, Subject};
+use fasti_import::{Item, Mapping, Message, Options, Report, Subject, Summary};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -69,6 +75,7 @@ pub(crate) struct ImportResult {
     /// The rows of a dry run that would change a policy. They decide the effects of removing a missing row.
     #[serde(skip)]
     predicted: Vec<ItemImport>,
+    /// Whether the query's reason was recorded: the highest outcome of all items.
     #[serde(skip)]
     reason: Option<ReasonOutcome>,
 }
@@ -84,8 +91,10 @@ impl ImportResult {
         let reason = query.reason()?;
         let requests = requests.into_iter().map(|request| reason.attach(request)).collect();
         let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
-        self.reason =
-            answers.iter().flatten().map(|answer| answer.reason).fold(self.reason, Ord::max);
+
+        for answer in answers.iter().flatten() {
+            self.reason = self.reason.max(answer.reason);
+        }
         Ok(answers)
     }
 
@@ -93,10 +102,9 @@ impl ImportResult {
     fn warn_of_reason(&mut self, is_whole_file: bool) {
         let outcome =
             self.reason.filter(|found| is_whole_file || *found != ReasonOutcome::Unchanged);
-        let warning = outcome.and_then(ReasonOutcome::warning);
-        self.report
-            .warnings
-            .extend(warning.map(|text| Message { is_error: false, ..file_message(text) }));
+        if let Some(text) = outcome.and_then(ReasonOutcome::warning) {
+            self.report.warnings.push(Message { is_error: false, ..file_message(text) });
+        }
     }
 }
 
@@ -150,10 +158,13 @@ pub(crate) async fn items(
     query.owner = source::resolve_owner(&app, &query.context()).await?;
     let warning = source::resolve_calendar(&app, &mut query.calendar).await?;
     let warning = warning.or(source::omitted_calendar(&app, query.context()).await?);
-    let (mut result, mut groups) = (ImportResult::default(), group(items, &query).into_iter());
+
+    let mut result = ImportResult::default();
+    let mut groups = group(items, &query).into_iter();
     while groups.len() > 0 && result.stopped.is_none() {
         write(&app, groups.by_ref().take(BATCH).collect(), &query, &mut result).await?;
     }
+
     result.warn_of_reason(false);
     result.report.finish(Vec::from_iter(warning));
     Ok(respond(result))
@@ -174,39 +185,36 @@ pub(crate) async fn finish(
     }
     query.owner = source::resolve_owner(&app, &query.context()).await?;
     source::resolve_calendar(&app, &mut query.calendar).await?;
+
     let mut result = ImportResult::default();
     let is_stored = |name: &str, value: &Value| match name {
         "name" => value.as_str() == query.source.as_deref(),
         _ => !["sample", "other_sources"].contains(&name),
     };
-    result
-        .report
-        .warnings
-        .extend(body.mapping.as_ref().and_then(|given| ignored(given, is_stored)));
+    if let Some(mapping) = &body.mapping {
+        result.report.warnings.extend(ignored(mapping, is_stored));
+    }
+
     finish_source(&app, body, &query, &mut result).await?;
     result.warn_of_reason(false);
     Ok(respond(result))
 }
 
+/// Saves a source's mapping, and lists or cancels its missing rows.
 async fn finish_source(
     app: &AppState,
     body: ImportFinish,
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
-    let mapping = body.mapping.map(|mapping| {
-        let (name, calendar) = (query.source.clone(), query.calendar.clone().or(mapping.calendar));
-        let mapping =
-            Mapping { name, calendar, sample: Vec::new(), other_sources: Vec::new(), ..mapping };
-        SourceItem::Mapping(serde_json::json!(mapping).to_string())
-    });
-    let missing = body
-        .missing
-        .into_iter()
-        .map(|key| SourceItem::Missing { key, cancel: query.cancel_missing });
-    let items = Vec::from_iter(mapping.into_iter().chain(missing));
+    let mut items = Vec::from_iter(body.mapping.map(|mapping| mapping_item(mapping, query)));
+    for key in body.missing {
+        items.push(SourceItem::Missing { key, cancel: query.cancel_missing });
+    }
+
     let place = file_message(String::new());
     for batch in items.chunks(BATCH) {
+        // A dry run forgets its writes after each batch, so the file's changes are repeated first, and their answers skipped.
         let mut requests = result.predicted.clone();
         requests.extend(batch.iter().map(|item| ItemImport {
             item: Box::new(item.clone()),
@@ -214,29 +222,41 @@ async fn finish_source(
             predictions: Predictions::default(),
             context: Box::new(query.context()),
         }));
-        let mut report = Report::default();
         let answers = result.send(app, query, requests).await?;
+
+        let mut report = Report::default();
         for answer in answers.into_iter().skip(result.predicted.len()) {
             match answer.map_err(Problem::from) {
                 Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
                 Ok(imported) => count(&mut report, &place, imported),
                 Err(problem) if problem.status().is_client_error() => {
-                    report.problems.push(file_message(format!(
-                        "cannot cancel a missing item: {}",
-                        problem.detail()
-                    )));
+                    let reason = format!("cannot cancel a missing item: {}", problem.detail());
+                    report.problems.push(file_message(reason));
                 }
                 Err(problem) => {
                     result.stopped = Some(ImportStop { line: 0, problem: problem.into_document() });
                 }
             }
         }
+
         result.report.add(report);
         if result.stopped.is_some() {
             break;
         }
     }
     Ok(())
+}
+
+/// The item that stores a source's mapping, without the samples that each import adds.
+fn mapping_item(mapping: Mapping, query: &ItemsQuery) -> SourceItem {
+    let stored = Mapping {
+        name: query.source.clone(),
+        calendar: query.calendar.clone().or(mapping.calendar),
+        sample: Vec::new(),
+        other_sources: Vec::new(),
+        ..mapping
+    };
+    SourceItem::Mapping(serde_json::json!(stored).to_string())
 }
 
 /// A warning about the members of a request's mapping that have no effect.
@@ -248,6 +268,7 @@ fn ignored(mapping: &Mapping, is_read: impl Fn(&str, &Value) -> bool) -> Option<
     (!names.is_empty()).then(|| Message { is_error: false, ..file_message(reason) })
 }
 
+/// An error about the whole file, rather than one item.
 fn file_message(reason: String) -> Message {
     Message { source: None, line: 0, item: None, reason, is_error: true }
 }
@@ -276,49 +297,31 @@ async fn import_file(
     let warning = source::resolve_calendar(app, &mut query.calendar).await?;
     query.owner = source::resolve_owner(app, &query.context()).await?;
     let warning = warning.or(source::omitted_calendar(app, query.context()).await?);
-    let (query, has_source) = (&query, query.source.as_ref().is_some_and(|name| !name.is_empty()));
+    let query = &query;
+    let has_source = query.source.as_ref().is_some_and(|name| !name.is_empty());
     if query.cancel_missing && !has_source {
         return Err(Problem::malformed("cancel_missing requires the parameter source"));
     }
-    let first = source::page(app, query.context(), String::new(), None).await?;
-    let mut next = first.next;
-    (options.remembered, options.earlier_rows) = (first.mapping, first.rows);
-    while let Some(from) = next {
-        let page = source::page(app, query.context(), from, None).await?;
-        options.earlier_rows.extend(page.rows);
-        next = page.next;
-    }
+
+    load_source(app, query, &mut options).await?;
     options.default_zone = app.zone.name().to_owned();
     options.encoding = options.encoding.or(file.charset);
-    let (sender, mut receiver) = mpsc::channel(BATCH);
-    let (dry_run, chosen) = (query.dry_run, options.mapping.clone());
+    let requested_mapping = options.mapping.clone();
+
+    let (sender, receiver) = mpsc::channel(BATCH);
+    let dry_run = query.dry_run;
     let reservation = DOORKEEPER.try_with(Clone::clone);
     let reading = app.handle.aside(move || {
-        // Parsing goes on if the client disconnects.
-        let (_reservation, mut unwritten) = (reservation, 0);
-        let send = |group: Vec<Item>| {
-            unwritten += serde_json::to_vec(&group).map_or(0, |json| json.len());
-            let (until_written, written) = oneshot::channel::<()>();
-            let is_open = sender.blocking_send((group, until_written)).is_ok();
-            if unwritten > UNWRITTEN_BYTES_MAX {
-                let _ = written.blocking_recv();
-                unwritten = 0;
-            }
-            is_open
-        };
-        (fasti_import::read_file(&file.bytes, &options, dry_run, send), options.earlier_rows)
+        // Parsing goes on if the client disconnects, so it holds the request's memory reservation.
+        let _reservation = reservation;
+        (read_file(&file.bytes, &options, dry_run, &sender), options.earlier_rows)
     });
-    let writing = async move {
-        let (mut result, mut batch) = (ImportResult::default(), Vec::new());
-        while result.stopped.is_none() && receiver.recv_many(&mut batch, BATCH).await > 0 {
-            let (groups, _until_written): (Vec<_>, Vec<_>) = batch.drain(..).unzip();
-            write(app, groups, query, &mut result).await?;
-        }
-        Ok::<_, Problem>(result)
-    };
-    let (summary, result) = tokio::join!(reading, writing);
-    let (summary, rows) = summary?;
-    let summary = match summary {
+    let (read, result) = tokio::join!(reading, write_received(app, receiver, query));
+    let (summary, earlier_rows) = read?;
+
+    let mut summary = match summary {
+        Ok(summary) => summary,
+        // A preview returns the sheets, so that the user can choose their columns.
         Err(
             fasti_import::Error::Columns { problem, sheets }
             | fasti_import::Error::Unsure { problem, sheets },
@@ -327,40 +330,100 @@ async fn import_file(
                 Report { problems: vec![file_message(problem)], sheets, ..Report::default() };
             return Ok(respond(ImportResult { report, ..ImportResult::default() }));
         }
-        other => other,
+        Err(error) => return Err(unreadable_file(&error)),
     };
-    let mut summary = summary.map_err(|error| {
-        let detail = error.explain(|option| match option {
-            "column" => r#"the parameter mapping={"columns":{"NAME":"FIELD"}}"#.into(),
-            "header_row" => "header_row in that mapping".into(),
-            _ => format!("the parameter {option}"),
-        });
-        match error {
-            fasti_import::Error::TooLarge { .. } => {
-                Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
-            }
-            _ => Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail),
-        }
-    })?;
+
     let mut result = result?;
     result.report.skipped += summary.skipped;
     let is_read = |name: &str, _: &Value| CHOICES.contains(&name) && !summary.sheets.is_empty();
-    result.report.warnings.extend(ignored(&chosen, is_read));
+    result.report.warnings.extend(ignored(&requested_mapping, is_read));
+
     if has_source && result.stopped.is_none() {
-        let missing = summary.missing(&rows, &result.report);
-        finish_source(
-            app,
-            ImportFinish { mapping: Some(summary.mapping), missing },
-            query,
-            &mut result,
-        )
-        .await?;
+        let missing = summary.missing(&earlier_rows, &result.report);
+        let finish = ImportFinish { mapping: Some(summary.mapping), missing };
+        finish_source(app, finish, query, &mut result).await?;
     }
-    (result.report.sheets, result.report.continues) = (summary.sheets, summary.continues);
+
+    result.report.sheets = summary.sheets;
+    result.report.continues = summary.continues;
     result.report.warnings.extend(warning);
     result.warn_of_reason(true);
     result.report.finish(summary.messages);
     Ok(respond(result))
+}
+
+/// Adds the source's remembered mapping and rows to the options.
+async fn load_source(
+    app: &AppState,
+    query: &ItemsQuery,
+    options: &mut Options,
+) -> Result<(), Problem> {
+    let first = source::page(app, query.context(), String::new(), None).await?;
+    options.remembered = first.mapping;
+    options.earlier_rows = first.rows;
+
+    let mut next = first.next;
+    while let Some(from) = next {
+        let page = source::page(app, query.context(), from, None).await?;
+        options.earlier_rows.extend(page.rows);
+        next = page.next;
+    }
+    Ok(())
+}
+
+/// A group of items on its way from the file's reader to the writer, which drops the sender once the items are written.
+type QueuedGroup = (Vec<Item>, oneshot::Sender<()>);
+
+/// Parses a file and queues its items. It blocks while the writer is behind.
+fn read_file(
+    bytes: &[u8],
+    options: &Options,
+    dry_run: bool,
+    queue: &mpsc::Sender<QueuedGroup>,
+) -> Result<Summary, fasti_import::Error> {
+    let mut unwritten_bytes = 0;
+    let send = |group: Vec<Item>| {
+        unwritten_bytes += serde_json::to_vec(&group).map_or(0, |json| json.len());
+        let (until_written, written) = oneshot::channel();
+        let is_open = queue.blocking_send((group, until_written)).is_ok();
+
+        if unwritten_bytes > UNWRITTEN_BYTES_MAX {
+            let _ = written.blocking_recv();
+            unwritten_bytes = 0;
+        }
+        is_open
+    };
+    fasti_import::read_file(bytes, options, dry_run, send)
+}
+
+/// Writes queued items until the file ends or the import stops. Returning closes the queue, which stops the reader.
+async fn write_received(
+    app: &AppState,
+    mut queue: mpsc::Receiver<QueuedGroup>,
+    query: &ItemsQuery,
+) -> Result<ImportResult, Problem> {
+    let mut result = ImportResult::default();
+    let mut batch = Vec::new();
+    while result.stopped.is_none() && queue.recv_many(&mut batch, BATCH).await > 0 {
+        let (groups, _until_written): (Vec<_>, Vec<_>) = batch.drain(..).unzip();
+        write(app, groups, query, &mut result).await?;
+    }
+    Ok(result)
+}
+
+/// Explains a file's error in terms of this API's parameters.
+fn unreadable_file(error: &fasti_import::Error) -> Problem {
+    let detail = error.explain(|option| match option {
+        "column" => r#"the parameter mapping={"columns":{"NAME":"FIELD"}}"#.into(),
+        "header_row" => "header_row in that mapping".into(),
+        _ => format!("the parameter {option}"),
+    });
+    match error {
+        fasti_import::Error::TooLarge { .. } => {
+            Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
+        }
+        _ => Problem::unprocessable(detail),
+    }
 }
 
 fn respond(result: ImportResult) -> ImportResponse {
@@ -370,14 +433,15 @@ fn respond(result: ImportResult) -> ImportResponse {
     }
 }
 
-/// Fails only if the node fails before anything was imported.
+/// Writes groups of items in batches. Fails only if the node fails before anything was imported.
 async fn write(
     app: &AppState,
     groups: Vec<Vec<Item>>,
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
-    let (mut groups, mut items) = (groups.into_iter(), Vec::new());
+    let mut groups = groups.into_iter();
+    let mut items = Vec::new();
     while result.stopped.is_none()
         && let Some(group) = groups.next()
     {
@@ -396,49 +460,58 @@ async fn write_batch(
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
+    // Several items can be about one policy. Only the last one counts toward the standings.
     let is_last = Vec::from_iter(items.iter().map(|item| !item.is_followed));
     let items = legacy::find_former_uids(app, items).await?.into_iter();
     let (places, requests): (Vec<Message>, Vec<ItemImport>) =
         items.map(|item| request(item, query)).unzip();
-    let is_kept = query.dry_run && query.cancel_missing && query.subject == Subject::Policies;
-    let copies = if is_kept { requests.clone() } else { Vec::new() };
+
+    let needs_predictions =
+        query.dry_run && query.cancel_missing && query.subject == Subject::Policies;
+    let copies = if needs_predictions { requests.clone() } else { Vec::new() };
     let answers = result.send(app, query, requests).await?;
-    let changes = copies.into_iter().zip(&answers).filter(|(_, answer)| {
-        answer.as_ref().is_ok_and(|outcome| outcome.answer.outcome != SourceOutcome::Unchanged)
-    });
-    result.predicted.extend(changes.map(|(request, _)| request));
+    for (request, answer) in copies.into_iter().zip(&answers) {
+        if answer.as_ref().is_ok_and(|outcome| outcome.answer.outcome != SourceOutcome::Unchanged) {
+            result.predicted.push(request);
+        }
+    }
+    // They must fit in one dry run with a batch of missing rows.
     result.predicted.truncate(DRY_RUN_MAX - BATCH);
-    let (mut report, mut failure) = (Report::default(), None);
+
+    let mut report = Report::default();
+    let mut first_failure = None;
     for ((place, answer), is_last) in places.into_iter().zip(answers).zip(is_last) {
         report.found += 1;
         match answer.map_err(Problem::from) {
             Ok(imported) => {
-                let standing = serde_json::json!(imported.answer.standings[1]);
-                if let Some(standing) = standing.as_str().filter(|_| is_last) {
+                let [_, standing_after] = imported.answer.standings;
+                if is_last && let Some(standing) = serde_json::json!(standing_after).as_str() {
                     *report.standings.entry(standing.into()).or_default() += 1;
                 }
                 report.pending += usize::from(imported.answer.is_pending);
                 count(&mut report, &place, imported);
             }
-            Err(problem)
-                if matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422) =>
-            {
+            Err(problem) if concerns_one_item(&problem) => {
                 report.problems.push(Message { reason: problem.detail().to_owned(), ..place });
             }
-            Err(problem) => drop(failure.get_or_insert((place.line, problem))),
+            Err(problem) => {
+                first_failure.get_or_insert((place.line, problem));
+            }
         }
     }
     result.report.add(report);
-    match failure {
-        Some((_, problem)) if result.report.created + result.report.updated == 0 => {
-            return Err(problem);
-        }
-        Some((line, problem)) => {
-            result.stopped = Some(ImportStop { line, problem: problem.into_document() });
-        }
-        None => {}
+
+    let Some((line, problem)) = first_failure else { return Ok(()) };
+    if result.report.created + result.report.updated == 0 {
+        return Err(problem);
     }
+    result.stopped = Some(ImportStop { line, problem: problem.into_document() });
     Ok(())
+}
+
+/// Whether the import goes on after this error, because the item is at fault rather than the node.
+fn concerns_one_item(problem: &Problem) -> bool {
+    matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422)
 }
 
 /// The core's request, and a message without a reason that locates the item.
@@ -463,6 +536,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         namesakes,
         is_followed: _,
     } = item;
+
     let sheet = source.clone().unwrap_or_default();
     let context = Box::new(ItemContext {
         former_id,
@@ -479,6 +553,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         namesakes,
         ..query.context()
     });
+
     let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });
     let name = name.and_then(Value::as_str).map(|name| name.chars().take(80).collect());
     let item = match query.subject {
@@ -495,11 +570,13 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
             }
         }
     };
+
     let place = Message { source, line, item: name, reason: String::new(), is_error: false };
     let predictions = Predictions::default();
     (place, ItemImport { item: Box::new(item), dry_run: false, predictions, context })
 }
 
+/// Adds one item's outcome to a report. `place` locates the item in the file.
 fn count(report: &mut Report, place: &Message, outcome: Outcome<ItemImported>) {
     let Outcome { answer: imported, effects, warnings, .. } = outcome;
     report.effects.append(effects);
@@ -508,14 +585,17 @@ fn count(report: &mut Report, place: &Message, outcome: Outcome<ItemImported>) {
         _ => place.item.clone(),
     };
     let message = |reason: String| Message { reason, item: item.clone(), ..place.clone() };
-    if let [Some(before), after] = imported.standings.map(|it| it.map(|it| it == Standing::InForce))
-    {
-        report.into_force += usize::from(!before && after == Some(true));
-        report.out_of_force += usize::from(before && after != Some(true));
+
+    if let [Some(before), after] = imported.standings {
+        let was_in_force = before == Standing::InForce;
+        let is_in_force = after == Some(Standing::InForce);
+        report.into_force += usize::from(!was_in_force && is_in_force);
+        report.out_of_force += usize::from(was_in_force && !is_in_force);
     }
     report.former_keys.extend(imported.former_key);
     report.kept += usize::from(imported.kept_edits);
     report.warnings.extend(imported.warnings.into_iter().chain(warnings).map(message));
+
     match imported.outcome {
         SourceOutcome::Created => report.created += 1,
         SourceOutcome::Unchanged => report.updated += 1,

@@ -184,7 +184,11 @@ pub(crate) async fn begin(
         Ok(Credentials::Password { name, .. }) => auth::claimed_user(&app, name).map(Extension),
         _ => None,
     };
-    (NO_STORE, claimed, async { log_in(&app, source, &headers, credentials?).await }.await)
+    let result = match credentials {
+        Ok(credentials) => log_in(&app, source, &headers, credentials).await,
+        Err(problem) => Err(problem),
+    };
+    (NO_STORE, claimed, result)
 }
 
 async fn log_in(
@@ -213,13 +217,14 @@ async fn log_in(
             (auth::operator(), By::Token, Whose::Operator)
         }
     };
+
     let cookie = begin_session(app, headers, whose, caller.role)?;
     let session = Json(session(app, &caller, by).await?);
     let done = audit::did("logged in to the web UI");
     Ok((SetCookie(cookie), done, Extension(caller), Created(session)))
 }
 
-/// Begins a session, and gives its cookie.
+/// Starts a session, and returns its `Set-Cookie` value.
 pub(crate) fn begin_session(
     app: &AppState,
     headers: &HeaderMap,
@@ -231,6 +236,7 @@ pub(crate) fn begin_session(
     }
     let begun = app.sessions.begin(whose, role, Instant::now());
     let (secret, lasts) = begun.map_err(|_| Problem::unexpected())?;
+
     let (name, secure) = cookie_name(app, browser::is_https(app, headers));
     let cookie = Zeroizing::new(format!(
         "{name}={}; Path=/; Max-Age={}; HttpOnly; SameSite=Strict{secure}",
@@ -249,15 +255,18 @@ pub(crate) async fn end(
     app: AppState,
     Identified(known): Identified,
 ) -> (Directive, Option<SetCookie>, Option<SetCookie>, NoContent) {
-    if let Some(id) = known.ok().and_then(|it| it.session) {
+    if let Some(id) = known.ok().and_then(|known| known.session) {
         app.sessions.end(id);
     }
-    let [http, https] = [false, true].map(|is_https| {
-        let (name, secure) = cookie_name(&app, is_https);
-        let cookie = format!("{name}=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict{secure}");
-        HeaderValue::try_from(cookie).ok().map(SetCookie)
-    });
-    (NO_STORE, http, https, NoContent)
+
+    // The cookie has one name with TLS and another without. Both are cleared.
+    (NO_STORE, cleared_cookie(&app, false), cleared_cookie(&app, true), NoContent)
+}
+
+fn cleared_cookie(app: &AppState, is_https: bool) -> Option<SetCookie> {
+    let (name, secure) = cookie_name(app, is_https);
+    let cookie = format!("{name}=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict{secure}");
+    HeaderValue::try_from(cookie).ok().map(SetCookie)
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -289,9 +298,11 @@ async fn session(app: &AppState, caller: &Caller, by: By) -> Result<Session, Pro
         .handle
         .read(|reader| Ok::<_, Problem>((reader.may_write()?, reader.display_name()?)))
         .await?;
+    // The node's token has an empty name, which becomes null.
+    let name = Some(app.people.name_of(&caller.name)).filter(|name| !name.is_empty());
     Ok(Session {
         role: Some(caller.role),
-        name: Some(Some(app.people.name_of(&caller.name)).filter(|name| !name.is_empty())),
+        name: Some(name),
         office: Some(app.handle.services().network.office()),
         office_name,
         writes: Some(writes),

@@ -26,7 +26,7 @@ use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Created, NoContent};
 use crate::state::AppState;
 
-/// A day: a ticket is a key, and keys that lie around get lost.
+/// A ticket's default lifetime. It is only a day, because a ticket is a secret that can get lost.
 const TTL_S: u64 = 24 * 60 * 60;
 
 /// A year.
@@ -98,13 +98,16 @@ pub(crate) async fn edit(
     let office = id.0.parse().map_err(|_| unknown())?;
     let is_renamed = name.is_some();
     app.handle.ask(EditMember { office, name, role, approver }).await?;
+
     let mut members = app.handle.ask(DescribeMembers).await?;
     let position = members.iter().position(|member| member.office == office).ok_or_else(unknown)?;
     let member = members.remove(position);
+    // During a key rotation, an office has two entries in the list. It is not its own namesake.
     if let Some(own) = app.handle.ask(Offices).await?.iter().find(|own| own.has_key(&office)) {
         members.retain(|other| !own.has_key(&other.office));
     }
-    let warnings = duplicate_warning(&members, &member.name).filter(|_| is_renamed);
+    let warnings = if is_renamed { duplicate_warning(&members, &member.name) } else { None };
+
     let roles: Vec<String> = member.roles.iter().map(ToString::to_string).collect();
     let done = audit::did(format!(
         "set office {office:?} to name {:?} and roles {}",
@@ -129,7 +132,8 @@ pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an o
 pub(crate) async fn remove(app: AppState, id: Id) -> Result<(Extension<Did>, NoContent), Problem> {
     let office = id.0.parse().map_err(|_| CommandError::UnknownMember(id.0))?;
     let members = app.handle.ask(DescribeMembers).await?;
-    let name = members.into_iter().find(|it| it.office == office).map(|it| it.name);
+    let name = members.into_iter().find(|member| member.office == office).map(|member| member.name);
+
     app.handle.ask(Remove { office }).await?;
     let done = audit::did(format!(
         "removed office {:?} ({office:?}) from the network",
@@ -154,14 +158,15 @@ pub(crate) const SUCCEED: Doc = Doc::new("succeed", "Rotate this office's key")
 /// The new key's secret stays with the caller, who made the proof with it.
 pub(crate) async fn succeed(
     app: AppState,
-    JsonBody(asked): JsonBody<SucceedBody>,
+    JsonBody(body): JsonBody<SucceedBody>,
 ) -> Result<(Extension<Did>, NoContent), Problem> {
     let mut proof = [0; 64];
-    hex::decode_to_slice(&asked.proof, &mut proof)
+    hex::decode_to_slice(&body.proof, &mut proof)
         .map_err(|_| invalid("proof", "expected 128 hex digits"))?;
-    let succeed = Succeed { office: asked.office, proof: Signature::from_bytes(&proof) };
+
+    let succeed = Succeed { office: body.office, proof: Signature::from_bytes(&proof) };
     app.handle.ask(succeed).await?;
-    let done = audit::did(format!("rotated this office's key to {:?}", asked.office));
+    let done = audit::did(format!("rotated this office's key to {:?}", body.office));
     Ok((done, NoContent))
 }
 
@@ -238,11 +243,12 @@ pub(crate) async fn status(
         Some(policy) => Some(reach::read(&app, policy, &core).await?),
     };
     if app.handle.viewer.user_role() < UserRole::Operator {
-        // A reason can name the subject of an investigation.
+        // The reason of a legal hold can name the subject of an investigation.
         for rule in &mut core.kept {
             rule.holds.fill("(operators can see the reason)".into());
         }
     }
+
     Ok(Json(NodeStatus {
         documents: documents::read(&app, &core.members).await.ok(),
         core,
@@ -289,45 +295,39 @@ fn ttl_s() -> u64 {
 pub(crate) const INVITE: Doc = Doc::new("invite", "Invite an office")
     .details("Requires an admin's node. The ticket is a single-use secret.");
 
-/// The ticket's secret is drawn here, and stays in the answer: the core and the log only ever see its
-/// public half.
+/// The ticket's secret is generated here, and appears only in the response. The core and the log see only its public half.
 pub(crate) async fn invite(
     app: AppState,
-    JsonBody(asked): JsonBody<InviteBody>,
+    JsonBody(InviteBody { name, mut roles, ttl_s }): JsonBody<InviteBody>,
 ) -> Result<(Extension<Did>, Created<Json<Invitation>>), Problem> {
-    if !(1..=TTL_S_MAX).contains(&asked.ttl_s) {
+    if !(1..=TTL_S_MAX).contains(&ttl_s) {
         let problem = format!("expected 1 to {TTL_S_MAX} seconds (a year)");
         return Err(invalid("ttl_s", problem));
     }
-    let mut roles = asked.roles;
     roles.sort();
     roles.dedup();
     if roles.is_empty() {
         roles.push(Role::Office);
     }
+
     let mut secret = [0; 32];
     getrandom::fill(&mut secret).map_err(|_| Problem::unexpected())?;
-    let expires = jiff::Timestamp::now().as_millisecond() + (asked.ttl_s * 1000) as i64;
+    let expires = jiff::Timestamp::now().as_millisecond() + (ttl_s * 1000) as i64;
     let node = &app.handle.services().network;
-    let ticket = |network| {
-        Ticket::new(network, secret, asked.name.clone(), expires, node.ticket_addresses())
-    };
-    // A ticket's id depends on its secret alone, so it is known before the network is.
+    let ticket =
+        |network| Ticket::new(network, secret, name.clone(), expires, node.ticket_addresses());
+    // A ticket's ID depends only on its secret, so it is known before the core returns the network's ID.
     let id = ticket(NetworkId([0; 32])).id();
-    let done = audit::did(format!(
-        "invited office {:?} with the roles {}",
-        asked.name,
-        serde_json::json!(roles)
-    ));
-    let invite = Invite { ticket: id, name: asked.name.clone(), roles, expires };
-    let warning = duplicate_warning(&app.handle.ask(DescribeMembers).await?, &asked.name);
-    let network = app.handle.ask(invite).await?;
-    Ok((
-        done,
-        Created(Json(Invitation {
-            ticket: ticket(network).to_text(),
-            expires,
-            warnings: warning.into_iter().collect(),
-        })),
-    ))
+
+    let done =
+        audit::did(format!("invited office {name:?} with the roles {}", serde_json::json!(roles)));
+    let warning = duplicate_warning(&app.handle.ask(DescribeMembers).await?, &name);
+    let network = app.handle.ask(Invite { ticket: id, name: name.clone(), roles, expires }).await?;
+
+    let invitation = Invitation {
+        ticket: ticket(network).to_text(),
+        expires,
+        warnings: Vec::from_iter(warning),
+    };
+    Ok((done, Created(Json(invitation))))
 }

@@ -106,6 +106,7 @@ pub(crate) async fn preview_removal(
     resources.retain(|resource| office.has_key(&resource.owner.office));
     let mut subscriptions = app.handle.ask(Subscriptions).await?;
     subscriptions.retain(|system| system.filter.offices.iter().any(|key| office.has_key(key)));
+
     let mut preview = RemovalPreview {
         name: office.name.clone(),
         connected: members.iter().any(|member| member.connected && office.has_key(&member.office)),
@@ -117,18 +118,22 @@ pub(crate) async fn preview_removal(
     Ok(Json(preview))
 }
 
+/// Counts the office's sign-offs and lists the policies that bind it, from the batches of a compliance report.
 async fn add_policies(
     app: &AppState,
     office: &OfficeView,
     preview: &mut RemovalPreview,
 ) -> Result<(), CommandError> {
-    let (mut next, mut heads) = (Some(String::new()), None::<Vec<_>>);
+    let mut next = Some(String::new());
+    // Each batch passes the log's heads to the next, so that all describe the same state.
+    let mut heads: Option<Vec<_>> = None;
     while let Some(after) = next {
         let range = PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() };
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
             plan.dated_report(disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
         });
         let batch = reading.await?;
+
         for (reported, compliance) in batch.report.policies.into_iter().zip(batch.compliance) {
             let Some(compliance) = compliance else { continue };
             let Some(row) = compliance.offices.iter().find(|row| office.has_key(&row.office))
@@ -137,8 +142,12 @@ async fn add_policies(
             };
             preview.sign_offs +=
                 row.sign_offs.iter().filter(|record| record.retracted.is_none()).count();
-            if !matches!(row.standing, Standing::Upcoming | Standing::InForce | Standing::Suspended)
-            {
+
+            let is_affected = matches!(
+                row.standing,
+                Standing::Upcoming | Standing::InForce | Standing::Suspended
+            );
+            if !is_affected {
                 continue;
             }
             if preview.policies.len() < PREVIEWED_POLICIES_MAX {
@@ -150,7 +159,9 @@ async fn add_policies(
                 preview.more_policies += 1;
             }
         }
-        (next, heads) = (batch.report.next, Some(batch.report.heads));
+
+        next = batch.report.next;
+        heads = Some(batch.report.heads);
     }
     Ok(())
 }

@@ -41,7 +41,7 @@ pub(crate) const READ: Doc =
         .errors(&[404]);
 
 pub(crate) async fn read(app: AppState, id: Id) -> Result<Json<MemberAddresses>, Problem> {
-    let (office, ..) = target(&app, id).await?;
+    let Target { office, .. } = target(&app, id).await?;
     Ok(Json(app.handle.services().peers.get(&office).into()))
 }
 
@@ -54,8 +54,8 @@ pub(crate) async fn set(
     id: Id,
     JsonBody(MemberAddressesBody { addresses }): JsonBody<MemberAddressesBody>,
 ) -> Result<(Extension<Did>, Json<MemberAddresses>), Problem> {
-    let (office, name, this) = target(&app, id).await?;
-    if this {
+    let Target { office, name, is_own } = target(&app, id).await?;
+    if is_own {
         return Err(invalid(format!(
             "{name} is this node's own office; use the announce option here, and set its address at the other offices"
         )));
@@ -66,6 +66,7 @@ pub(crate) async fn set(
             addresses.len()
         )));
     }
+
     let peers = app.handle.services().peers.clone();
     let stored = tokio::task::spawn_blocking(move || peers.set(office, &addresses)).await;
     let stored = stored.map_err(|_| Problem::unexpected())?.map_err(|error| match error {
@@ -82,17 +83,26 @@ impl From<StaticAddresses> for MemberAddresses {
     }
 }
 
-/// The office's key and name, and whether it is this node's.
-async fn target(app: &AppState, id: Id) -> Result<(OfficeId, String, bool), Problem> {
+/// The office in a request's path.
+struct Target {
+    office: OfficeId,
+    name: String,
+    /// Whether it is this node's office.
+    is_own: bool,
+}
+
+async fn target(app: &AppState, id: Id) -> Result<Target, Problem> {
     if id.0 == "-" {
-        return Ok((ANY_OFFICE, id.0, false));
+        return Ok(Target { office: ANY_OFFICE, name: id.0, is_own: false });
     }
+
     let office = super::offices::find(app, id).await?;
     let members = app.handle.ask(DescribeMembers).await?.into_iter();
+    // An office can have several current keys. This node's own takes precedence.
     let member =
         members.filter(|member| office.has_key(&member.office)).max_by_key(|member| member.this);
     let member = member.ok_or_else(|| CommandError::UnknownMember(office.key.to_string()))?;
-    Ok((member.office, member.name, member.this))
+    Ok(Target { office: member.office, name: member.name, is_own: member.this })
 }
 
 fn invalid(problem: String) -> Problem {

@@ -57,16 +57,32 @@ pub(crate) async fn list(
     app: AppState,
     Query(PeopleQuery { words, limit, after }): Query<PeopleQuery>,
 ) -> Result<Json<ColleagueList>, Problem> {
+    let words = words.to_lowercase();
+    let mut people = all_colleagues(&app).await?;
+    people.retain(|person| person.matches(&words));
+    people.sort_by(|a, b| a.address.cmp(&b.address));
+    people.dedup_by(|a, b| a.address == b.address);
+
+    let paging = Paging::new(limit.or(Some(LIMIT_DEFAULT)), after);
+    let (people, next) = paging.page(people, |person| person.address.clone())?;
+    Ok(Json(ColleagueList { people, more: next.is_some(), next }))
+}
+
+/// This office's enabled users, and then the users of other offices.
+async fn all_colleagues(app: &AppState) -> Result<Vec<Colleague>, Problem> {
     let members = app.handle.ask(DescribeMembers).await?;
     let here = app.handle.read(|reader| Ok::<_, Problem>(reader.office_name()?)).await?;
-    // Addresses keep an office's first name.
+
+    // An address's domain keeps the office's first name, even after a rename.
     let first_names = app.handle.ask(AddressNames).await?;
-    let office_by_domain: BTreeMap<String, &String> = (members.iter())
-        .filter_map(|member| {
-            let address = address::of_person("user", first_names.get(&member.office)?);
-            Some((domain(&address).to_owned(), &member.name))
-        })
-        .collect();
+    let mut office_by_domain: BTreeMap<String, &String> = BTreeMap::new();
+    for member in &members {
+        if let Some(first_name) = first_names.get(&member.office) {
+            let address = address::of_person("user", first_name);
+            office_by_domain.insert(domain(&address).to_owned(), &member.name);
+        }
+    }
+
     let own_name = members.iter().find(|member| member.this).map_or(&here, |member| &member.name);
     let enabled =
         app.people.list().into_iter().filter(|user| !user.is_disabled() && user.removed.is_none());
@@ -75,19 +91,13 @@ pub(crate) async fn list(
         name: Some(user.name),
         office: Some(own_name.clone()),
     });
+
     let remote = app.handle.ask(RemoteUsers).await?.into_iter().map(|address| Colleague {
         office: office_by_domain.get(domain(&address)).map(|name| (*name).clone()),
         name: None,
         address,
     });
-    let words = words.to_lowercase();
-    let mut people: Vec<Colleague> =
-        local.chain(remote).filter(|person| person.matches(&words)).collect();
-    people.sort_by(|a, b| a.address.cmp(&b.address));
-    people.dedup_by(|a, b| a.address == b.address);
-    let paging = Paging::new(limit.or(Some(LIMIT_DEFAULT)), after);
-    let (people, next) = paging.page(people, |person| person.address.clone())?;
-    Ok(Json(ColleagueList { people, more: next.is_some(), next }))
+    Ok(local.chain(remote).collect())
 }
 
 impl Colleague {

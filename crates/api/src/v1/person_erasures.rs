@@ -1,18 +1,24 @@
 //! Erases a person at every office.
+//!
+//! This node finds the events that name the person, and erases them from those in batches. It cannot search other offices'
+//! private events, so it then sends a *request* that each office carries out itself. The *plan* lists the events that were
+//! changed, and those that were kept, as under a legal hold.
 
 use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::CommandError;
 use fasti_core::command::{
-    ClaimKey, DescribeNode, ErasePerson, EraseUser, ErasureView, KeepReason, Once,
-    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WithEffects,
+    Account, ClaimKey, DescribeNode, ErasePerson, EraseUser, ErasureView, IdempotencyKey,
+    KeepReason, Once, PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure,
+    UserErasurePlan, WithEffects,
 };
+use fasti_core::level::Level;
 use fasti_core::policy::Effects;
 use fasti_core::query::{ListErasures, PageRange};
 use fasti_core::reader::PersonMatches;
 use fasti_core::retention::cleanup::PERSON_ERASURE;
+use fasti_core::{CommandError, EntryHash};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -114,94 +120,43 @@ async fn erase(
     request: ErasePersonBody,
 ) -> Result<(Extension<Did>, EraseResponse), Problem> {
     let ErasePersonBody { person, void_approvals, dry_run } = request;
-    // An erasure takes several transactions. `key` is recorded before the first, which rejects its
-    // reuse in time, and `done` with the last, so that a retry finishes an interrupted erasure.
-    let key = header.salted_key(&json!([person, void_approvals])).filter(|_| !dry_run);
-    let done = key.map(|key| key.item(0));
-    let replayed = match done {
-        Some(done) => {
-            app.handle
-                .read(move |reader| Ok::<_, Problem>(done.is_recorded(reader.disk())?))
-                .await?
-        }
-        None => false,
-    };
+
+    // An erasure takes several transactions. `start_key` is recorded before the first, which rejects its
+    // reuse in time, and `done_key` with the last, so that a retry finishes an interrupted erasure.
+    let start_key =
+        if dry_run { None } else { header.salted_key(&json!([person, void_approvals])) };
+    let done_key = start_key.map(|key| key.item(0));
+    let replayed = is_recorded(&app, done_key).await?;
+
     let (found, PersonMatches { names, uids, other_records }) =
         search(&app, &person, replayed).await?;
-    let Match { subject, user, mut account_addresses, mut warnings, .. } = found;
-    let account = subject.account;
+    let Match { subject, user, account_addresses, mut warnings, .. } = found;
     warnings.extend(unsearched_names(&app, &names).await?);
     warnings.extend(subscription_warnings(&app).await?);
-    let batch = |uids: &[String]| EraseUser {
-        account: account.clone(),
+
+    // The empty batch checks the names and the office's role, even if nothing matches.
+    let empty_batch = EraseUser {
+        account: subject.account.clone(),
         erasure: ErasePerson {
             names: names.clone(),
-            uids: uids.iter().cloned().collect(),
-            void_approvals: void_approvals.clone(),
+            uids: BTreeSet::new(),
+            void_approvals,
             dry_run: dry_run || replayed,
         },
     };
-    // The empty batch checks the names and the office's role, even if nothing matches.
-    let mut plan = app.handle.ask(batch(&[])).await?;
-    if let Some(key) = key {
+    let plan = app.handle.ask(empty_batch.clone()).await?;
+    if let Some(key) = start_key {
         app.handle.ask(ClaimKey { key }).await?;
     }
-    let earlier = app.handle.page(ListErasures::new(PageRange::default())).await?.items;
-    let earlier: BTreeSet<_> = earlier.iter().map(|erasure| erasure.by.entry).collect();
-    let uids: Vec<String> = uids.into_iter().collect();
-    let mut effects = Effects::default();
-    for uids in uids.chunks(PERSON_EVENTS_AT_ONCE) {
-        let mut request = batch(uids);
-        let mut outcome = app.handle.ask(WithEffects(request.clone())).await?;
-        plan.merge(std::mem::take(&mut outcome.answer));
-        if dry_run {
-            // A plan writes nothing, so it has no effects. It stays available while the erasure itself would be refused.
-            request.erasure.dry_run = false;
-            outcome = Mode { dry_run }.write(&app, request).await.unwrap_or(outcome);
-        }
-        effects.append(outcome.effects);
-        warnings.extend(outcome.warnings);
-    }
-    warnings.append(&mut plan.warnings);
-    let (offices, active) =
-        (other_offices(&app).await?, app.handle.ask(DescribeNode).await?.level.active);
-    let whom = subject::for_audit(user.as_ref());
-    let mut action = describe(&plan, &whom);
-    let listed = match &plan.private_examples()[..] {
-        [] => String::new(),
-        uids => format!("; listed private events {uids:?}"),
-    };
-    if let Some(address) =
-        account_addresses.first().filter(|_| !plan.plan.kept.is_empty() && !person.contains('@'))
-    {
-        warnings.push(format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address"));
-    }
-    if plan.plan.kept.contains_key(&KeepReason::Private) {
-        warnings.push("another office may destroy its private events in this plan, unless it finds them in a held calendar; repeat the erasure after the hold to erase their shared history".into());
-    }
-    let is_id = account.as_ref().is_some_and(|account| account.id().to_string() == person.trim());
-    if !is_id && !person.contains('@') {
-        // This office cannot know everyone who has the name, so it selects no account elsewhere.
-        account_addresses.clear();
-        if user.is_none() {
-            warnings.push("this name matches no user here, so no user's own appointments are covered; to finish a user's earlier erasure, give their address or ID (fasti user removed)".into());
-        }
-        if !offices.is_empty() {
-            warnings.push("a name erases no account or private appointment at another office; that requires an address".into());
-        }
-    }
-    if !offices.is_empty() && !account_addresses.is_empty() && active >= PERSON_ERASURE.level {
-        warnings.push(format!(
-            "if a user at another office has the address {}, that office destroys their private appointments, which this plan cannot list",
-            account_addresses.join(" or ")
-        ));
-    }
+    let earlier_erasures: BTreeSet<EntryHash> =
+        list_erasures(&app).await?.iter().map(|erasure| erasure.by.entry).collect();
+
     let mut outcome = PersonOutcome {
         names: names.iter().cloned().collect(),
         plan,
-        effects,
+        effects: Effects::default(),
         other_records,
-        other_offices: offices,
+        other_offices: Vec::new(),
         matched: user.as_ref().map(|user| user.label()),
         warnings,
         not_requested: None,
@@ -209,40 +164,167 @@ async fn erase(
         erasure: None,
         replayed,
     };
+    erase_from_events(&app, &empty_batch, uids, dry_run, &mut outcome).await?;
+
+    outcome.other_offices = other_offices(&app).await?;
+    let active = app.handle.ask(DescribeNode).await?.level.active;
+    let selector = Selector::new(&person, subject.account.as_ref(), account_addresses);
+    let coverage = coverage_warnings(&selector, &outcome, active);
+    outcome.warnings.extend(coverage);
+
     if active < PERSON_ERASURE.level {
         let refusal = CommandError::FeatureInactive { feature: PERSON_ERASURE, active };
         outcome.not_requested = Some(refusal.to_string());
-        if let Some(key) = done {
+        if let Some(key) = done_key {
             app.handle.ask(ClaimKey { key }).await?;
         }
     } else if !dry_run {
-        // A name selects no account, but lets an office count the appointments of a user who has none.
-        account_addresses.extend((!person.contains(['@', ':'])).then(|| person.trim().to_owned()));
-        let request = RequestPersonErasure::with_account(names, &account_addresses);
-        let request = app.handle.ask(Once { key: done, request }).await?;
-        action.push_str(&format!("; sent request {:?} to all offices", request.by.entry));
-        outcome.request = Some(request);
+        let request = RequestPersonErasure::with_account(names, &selector.for_other_offices());
+        outcome.request = Some(app.handle.ask(Once { key: done_key, request }).await?);
     }
+
+    let done = audit::did(audit_action(&outcome, &subject::for_audit(user.as_ref()), dry_run));
     if dry_run {
-        return Ok((
-            audit::did(format!("previewed the erasure of a person{whom}{listed}")),
-            EraseResponse::Plan(Json(outcome)),
-        ));
+        return Ok((done, EraseResponse::Plan(Json(outcome))));
     }
-    if replayed {
-        action = "retried a completed erasure of a person".into();
-    } else {
-        let mut erasures =
-            app.handle.page(ListErasures::new(PageRange::default())).await?.items.into_iter();
-        outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
-        // An incomplete erasure is repeated later, and needs the addresses again.
-        if let Some(user) =
-            user.filter(|user| user.removed.is_some() && outcome.plan.plan.kept.is_empty())
-        {
+
+    if !replayed {
+        let mut erasures = list_erasures(&app).await?.into_iter();
+        outcome.erasure = erasures.rfind(|erasure| !earlier_erasures.contains(&erasure.by.entry));
+
+        // An incomplete erasure is repeated later, and needs the account's addresses again.
+        let is_complete = outcome.plan.plan.kept.is_empty();
+        if is_complete && let Some(user) = user.filter(|user| user.removed.is_some()) {
             app.people.forget(user.account).await?;
         }
     }
-    Ok((audit::did(format!("{action}{listed}")), EraseResponse::Started(Accepted(Json(outcome)))))
+    Ok((done, EraseResponse::Started(Accepted(Json(outcome)))))
+}
+
+async fn is_recorded(app: &AppState, key: Option<IdempotencyKey>) -> Result<bool, Problem> {
+    let Some(key) = key else { return Ok(false) };
+    app.handle.read(move |reader| Ok(key.is_recorded(reader.disk())?)).await
+}
+
+async fn list_erasures(app: &AppState) -> Result<Vec<ErasureView>, Problem> {
+    Ok(app.handle.page(ListErasures::new(PageRange::default())).await?.items)
+}
+
+/// Sends `empty_batch` with each batch of `uids`, and adds the plans, effects and warnings to `result`.
+async fn erase_from_events(
+    app: &AppState,
+    empty_batch: &EraseUser,
+    uids: BTreeSet<String>,
+    dry_run: bool,
+    result: &mut PersonOutcome,
+) -> Result<(), Problem> {
+    for batch in Vec::from_iter(uids).chunks(PERSON_EVENTS_AT_ONCE) {
+        let mut request = empty_batch.clone();
+        request.erasure.uids = batch.iter().cloned().collect();
+        let mut outcome = app.handle.ask(WithEffects(request.clone())).await?;
+        result.plan.merge(std::mem::take(&mut outcome.answer));
+
+        if dry_run {
+            // A plan writes nothing, so the effects come from a dry run of the real erasure. If that would be refused, the
+            // plan is still returned.
+            request.erasure.dry_run = false;
+            outcome = Mode { dry_run }.write(app, request).await.unwrap_or(outcome);
+        }
+        result.effects.append(outcome.effects);
+        result.warnings.extend(outcome.warnings);
+    }
+
+    result.warnings.append(&mut result.plan.warnings);
+    Ok(())
+}
+
+/// How the operator named the person, which decides whose account other offices erase.
+struct Selector<'a> {
+    /// A name, an address or a user's ID.
+    person: &'a str,
+    /// Whether `person` is neither an address nor an ID.
+    is_name: bool,
+    account_addresses: Vec<String>,
+}
+
+impl<'a> Selector<'a> {
+    fn new(person: &'a str, account: Option<&Account>, account_addresses: Vec<String>) -> Self {
+        let is_id = account.is_some_and(|account| account.id().to_string() == person.trim());
+        Self { person, is_name: !is_id && !person.contains('@'), account_addresses }
+    }
+
+    /// The addresses whose accounts other offices erase. This office cannot know everyone who has a name, so a name selects
+    /// none.
+    fn selected_addresses(&self) -> &[String] {
+        if self.is_name { &[] } else { &self.account_addresses }
+    }
+
+    /// The account in the request. A name selects no account, but lets an office count the appointments of a user who has none.
+    fn for_other_offices(&self) -> Vec<String> {
+        let mut selected = self.selected_addresses().to_vec();
+        if !self.person.contains(['@', ':']) {
+            selected.push(self.person.trim().to_owned());
+        }
+        selected
+    }
+}
+
+/// Warns of the data that the erasure misses, and of the data that it destroys beyond its plan.
+fn coverage_warnings(
+    selector: &Selector<'_>,
+    outcome: &PersonOutcome,
+    active: Level,
+) -> Vec<String> {
+    let kept = &outcome.plan.plan.kept;
+    let has_other_offices = !outcome.other_offices.is_empty();
+    let mut warnings = Vec::new();
+
+    if !kept.is_empty()
+        && !selector.person.contains('@')
+        && let Some(address) = selector.account_addresses.first()
+    {
+        warnings.push(format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address"));
+    }
+    if kept.contains_key(&KeepReason::Private) {
+        warnings.push("another office may destroy its private events in this plan, unless it finds them in a held calendar; repeat the erasure after the hold to erase their shared history".into());
+    }
+
+    if selector.is_name && outcome.matched.is_none() {
+        warnings.push("this name matches no user here, so no user's own appointments are covered; to finish a user's earlier erasure, give their address or ID (fasti user removed)".into());
+    }
+    if selector.is_name && has_other_offices {
+        warnings.push("a name erases no account or private appointment at another office; that requires an address".into());
+    }
+
+    let addresses = selector.selected_addresses();
+    if has_other_offices && !addresses.is_empty() && active >= PERSON_ERASURE.level {
+        warnings.push(format!(
+            "if a user at another office has the address {}, that office destroys their private appointments, which this plan cannot list",
+            addresses.join(" or ")
+        ));
+    }
+    warnings
+}
+
+/// The request's action for the audit log.
+fn audit_action(outcome: &PersonOutcome, whom: &str, dry_run: bool) -> String {
+    let mut action = if dry_run {
+        format!("previewed the erasure of a person{whom}")
+    } else if outcome.replayed {
+        "retried a completed erasure of a person".to_owned()
+    } else {
+        let mut action = describe(&outcome.plan, whom);
+        if let Some(request) = &outcome.request {
+            action.push_str(&format!("; sent request {:?} to all offices", request.by.entry));
+        }
+        action
+    };
+
+    let private = outcome.plan.private_examples();
+    if !private.is_empty() {
+        action.push_str(&format!("; listed private events {private:?}"));
+    }
+    action
 }
 
 /// Identifies the person and finds their events. The retry of a finished erasure accepts an ambiguous name.
@@ -259,6 +341,7 @@ pub(super) async fn search(
             found.remote_users.join(" or ")
         )));
     }
+
     let subject = found.subject.clone();
     let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
     Ok((found, search.await?))

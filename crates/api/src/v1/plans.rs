@@ -151,13 +151,15 @@ impl Plan {
         }
     }
 
+    /// Collects batches until there are more than `limit` events, which shows that another page follows.
     async fn page(
         &self,
         client: &Client,
         after: String,
         limit: usize,
     ) -> Result<Page<PlannedEvent>, CommandError> {
-        let (mut items, mut next) = (Vec::new(), Some(after));
+        let mut items = Vec::new();
+        let mut next = Some(after);
         while items.len() <= limit
             && let Some(after) = next
         {
@@ -169,6 +171,7 @@ impl Plan {
     }
 }
 
+/// Responds with a page or with the whole plan as CSV. `change` describes the planned change in the audit log.
 async fn list(app: &AppState, plan: Plan, query: PlanQuery, change: &str) -> Listed {
     let range = Paging::new(query.limit, query.after).range()?;
     if query.format == Some(Format::Csv) {
@@ -181,11 +184,16 @@ async fn list(app: &AppState, plan: Plan, query: PlanQuery, change: &str) -> Lis
             PlanResponse::Table(Csv(table)),
         ));
     }
-    let (after, limit) = (range.after.unwrap_or_default(), range.limit.unwrap_or(LIMIT_MAX));
-    let Page { items: events, next } = plan.page(&app.handle, after, limit).await?;
-    // A UID can name the person, which the audit log must not keep.
-    let named = events.iter().filter(|_| !matches!(plan, Plan::Person(..)));
-    let uids = Vec::from_iter(named.map(|event| event.uid.clone()));
+
+    let limit = range.limit.unwrap_or(LIMIT_MAX);
+    let Page { items: events, next } =
+        plan.page(&app.handle, range.after.unwrap_or_default(), limit).await?;
+
+    let uids: Vec<String> = match plan {
+        // A UID can name the person, which the audit log must not keep.
+        Plan::Person(..) => Vec::new(),
+        _ => events.iter().map(|event| event.uid.clone()).collect(),
+    };
     let private =
         app.handle.read(move |reader| private_access::describe(&reader, "; listed", &uids));
     let action = format!("read the plan of {change}{}", private.await?.unwrap_or_default());

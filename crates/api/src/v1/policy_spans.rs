@@ -1,4 +1,7 @@
-//! The days on which policies are in force at this office, for calendars.
+//! The days on which policies are in force at this office, for calendars. A *span* is a run of consecutive days. A policy has
+//! several if a stay suspends it in between.
+
+use std::ops::RangeInclusive;
 
 use axum::Json;
 use fasti_core::command::{DescribeMembers, DutyView};
@@ -83,47 +86,74 @@ pub(crate) async fn list(
     if range.is_empty() {
         return Err(Problem::malformed("to must not be before from"));
     }
+
     let members = app.handle.ask(DescribeMembers).await?;
     let signs_off = members.iter().any(|member| member.this && member.roles != [Role::Auditor]);
+    let is_due = |duty: &&DutyView| {
+        let is_in_range = query.from <= duty.due && duty.due <= query.to;
+        signs_off && duty.state != DutyState::NotRequired && is_in_range
+    };
+
     let index = app.duties.index(&app.node).await?;
-    let (mut found, mut sign_offs) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut sign_offs = Vec::new();
     for (id, policy) in &index.policies {
-        let due = policy.outline.duties.iter().filter(|duty| {
-            signs_off
-                && duty.state != DutyState::NotRequired
-                && (&query.from..=&query.to).contains(&&duty.due)
-        });
-        sign_offs.extend(due.take(SIGN_OFFS_MAX - sign_offs.len()).map(|duty| DueSignOff {
-            policy: id.clone(),
-            title: policy.outline.title.clone(),
-            duty: duty.clone(),
-        }));
-        for &(from, until) in &policy.outline.spans {
-            if from <= *range.end() && until.is_none_or(|until| until >= *range.start()) {
-                let has_edge =
-                    range.contains(&from) || until.is_some_and(|day| range.contains(&day));
-                let age = time_key(Date::MAX.duration_since(from).as_secs(), id);
-                found.push((
-                    format!("{}{age}", u8::from(!has_edge)),
+        let outline = &policy.outline;
+        for duty in outline.duties.iter().filter(is_due).take(SIGN_OFFS_MAX - sign_offs.len()) {
+            sign_offs.push(DueSignOff {
+                policy: id.clone(),
+                title: outline.title.clone(),
+                duty: duty.clone(),
+            });
+        }
+
+        for &(from, until) in &outline.spans {
+            let overlaps =
+                from <= *range.end() && until.is_none_or(|until| until >= *range.start());
+            if overlaps {
+                let key = sort_key(id, from, until, &range);
+                found.push(FoundSpan {
+                    key,
                     id,
-                    &policy.outline,
+                    title: &outline.title,
+                    disputed: outline.disputed,
                     from,
                     until,
-                ));
+                });
             }
         }
     }
-    found.sort_by(|a, b| a.0.cmp(&b.0));
+
+    found.sort_by(|a, b| a.key.cmp(&b.key));
     let total = found.len();
-    let (page, next) = Paging::new(query.limit, query.after).page(found, |span| span.0.clone())?;
-    let spans = Vec::from_iter(page.into_iter().map(|(_, id, outline, from, until)| PolicySpan {
-        policy: id.clone(),
-        title: outline.title.clone(),
-        disputed: outline.disputed,
-        from: from.to_string(),
-        until: until.map(|day| day.to_string()),
+    let (page, next) =
+        Paging::new(query.limit, query.after).page(found, |span| span.key.clone())?;
+    let spans = Vec::from_iter(page.into_iter().map(|span| PolicySpan {
+        policy: span.id.to_owned(),
+        title: span.title.to_owned(),
+        disputed: span.disputed,
+        from: span.from.to_string(),
+        until: span.until.map(|day| day.to_string()),
     }));
     Ok(Json(PolicySpanList { spans, total, sign_offs, next }))
+}
+
+/// A span that overlaps the requested range, before the list is paged.
+struct FoundSpan<'a> {
+    key: String,
+    id: &'a str,
+    title: &'a str,
+    disputed: bool,
+    from: Date,
+    until: Option<Date>,
+}
+
+/// Sorts the spans that begin or end in the range first, and within each group the latest first day first.
+fn sort_key(id: &str, from: Date, until: Option<Date>, range: &RangeInclusive<Date>) -> String {
+    let begins_or_ends = range.contains(&from) || until.is_some_and(|day| range.contains(&day));
+    let group = if begins_or_ends { 0 } else { 1 };
+    let latest_first = time_key(Date::MAX.duration_since(from).as_secs(), id);
+    format!("{group}{latest_first}")
 }
 
 fn day(name: &str, text: &str) -> Result<Date, Problem> {

@@ -21,7 +21,7 @@ use crate::services::{BackgroundFacts, Targets};
 use crate::state::AppState;
 use crate::{Metric, MetricKind};
 
-/// How long a probe waits for what else there is to say.
+/// How long the readiness probe waits for the core's status.
 const PATIENCE: Duration = Duration::from_millis(500);
 
 pub(crate) const HEALTHY: Doc = Doc::new("isHealthy", "Check that the process responds");
@@ -39,6 +39,7 @@ pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
+
     let mut text = match status {
         Ok(Ok(NodeSummary { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(
@@ -65,7 +66,8 @@ pub(crate) async fn metrics(app: AppState) -> Prometheus {
         labels: Vec::new(),
         value: app.handle.services().audit.failures().count as f64,
     });
-    // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
+
+    // While the disk stalls, the core's metrics are missing. The others matter all the more then.
     metrics.extend(unless_stalled(&app, of_core(&app)).await.unwrap_or_default());
     metrics.extend(of_background(&app.handle.services().health.background()));
     metrics.extend(checks(&app).await.into_iter().map(Check::into_metric));
@@ -147,9 +149,9 @@ fn of_network(status: &NodeSummary) -> Vec<Metric> {
             status.deferred as f64,
         ),
     ];
-    metrics.extend(status.clock.map(|it| {
+    metrics.extend(status.clock.map(|clock| {
         let help = "Offset of this machine's clock from the median of connected offices.";
-        Metric::gauge("fasti_clock_ahead_seconds", help, it.ahead as f64 / 1000.0)
+        Metric::gauge("fasti_clock_ahead_seconds", help, clock.ahead as f64 / 1000.0)
     }));
     metrics
 }
@@ -158,16 +160,21 @@ fn of_network(status: &NodeSummary) -> Vec<Metric> {
 fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
     const BEHIND: &str = "Local entries that a member has not acknowledged.";
     const CONNECTED: &str = "Whether a member is reachable, directly or through a peer.";
-    let (mut behind, mut connected, mut names) = (Vec::new(), Vec::new(), Vec::new());
+
+    let mut behind = Vec::new();
+    let mut connected = Vec::new();
+    let mut names = Vec::new();
     for office in offices {
         let keys = members.iter().filter(|member| office.has_key(&member.office));
         let in_use = keys.max_by_key(|key| (key.this, key.connected, Reverse(key.behind)));
         let Some(member) = in_use.filter(|member| !member.this) else { continue };
+
         let label = match names.contains(&&office.name) {
             true => format!("{} ({:?})", office.name, office.id),
             false => office.name.clone(),
         };
         names.push(&office.name);
+
         let gauge = |name, help, value: f64| Metric {
             labels: vec![("office", label.clone())],
             ..Metric::gauge(name, help, value)
@@ -179,58 +186,60 @@ fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
     behind
 }
 
+/// The metrics of all subscriptions, grouped by metric, because the text format requires that.
 fn of_systems(all: &[SubscriptionView], targets: &dyn Targets) -> Vec<Metric> {
     let now = Timestamp::now().as_millisecond();
-    let systems: Vec<_> = all.iter().map(|it| (&it.name, numbers(it, targets, now))).collect();
-    let mut metrics = Vec::new();
-    for at in 0..NUMBERS {
-        metrics.extend(systems.iter().map(|(system, numbers)| {
-            let (name, help, kind, value) = numbers[at];
-            Metric { name, help, kind, labels: vec![("system", (*system).clone())], value }
-        }));
+    let mut groups: [Vec<Metric>; SYSTEM_METRICS] = Default::default();
+    for system in all {
+        for (group, metric) in groups.iter_mut().zip(of_system(system, targets, now)) {
+            group.push(Metric { labels: vec![("system", system.name.clone())], ..metric });
+        }
     }
-    metrics
+    groups.into_iter().flatten().collect()
 }
 
-const NUMBERS: usize = 7;
+const SYSTEM_METRICS: usize = 7;
 
-fn numbers(
-    it: &SubscriptionView,
+fn of_system(
+    system: &SubscriptionView,
     targets: &dyn Targets,
     now: i64,
-) -> [(&'static str, &'static str, MetricKind, f64); NUMBERS] {
-    let oldest = it.unconfirmed_since.map_or(0, |since| (now - since).max(0)) as f64 / 1000.0;
-    let active = f64::from(u8::from(it.state == SystemState::Active));
-    let readable = f64::from(u8::from(targets.read_problem(it.id).is_none()));
-    let (gauge, counter) = (MetricKind::Gauge, MetricKind::Counter);
+) -> [Metric; SYSTEM_METRICS] {
+    let oldest = system.unconfirmed_since.map_or(0, |since| (now - since).max(0)) as f64 / 1000.0;
+    let active = f64::from(system.state == SystemState::Active);
+    let readable = f64::from(targets.read_problem(system.id).is_none());
     [
-        ("fasti_deliveries_pending", "Pending deliveries to a system.", gauge, it.pending as f64),
-        (
+        Metric::gauge(
+            "fasti_deliveries_pending",
+            "Pending deliveries to a system.",
+            system.pending as f64,
+        ),
+        Metric::gauge(
             "fasti_deliveries_dead",
             "Dead-lettered deliveries; see fasti subscription replay.",
-            gauge,
-            it.dead as f64,
+            system.dead as f64,
         ),
-        (
+        Metric::gauge(
             "fasti_deliveries_oldest_seconds",
             "Age of a system's oldest pending delivery.",
-            gauge,
             oldest,
         ),
-        ("fasti_system_active", "0 if a system is failing, paused or gone.", gauge, active),
-        (
+        Metric::gauge("fasti_system_active", "0 if a system is failing, paused or gone.", active),
+        Metric::gauge(
             "fasti_system_readable",
             "0 if reading changes from a synced system fails.",
-            gauge,
             readable,
         ),
-        (
+        Metric::counter(
             "fasti_deliveries_confirmed_total",
             "Confirmed delivery attempts.",
-            counter,
-            it.confirmed as f64,
+            system.confirmed as f64,
         ),
-        ("fasti_deliveries_failed_total", "Failed delivery attempts.", counter, it.failed as f64),
+        Metric::counter(
+            "fasti_deliveries_failed_total",
+            "Failed delivery attempts.",
+            system.failed as f64,
+        ),
     ]
 }
 
@@ -247,6 +256,7 @@ fn exposition(metrics: &[Metric]) -> String {
             };
             let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {kind}", escaped(metric.help));
         }
+
         let labels: Vec<String> = metric
             .labels
             .iter()

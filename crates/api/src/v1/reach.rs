@@ -1,4 +1,6 @@
-//! The offices and systems that have a policy, and the systems that need a replay.
+//! A policy's *reach*: the offices and external systems that have its current version, and the systems that need a replay.
+//!
+//! A delivery is *dead* once the node has given up retrying it. A *replay* sends it again.
 
 use fasti_core::OfficeId;
 use fasti_core::command::{
@@ -60,27 +62,39 @@ pub(super) async fn read(
     let awaits_approval = app.handle.ask(AwaitsApproval { policy: policy.clone() }).await?;
     let view = app.handle.ask(Reach { policy }).await?;
     let dead_here = app.handle.ask(DeadSystems { uid: view.uid.clone() }).await?;
-    let mut dead = Vec::new();
-    for reach in &view.offices {
-        let office = reach.office;
-        for system in reach.systems.iter().filter(|system| system.status != SystemStatus::Confirmed)
-        {
-            let certain = if office == status.office {
-                dead_here.contains(&system.name).then_some(true)
-            } else {
-                let mut failing = status.systems.iter().filter(|counts| counts.dead > 0);
-                failing
-                    .find(|counts| counts.office == office && counts.name == system.name)
-                    .map(|_| false)
-            };
-            let system = system.name.clone();
-            dead.extend(certain.map(|certain| DeadSystem { office, system, certain }));
-        }
-    }
+    let dead = dead_systems(&view, status, |name| dead_here.contains(name));
+
     let skipped = app.handle.ask(SkippedSystems { uid: view.uid.clone() }).await?;
     let missing = app.handle.ask(MissingSystems { uid: view.uid.clone() }).await?;
     let missing = missing
         .into_iter()
         .map(|system| SystemToReplay { remedy: replay_command(&system.system), system });
     Ok(PolicyReach { view, awaits_approval, dead, skipped, missing: missing.collect() })
+}
+
+/// The unconfirmed systems that have, or may have, a dead delivery of the policy.
+fn dead_systems(
+    view: &ReachView,
+    status: &NodeSummary,
+    is_dead_here: impl Fn(&String) -> bool,
+) -> Vec<DeadSystem> {
+    let mut dead = Vec::new();
+    for reach in &view.offices {
+        let office = reach.office;
+        let is_own = office == status.office;
+        for system in reach.systems.iter().filter(|system| system.status != SystemStatus::Confirmed)
+        {
+            // Another office reports only how many of a system's deliveries are dead, not which.
+            let may_be_dead = if is_own {
+                is_dead_here(&system.name)
+            } else {
+                let mut failing = status.systems.iter().filter(|counts| counts.dead > 0);
+                failing.any(|counts| counts.office == office && counts.name == system.name)
+            };
+            if may_be_dead {
+                dead.push(DeadSystem { office, system: system.name.clone(), certain: is_own });
+            }
+        }
+    }
+    dead
 }

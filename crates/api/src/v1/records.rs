@@ -60,9 +60,9 @@ fn day(text: Option<String>) -> Result<Option<Date>, Problem> {
     day.map_err(|_| Problem::malformed("from and to must be dates such as 2024-04-01"))
 }
 
-/// Milliseconds since 1970 at which a day begins.
+/// The start of a day in UTC, in Unix milliseconds.
 fn begin(day: Date) -> i64 {
-    TimeZone::UTC.to_timestamp(day.at(0, 0, 0, 0)).map_or(i64::MAX, |it| it.as_millisecond())
+    TimeZone::UTC.to_timestamp(day.at(0, 0, 0, 0)).map_or(i64::MAX, |at| at.as_millisecond())
 }
 
 pub(super) fn check_person(person: &str) -> Result<(), CommandError> {
@@ -99,17 +99,21 @@ pub(crate) async fn read(
     let paging = Paging::new(limit, after);
     let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
+
     let Match { subject, user, warnings, .. } = subject::find(&app, &person).await?;
     let mut action = format!("exported a person's data{}", subject::for_audit(user.as_ref()));
     let matched = user.map(|user| user.label());
+
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.records_index().await;
-    let found = app.handle.read(move |it| {
-        Ok::<_, Problem>(it.records(&mut index, &subject, &(from..=to), skip, limit)?)
+    let found = app.handle.read(move |reader| {
+        Ok::<_, Problem>(reader.records(&mut index, &subject, &(from..=to), skip, limit)?)
     });
     let Page { items: records, next } = found.await?;
-    let (more, next) = (next.is_some(), Next::at(next));
+    let more = next.is_some();
+    let next = Next::at(next);
     let offices = other_offices(&app).await?;
+
     let private = records.iter().filter(|record| record.said["private"] == true);
     let private: Vec<String> = private.filter_map(|record| record.event.clone()).collect();
     if !private.is_empty() {

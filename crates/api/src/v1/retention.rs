@@ -1,4 +1,7 @@
 //! Sets retention periods and legal holds. The status lists the current ones.
+//!
+//! A calendar's *retention period* is how long its events are kept after they end. A *legal hold* blocks the erasure of a
+//! calendar's events, or of one event.
 
 use axum::{Extension, Json};
 use fasti_core::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
@@ -47,10 +50,14 @@ impl KeepBody {
                 return Err(invalid("calendar", "expected a calendar, or an event"));
             }
         };
+
         let only = self.release;
-        if only.is_some() && (self.months.is_some() || self.hold.is_some()) {
+        let has_other_change = self.months.is_some() || self.hold.is_some();
+        if only.is_some() && has_other_change {
             return Err(invalid("release", "cannot be combined with months or hold"));
         }
+
+        // `Some(None)` releases holds, and `only` limits that to one.
         let hold = if only.is_some() { Some(None) } else { self.hold };
         let edit = KeepEdit { what, months: self.months, hold };
         Ok(PreviewRetention { edit, only, after: String::new() })
@@ -70,31 +77,43 @@ pub(crate) const EDIT: Doc = Doc::new("keep", "Set a retention period or a legal
 
 pub(crate) async fn edit(
     app: AppState,
-    JsonBody(asked): JsonBody<KeepBody>,
+    JsonBody(body): JsonBody<KeepBody>,
 ) -> Result<(Extension<Did>, KeepResponse), Problem> {
-    let dry_run = asked.dry_run;
-    let request = asked.preview()?;
-    let preview = |after| PreviewRetention { after, ..request.clone() };
+    let dry_run = body.dry_run;
+    let request = body.preview()?;
     if dry_run {
-        let (mut plan, mut cursor) = (RetentionPreview::default(), Some(String::new()));
-        while let Some(after) = cursor {
-            let (page, next) = app.handle.ask(preview(after)).await?;
-            plan.merge(page);
-            cursor = next;
-        }
+        let plan = whole_plan(&app, &request).await?;
         let action =
             private_access::with_plan(&app, "previewed a retention change", &plan.plan).await?;
         return Ok((audit::did(action), KeepResponse::Plan(Json(plan))));
     }
+
+    // The plan's first part has the facts for the audit log, and the warnings.
     let (RetentionPreview { matched, released, warnings, .. }, _) =
-        app.handle.ask(preview(String::new())).await?;
+        app.handle.ask(request.clone()).await?;
     let PreviewRetention { edit, only, .. } = request;
     let done = audit::did(format!("{}, matching {matched:?}", describe(&edit, &released)));
+
     match only {
         Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,
         None => app.handle.ask(edit).await?,
     }
     Ok((done, KeepResponse::Applied((header_text(&warnings).map(Warning), NoContent))))
+}
+
+/// Merges all parts of a change's plan.
+async fn whole_plan(
+    app: &AppState,
+    request: &PreviewRetention,
+) -> Result<RetentionPreview, Problem> {
+    let mut plan = RetentionPreview::default();
+    let mut cursor = Some(String::new());
+    while let Some(after) = cursor {
+        let (part, next) = app.handle.ask(PreviewRetention { after, ..request.clone() }).await?;
+        plan.merge(part);
+        cursor = next;
+    }
+    Ok(plan)
 }
 
 fn describe(edit: &KeepEdit, released: &[String]) -> String {

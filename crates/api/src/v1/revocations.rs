@@ -1,6 +1,10 @@
 //! Tells the core which access this server grants, and suspends the access that a restore has revived.
 //!
-//! It compares whole states, so no route has to report a revocation, and a crash loses none.
+//! Users, tokens and feeds are stored only on this node, so restoring a backup would bring back those that were revoked after
+//! it. The core therefore gets an opaque [`AccessId`] for each, and logs the IDs that are revoked. A restored node gets that
+//! log back from its peers, and *suspends* the access again.
+//!
+//! The reconciler compares whole states, so no route has to report a revocation, and a crash loses none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,8 +46,10 @@ impl Reconciler {
     pub(crate) async fn run(mut self) {
         let app = self.app.clone();
         let Ok(mut entries) = app.node.follow() else { return };
-        let (mut users, mut tokens, mut feeds) =
-            (app.people.changes(), app.tokens.changes(), app.feeds.changes());
+        let mut users = app.people.changes();
+        let mut tokens = app.tokens.changes();
+        let mut feeds = app.feeds.changes();
+
         let mut has_changed = true;
         loop {
             self.reconcile(has_changed).await;
@@ -57,10 +63,11 @@ impl Reconciler {
         }
     }
 
+    /// `has_changed` says whether users, tokens or feeds have changed. Only an error that follows a success is logged.
     async fn reconcile(&mut self, has_changed: bool) {
-        if let Err(problem) = self.try_reconcile(has_changed).await
-            && self.recorded.take().is_some()
-        {
+        let Err(problem) = self.try_reconcile(has_changed).await else { return };
+        let was_recorded = self.recorded.take().is_some();
+        if was_recorded {
             tracing::warn!(
                 error = problem.detail(),
                 "cannot record or repeat revocations; retrying"
@@ -75,14 +82,18 @@ impl Reconciler {
         if is_settled && !has_changed {
             return Ok(());
         }
+
         let suspensions = suspend(&self.app, &status.revoked, &status.salt).await?;
-        let (app, salt) = (self.app.clone(), status.salt);
+
+        let app = self.app.clone();
+        let salt = status.salt;
         let granted = self.app.node.aside(move || granted(&app, &salt)).await?;
         if !is_settled || self.recorded.as_ref() != Some(&granted) {
             let request =
                 SetAccess { granted: granted.clone(), handled: status.revoked, suspensions };
             self.app.handle.ask(request).await?;
         }
+
         self.recorded = (!status.is_catching_up).then_some(granted);
         Ok(())
     }
@@ -102,7 +113,7 @@ pub(super) async fn check(app: &AppState) -> Option<Check> {
     })
 }
 
-/// Waits for an entry that concerns no event.
+/// Waits for a log entry that concerns no event, and so may be a revocation.
 async fn possible_revocation(entries: &mut Receiver<Arc<[Appended]>>) {
     loop {
         match entries.recv().await {
@@ -115,6 +126,7 @@ async fn possible_revocation(entries: &mut Receiver<Arc<[Appended]>>) {
     *entries = entries.resubscribe();
 }
 
+/// All current access, each with its extent, such as a token's expiry time.
 fn granted(app: &AppState, salt: &str) -> BTreeMap<AccessId, i64> {
     let mut granted = app.people.granted(salt);
     // A token without a hash is being removed.
@@ -124,6 +136,7 @@ fn granted(app: &AppState, salt: &str) -> BTreeMap<AccessId, i64> {
     granted
 }
 
+/// Takes the revoked access from users, removes the revoked tokens and feeds, and audits each action.
 async fn suspend(
     app: &AppState,
     revoked: &BTreeSet<AccessId>,
@@ -132,22 +145,29 @@ async fn suspend(
     if revoked.is_empty() {
         return Ok(Vec::new());
     }
-    let (ids, salt) = (revoked.clone(), salt.to_owned());
+
+    let ids = revoked.clone();
+    let salt = salt.to_owned();
     let mut suspensions = app.people.change(move |people| people.suspend(&ids, &salt)).await?;
-    let (mut tokens, mut feeds) = (app.tokens.list(), app.feeds.list());
+
+    let mut tokens = app.tokens.list();
     tokens.retain(|_, token| revoked.contains(&token_id(token)));
+    for name in tokens.keys() {
+        suspensions.push(Suspension { action: format!("removed token {name:?}"), user: None });
+    }
+    let mut feeds = app.feeds.list();
     feeds.retain(|_, feed| revoked.contains(&feed_id(feed)));
-    suspensions.extend(
-        (tokens.keys().map(|name| format!("removed token {name:?}")))
-            .chain(feeds.keys().map(|id| format!("removed feed {id}")))
-            .map(|action| Suspension { action, user: None }),
-    );
+    for id in feeds.keys() {
+        suspensions.push(Suspension { action: format!("removed feed {id}"), user: None });
+    }
+
     let removal = app.tokens.change(&app.node, move |all| {
         all.retain(|name, _| !tokens.contains_key(name));
         Ok(())
     });
     removal.await?;
     credentials::remove_feeds(app, move |id, _| feeds.contains_key(id)).await?;
+
     for suspension in &suspensions {
         let did = describe(app, suspension) + ", because of a revocation after the restored backup";
         audit_log::write_internal(ServerState::clone(app), did).await;

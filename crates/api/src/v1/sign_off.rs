@@ -67,6 +67,7 @@ pub(crate) async fn sign_off(
     if mode.dry_run && !answered.sign_off.repeated {
         answered.sign_off.by.entry = EntryHash([0; 32]);
     }
+
     let SignOffView { version, policy, .. } = &answered.sign_off;
     let done = mode.did(format!("signed off version {version} of policy {policy:?}"));
     warnings.extend(sign_off_warnings(&app, answered.documents.clone()).await);

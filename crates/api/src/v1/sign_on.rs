@@ -26,10 +26,10 @@ use crate::http::response::{Location, SeeOther, SetCookie};
 use crate::state::AppState;
 use crate::v1::login::begin_session;
 
-/// Where browsers come back to: the provider has to know this address.
+/// The path of the redirect URI, which must be registered at the provider.
 const BACK: &str = "/sign-on/done";
 
-/// How long somebody may take to say who they are, in seconds.
+/// How long a user may take to sign in at the provider, in seconds.
 const AWAY_S: u32 = 600;
 
 /// The provider's authorization response (RFC 6749, section 4.1.2).
@@ -51,15 +51,18 @@ pub(crate) async fn leave(
     Ok(depart(&app, &headers, !app.sign_on.roles.is_empty()).await?)
 }
 
+/// Redirects to the provider, and stores the sign-on's secrets in a cookie, which [`departure`] reads.
 async fn depart(
     app: &AppState,
     headers: &HeaderMap,
     asks_for_groups: bool,
 ) -> Result<(Location, SetCookie, SeeOther<()>), Problem> {
-    let (provider, back) = (provider(app)?, back(app, headers)?);
+    let provider = provider(app)?;
+    let back = redirect_uri(app, headers)?;
     let leaving =
         if asks_for_groups { provider.leave(back) } else { provider.leave_without_groups(back) };
-    let (to, Departure { state, nonce, verifier }) = leaving.await.map_err(unreachable)?;
+    let (to, Departure { state, nonce, verifier }) = leaving.await.map_err(provider_failed)?;
+
     let value = format!("{state}.{nonce}.{verifier}.{asks_for_groups}");
     let to = HeaderValue::try_from(to).map_err(|_| Problem::unexpected())?;
     Ok((Location(to), SetCookie(cookie(app, headers, &value, AWAY_S)?), SeeOther(())))
@@ -81,82 +84,88 @@ pub(crate) async fn arrive(
     query: Result<Query<Callback>, Problem>,
 ) -> Result<SignedOn, ErrorPage> {
     // Keycloak lists every scope of the realm, but refuses those that this client lacks. A mapper may still send the groups.
-    if let Ok(Query(response)) = &query
-        && response.error.as_deref() == Some("invalid_scope")
-        && let Some((left, true)) = departure(&app, &headers)
-        && response.state == Some(left.state)
+    if let Ok(Query(callback)) = &query
+        && callback.error.as_deref() == Some("invalid_scope")
+        && let Some((departure, asked_for_groups)) = departure(&app, &headers)
+        && asked_for_groups
+        && callback.state == Some(departure.state)
     {
-        return Err(ErrorPage::Retry(Box::new(
-            depart(&app, &headers, false).await?.into_response(),
-        )));
+        let without_groups = depart(&app, &headers, false).await?;
+        return Err(ErrorPage::Retry(Box::new(without_groups.into_response())));
     }
-    Ok(arrived(&app, &headers, query).await?)
+    Ok(complete(&app, &headers, query).await?)
 }
 
-async fn arrived(
+/// Redeems the provider's code, admits the user and starts their session.
+async fn complete(
     app: &AppState,
     headers: &HeaderMap,
     query: Result<Query<Callback>, Problem>,
 ) -> Result<SignedOn, Problem> {
     let provider = provider(app)?;
-    let Query(said) = query?;
-    if let Some(error) = said.error {
-        let why = said.error_description.unwrap_or(error);
+    let Query(callback) = query?;
+    if let Some(error) = callback.error {
+        let why = callback.error_description.unwrap_or(error);
         let detail = format!("the identity provider returned an error: {why}");
         return Err(Problem::new(StatusCode::FORBIDDEN, "not-signed-on", detail));
     }
+
     let lost = || {
         let detail = "this sign-in has expired, was already completed, or was started in another browser; try again";
         Problem::new(StatusCode::BAD_REQUEST, "sign-on-lost", detail)
     };
     let (departure, asked_for_groups) = departure(app, headers).ok_or_else(lost)?;
-    let (Some(code), Some(state)) = (said.code, said.state) else { return Err(lost()) };
+    let (Some(code), Some(state)) = (callback.code, callback.state) else { return Err(lost()) };
     if state != departure.state {
         return Err(lost());
     }
-    let who = provider.identify_for(&app.sign_on, back(app, headers)?, code, departure);
-    let who = who.await.map_err(unreachable)?;
+
+    let identity =
+        provider.identify_for(&app.sign_on, redirect_uri(app, headers)?, code, departure);
+    let identity = identity.await.map_err(provider_failed)?;
     // Groups that could not be requested are no evidence that the user left them, so the account stays.
-    let has_no_groups = who.groups.is_empty() && !who.groups_unknown;
+    let has_no_groups = identity.groups.is_empty() && !identity.groups_unknown;
     if has_no_groups && !asked_for_groups && !app.sign_on.roles.is_empty() {
         let detail = "the identity provider refused the scope `groups`; ask the node's operator to assign it to this client, or to add a group mapper. Groups received: none";
         return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
     }
-    let proof = Proof::Subject(who.subject.clone());
-    let (person, _) = app.sign_on.admit(&app.people, &app.staff_groups, who).await?;
+
+    let proof = Proof::Subject(identity.subject.clone());
+    let (person, _) = app.sign_on.admit(&app.people, &app.staff_groups, identity).await?;
     let whose = Whose::Person { name: person.name.clone(), proof };
     let session = begin_session(app, headers, whose, person.role)?;
-    let (home, cleared) = (HeaderValue::from_static("/"), cookie(app, headers, "", 0)?);
+
+    let home = HeaderValue::from_static("/");
+    let cleared = cookie(app, headers, "", 0)?;
     let redirect = SeeOther((Location(home), SetCookie(session), SetCookie(cleared), ()));
     Ok((audit::did("signed in to the web UI with SSO"), Extension(Arc::new(person)), redirect))
 }
 
 fn provider(app: &AppState) -> Result<&dyn Provider, Problem> {
-    let nobody = || {
+    let not_configured = || {
         let detail =
             "SSO is not configured on this node; log in with a user name and an app password";
         Problem::new(StatusCode::NOT_FOUND, "no-provider", detail)
     };
-    app.sign_on.provider.as_deref().ok_or_else(nobody)
+    app.sign_on.provider.as_deref().ok_or_else(not_configured)
 }
 
-fn unreachable(why: String) -> Problem {
+fn provider_failed(why: String) -> Problem {
     tracing::warn!(why, "SSO is unavailable");
     let detail = format!("the identity provider could not verify your identity: {why}");
     Problem::new(StatusCode::BAD_GATEWAY, "provider-failed", detail)
 }
 
-/// The address that a browser comes back to, under the name by which it came here.
-fn back(app: &AppState, headers: &HeaderMap) -> Result<String, Problem> {
-    let host = headers.get(header::HOST).and_then(|it| it.to_str().ok());
+/// The URL to which the provider sends the browser back, with the host name that the browser used.
+fn redirect_uri(app: &AppState, headers: &HeaderMap) -> Result<String, Problem> {
+    let host = headers.get(header::HOST).and_then(|value| value.to_str().ok());
     let host = host.ok_or_else(|| Problem::malformed("the Host header is missing"))?;
     let scheme = if browser::is_https(app, headers) { "https" } else { "http" };
     Ok(format!("{scheme}://{host}{BACK}"))
 }
 
-// ---- The cookie ----
-
-/// Unlike a session's it has to be sent when another site leads back here, which is what `Lax` means.
+/// The cookie of a sign-on in progress, for `lasts` seconds. Unlike a session's, it is `SameSite=Lax`, because the browser must
+/// send it when the provider's site redirects back.
 fn cookie(
     app: &AppState,
     headers: &HeaderMap,
@@ -180,16 +189,15 @@ fn departure(app: &AppState, headers: &HeaderMap) -> Option<(Departure, bool)> {
     let (ours, _) = name(app, headers);
     let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
     let mut pairs =
-        lines.flat_map(|line| line.split(';')).filter_map(|it| it.trim().split_once('='));
+        lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.trim().split_once('='));
     let (_, value) = pairs.find(|(name, _)| *name == ours)?;
+
     let mut parts = value.split('.').map(str::to_owned);
     let departure =
         Departure { state: parts.next()?, nonce: parts.next()?, verifier: parts.next()? };
     let asked_for_groups = parts.next().is_some_and(|flag| flag == "true");
     (!departure.state.is_empty()).then_some((departure, asked_for_groups))
 }
-
-// ---- What people see ----
 
 /// A sign-in that has failed.
 pub(crate) enum ErrorPage {
@@ -221,18 +229,20 @@ impl IntoResponse for ErrorPage {
     }
 }
 
+/// A problem's response, with a web page as its body.
 fn error_page(problem: Problem) -> Response {
-    let mut said = escape(problem.detail()).into_owned();
-    if let Some(first) = said.get_mut(..1) {
+    let mut message = escape(problem.detail()).into_owned();
+    if let Some(first) = message.get_mut(..1) {
         first.make_ascii_uppercase();
     }
     let page = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>Not signed in – Fasti</title>\n\
          <link rel=\"icon\" href=\"/assets/icon.svg\">\n<link rel=\"stylesheet\" href=\"/assets/page.css\">\n</head>\n\
-         <body><main class=\"alone\">\n<h1>You are not signed in</h1>\n<p class=\"problem\" role=\"alert\">{said}</p>\n\
+         <body><main class=\"alone\">\n<h1>You are not signed in</h1>\n<p class=\"problem\" role=\"alert\">{message}</p>\n\
          <p><a href=\"/\">Back</a></p>\n</main></body>\n</html>\n"
     );
+
     let mut response = problem.into_response();
     response.headers_mut().remove(header::CONTENT_LENGTH);
     let html = HeaderValue::from_static("text/html; charset=utf-8");

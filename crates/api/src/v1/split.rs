@@ -69,13 +69,15 @@ pub(crate) async fn split(
     let SplitEventBody { recurrence_id: text, uid: new_uid, patch, dry_run } = request;
     let recurrence_id = parse_recurrence_id(&text)?;
     let new_uid = new_uid.map_or_else(random_uid, Ok)?;
+
     let request = Split { uid, recurrence_id, new_uid, patch, condition, dry_run: false };
-    let write = Once { key: key.filter(|_| !dry_run), request: request.clone() };
+    let write = Once { key: if dry_run { None } else { key }, request: request.clone() };
     let Outcome { mut answer, effects, warnings, .. } = Mode { dry_run }.write(&app, write).await?;
     if dry_run {
-        // The preview has no entity tags, times or bookings that only the discarded copy had.
+        // A dry run writes to a copy that it discards. This preview omits the entity tags, times and bookings of that copy.
         answer = app.handle.ask(Split { dry_run, ..request }).await?;
     }
+
     let [preceding, following] = answer;
     let parts = Json(SeriesParts { preceding, following, effects, warnings });
     Ok(if dry_run { SplitResponse::Preview(parts) } else { SplitResponse::Written(Created(parts)) })

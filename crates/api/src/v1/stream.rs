@@ -29,6 +29,7 @@ use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::broadcast::{self, error::RecvError};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::Client;
@@ -45,19 +46,19 @@ use crate::v1::changes::Change;
 use crate::v1::conflict_details::Details;
 use crate::v1::me;
 
-/// Changes that are read from the disk at a time.
+/// The number of changes that are read from the disk at a time.
 const PAGE: usize = 256;
 
-/// Bytes of messages that are made ahead.
+/// The most bytes of messages that are prepared in advance.
 const AHEAD_BYTES: usize = 256 * 1024;
 
-/// How soon after another one conflicts are told again: finding them makes the node apply what it would rather put off.
+/// The delay between a change and the check for conflicts. A check makes the node do work that it would otherwise defer.
 const CONFLICTS_EVERY: Duration = Duration::from_millis(100);
 
-/// After how long a client should reconnect: it resumes where it was, so early is cheap.
+/// When a client should reconnect. It resumes where it was, so a short delay is cheap.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Often enough for the usual proxy, which cuts what is silent for a minute.
+/// Often enough for the usual proxy, which closes a connection that is idle for a minute.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 #[derive(Deserialize, JsonSchema)]
@@ -148,61 +149,77 @@ pub(crate) async fn stream(
     Extension(session): Extension<Option<SessionId>>,
     Extension(token): Extension<Option<Token>>,
     LastEventId(last_received): LastEventId,
-    Query(asked): Query<StreamQuery>,
+    Query(query): Query<StreamQuery>,
 ) -> Result<EventStream, Problem> {
-    me::check_mine(&app, asked.mine)?;
-    let mut removals = app.people.removals();
+    me::check_mine(&app, query.mine)?;
+    let removals = app.people.removals();
     let live = app.handle.follow()?;
-    let end = app.handle.services().storage.last_change();
+
+    let last_change = app.handle.services().storage.last_change();
     let known = match last_received {
-        Some(number) if number <= end => number,
-        // There never was such a number: it is of another node, or of this one before it was set up anew. What the client
-        // knows of this one is nothing.
+        Some(number) if number <= last_change => number,
+        // The number is from another node, or from before this one was set up again. The client starts over.
         Some(_) => 0,
-        None => asked.from.map_or(end, |from| from.saturating_sub(1)).min(end),
+        None => query.from.map_or(last_change, |from| from.saturating_sub(1)).min(last_change),
     };
     let follower = Follower {
         handle: app.handle.clone(),
         live,
         known,
-        is_behind: known < end,
-        entries_only: asked.entries_only,
-        only_mine: asked.mine,
+        is_behind: known < last_change,
+        entries_only: query.entries_only,
+        only_mine: query.mine,
         changes: VecDeque::new(),
         messages: VecDeque::new(),
         conflicts: BTreeMap::new(),
-        conflicts_due: (!asked.entries_only).then(Instant::now),
-        conflicts_told: false,
+        conflicts_due: (!query.entries_only).then(Instant::now),
+        has_sent_conflicts: false,
     };
-    // The first message only carries where the stream begins, so that a client that is cut off before
-    // the first change can resume as well.
+
+    // The first message carries only the position, so that a client can resume even if it disconnects before any change.
     let first = Event::default().id(known.to_string()).retry(RETRY);
-    let (mut stopping, sessions) = (app.stopping.clone(), Arc::clone(&app.sessions));
-    let (tokens, is_user) = (app.tokens.clone(), token.is_none() && !caller.name.is_empty());
-    let session_over = async move {
+    let messages = futures::stream::unfold(follower, |mut follower| async move {
+        Some((follower.next_message().await?, follower))
+    })
+    .take_until(end_of_stream(&app, &caller, session, token, removals));
+
+    let messages = futures::stream::iter([first]).chain(messages).map(Ok::<_, Infallible>);
+    let events = Sse::new(messages).keep_alive(KeepAlive::new().interval(KEEP_ALIVE));
+    Ok(EventStream(events.into_response()))
+}
+
+/// Lists the stream among its user's credentials, and returns a future that completes when the node stops or the caller may
+/// have lost access.
+fn end_of_stream(
+    app: &AppState,
+    caller: &Caller,
+    session: Option<SessionId>,
+    token: Option<Token>,
+    mut removals: watch::Receiver<()>,
+) -> impl Future<Output = ()> + use<> {
+    let is_user = token.is_none() && !caller.name.is_empty();
+    let sessions = Arc::clone(&app.sessions);
+    let tokens = app.tokens.clone();
+    let credential_ended = async move {
         match (session, token) {
             (Some(session), _) => sessions.over(session).await,
             (None, Some(token)) => tokens.ended(&token).await,
             (None, None) => std::future::pending().await,
         }
     };
-    let (people, listed) = (Arc::clone(&app.people), app.streams.open(&caller.name));
-    let end = async move {
+
+    let mut stopping = app.stopping.clone();
+    let people = Arc::clone(&app.people);
+    let listed = app.streams.open(&caller.name);
+    async move {
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => {}
             _ = removals.changed(), if is_user => {}
             () = people.lapsed(&listed.author), if is_user => {}
             () = listed.revoked.notified() => {}
-            () = session_over => {}
+            () = credential_ended => {}
         }
-    };
-    let messages = futures::stream::unfold(follower, |mut follower| async move {
-        Some((follower.next_message().await?, follower))
-    })
-    .take_until(end);
-    let messages = futures::stream::iter([first]).chain(messages).map(Ok::<_, Infallible>);
-    let events = Sse::new(messages).keep_alive(KeepAlive::new().interval(KEEP_ALIVE));
-    Ok(EventStream(events.into_response()))
+    }
 }
 
 fn last_event_id(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
@@ -216,53 +233,66 @@ fn last_event_id(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     }
 }
 
-/// One client's place among the changes.
+/// One client's position in the node's changes. Changes move from `live` or the disk to `changes`, and then to `messages`.
 struct Follower {
     handle: Client,
     live: broadcast::Receiver<Arc<[Appended]>>,
-    /// The number of the last change that was taken.
+    /// The number of the last change that was queued.
     known: u64,
-    /// Whether further ones may have to come from the disk.
+    /// Whether the next changes must be read from the disk.
     is_behind: bool,
     entries_only: bool,
     only_mine: bool,
-    /// Changes to be told.
+    /// The changes that have no messages yet.
     changes: VecDeque<Appended>,
-    /// What was made of those before.
+    /// The messages that are ready to send.
     messages: VecDeque<Event>,
-    /// The open conflicts as they were told last, by their ids.
+    /// The open conflicts as the client last received them, by ID.
     conflicts: BTreeMap<String, ConflictView>,
-    /// When to look for others.
+    /// When to check the conflicts next.
     conflicts_due: Option<Instant>,
-    conflicts_told: bool,
+    has_sent_conflicts: bool,
 }
 
 impl Follower {
-    /// Waits for the next message; none if the node stops, or fails: the client will reconnect.
+    /// Waits for the next message. `None` if the node stops or fails, after which the client reconnects.
     async fn next_message(&mut self) -> Option<Event> {
         loop {
             if let Some(message) = self.messages.pop_front() {
                 return Some(message);
             }
-            let done = if self.changes.is_empty() { self.take().await } else { self.tell().await };
-            done.inspect_err(|error| tracing::debug!(%error, "an event stream ended"))
-                .ok()
-                .filter(|goes_on| *goes_on)?;
+
+            let is_running = if self.changes.is_empty() {
+                self.wait_for_work().await
+            } else {
+                self.prepare_messages().await.map(|()| true)
+            };
+            match is_running {
+                Ok(true) => {}
+                Ok(false) => return None,
+                Err(error) => {
+                    tracing::debug!(%error, "an event stream ended");
+                    return None;
+                }
+            }
         }
     }
 
-    /// Makes messages of changes. Their events come first: with the change's number the client confirms them all.
-    async fn tell(&mut self) -> Result<bool, CommandError> {
-        let (mut changes, entries_only) = (std::mem::take(&mut self.changes), self.entries_only);
+    /// Turns queued changes into messages. A change's events come before its `entry` message, whose ID confirms them all.
+    async fn prepare_messages(&mut self) -> Result<(), CommandError> {
+        let mut changes = std::mem::take(&mut self.changes);
+        let entries_only = self.entries_only;
         // Nothing is hidden from the node's token, so this needs no reader thread.
         if entries_only && self.handle.viewer.name().is_empty() {
             self.messages = changes.into_iter().map(entry_message).collect();
-            return Ok(true);
+            return Ok(());
         }
+
         let only_mine = self.only_mine;
-        let make = move |reader: Reader<'_>| {
+        let prepare = move |reader: Reader<'_>| {
             let reader = reader.with_only_mine(only_mine);
-            let (mut messages, mut bytes) = (VecDeque::new(), 0);
+            let mut messages = VecDeque::new();
+            let mut bytes = 0;
             while bytes < AHEAD_BYTES
                 && let Some(mut change) = changes.pop_front()
             {
@@ -270,9 +300,13 @@ impl Follower {
                 let events =
                     if entries_only { Vec::new() } else { reader.last_changed_by(&change)? };
                 for view in events {
-                    let (uid, etag, event) = (view.uid, view.etag, view.event);
-                    let data =
-                        json!(EventMessage { uid, etag, entry: change.hash, event }).to_string();
+                    let message = EventMessage {
+                        uid: view.uid,
+                        etag: view.etag,
+                        entry: change.hash,
+                        event: view.event,
+                    };
+                    let data = json!(message).to_string();
                     bytes += data.len();
                     messages.push_back(Event::default().event("event").data(data));
                 }
@@ -280,43 +314,37 @@ impl Follower {
             }
             Ok::<_, CommandError>((messages, changes))
         };
-        (self.messages, self.changes) = self.handle.read(make).await?;
-        Ok(true)
+        (self.messages, self.changes) = self.handle.read(prepare).await?;
+        Ok(())
     }
 
-    /// Waits for changes, or finds that they have to be read from the disk, or that conflicts are to be told. False if the node
-    /// stops.
-    async fn take(&mut self) -> Result<bool, CommandError> {
+    /// Reads a page of changes from the disk, or waits for live changes or the check of conflicts. False if the node stops.
+    async fn wait_for_work(&mut self) -> Result<bool, CommandError> {
         if self.is_behind {
             let known = self.known;
             let read =
                 move |reader: Reader<'_>| Ok::<_, CommandError>(reader.changes(known, PAGE)?);
             let page = self.handle.read(read).await?;
             self.is_behind = page.next.is_some();
-            self.know(page.items);
+            self.queue(page.items);
             return Ok(true);
         }
-        let conflicts_due = self.conflicts_due;
+
         let changes = tokio::select! {
             changes = self.live.recv() => changes,
-            () = async {
-                match conflicts_due {
-                    Some(due) => tokio::time::sleep_until(due).await,
-                    None => std::future::pending().await,
-                }
-            } => {
-                self.tell_conflicts().await?;
+            () = sleep_until(self.conflicts_due) => {
+                self.check_conflicts().await?;
                 return Ok(true);
             }
         };
         match changes {
-            // Changes are on the disk before they are here, so what is skipped is found there.
+            // Changes reach the disk before they are broadcast, so a gap can be filled from there.
             Ok(batch) if batch.first().is_some_and(|change| change.number > self.known + 1) => {
                 self.is_behind = true;
             }
             Ok(batch) => {
                 let new = batch.iter().filter(|change| change.number > self.known);
-                self.know(new.cloned().collect());
+                self.queue(new.cloned().collect());
             }
             Err(RecvError::Lagged(_)) => self.is_behind = true,
             Err(RecvError::Closed) => return Ok(false),
@@ -324,33 +352,47 @@ impl Follower {
         Ok(true)
     }
 
-    /// Says what is open, if it isn't what was told last.
-    async fn tell_conflicts(&mut self) -> Result<(), CommandError> {
+    /// Queues a `conflicts` message, unless the client already has the current ones.
+    async fn check_conflicts(&mut self) -> Result<(), CommandError> {
         self.conflicts_due = None;
-        let asked = ConflictsQuery { to_decide: Some(true), ..ConflictsQuery::default() };
-        let conflicts = self.handle.page(ListConflicts::new(asked, CONFLICTS_AT_ONCE)).await?.items;
-        let open: Vec<&str> = conflicts.iter().map(|it| it.id.as_str()).collect();
-        let is_new = |it: &&ConflictView| self.conflicts.get(&it.id) != Some(it);
-        let changed: Vec<ConflictView> = conflicts.iter().filter(is_new).cloned().collect();
-        if !self.conflicts_told || !changed.is_empty() || open.len() != self.conflicts.len() {
-            let details = Details::of(&self.handle, changed.iter().collect()).await?;
-            let compare = move || changed.into_iter().map(|view| details.describe(view)).collect();
-            let changed = self.handle.aside(compare).await?;
-            let data = json!(ConflictsMessage { open, changed });
-            self.messages.push_back(Event::default().event("conflicts").data(data.to_string()));
-            self.conflicts = conflicts.into_iter().map(|it| (it.id.clone(), it)).collect();
-            self.conflicts_told = true;
+        let query = ConflictsQuery { to_decide: Some(true), ..ConflictsQuery::default() };
+        let conflicts = self.handle.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?.items;
+
+        let open: Vec<&str> = conflicts.iter().map(|conflict| conflict.id.as_str()).collect();
+        let is_changed =
+            |conflict: &&ConflictView| self.conflicts.get(&conflict.id) != Some(conflict);
+        let changed: Vec<ConflictView> = conflicts.iter().filter(is_changed).cloned().collect();
+        if self.has_sent_conflicts && changed.is_empty() && open.len() == self.conflicts.len() {
+            return Ok(());
         }
+
+        let details = Details::of(&self.handle, changed.iter().collect()).await?;
+        let describe = move || changed.into_iter().map(|view| details.describe(view)).collect();
+        let changed = self.handle.aside(describe).await?;
+        let data = json!(ConflictsMessage { open, changed });
+        self.messages.push_back(Event::default().event("conflicts").data(data.to_string()));
+
+        self.conflicts =
+            conflicts.into_iter().map(|conflict| (conflict.id.clone(), conflict)).collect();
+        self.has_sent_conflicts = true;
         Ok(())
     }
 
-    fn know(&mut self, changes: Vec<Appended>) {
+    fn queue(&mut self, changes: Vec<Appended>) {
         let Some(last) = changes.last() else { return };
         self.known = last.number;
         if !self.entries_only {
             self.conflicts_due.get_or_insert_with(|| Instant::now() + CONFLICTS_EVERY);
         }
         self.changes = changes.into();
+    }
+}
+
+/// Sleeps forever if there is no deadline.
+async fn sleep_until(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => tokio::time::sleep_until(deadline).await,
+        None => std::future::pending().await,
     }
 }
 

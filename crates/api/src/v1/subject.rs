@@ -1,4 +1,8 @@
 //! Matches the person in a report or an erasure with a user at this or another office.
+//!
+//! The result has a [`Subject`]: the names and addresses to search for. A name can mean several people, so a name that is
+//! shared is not searched for, or causes a warning. A *namesake* is another person with the same name. A user's *author name* is
+//! the unique name in their changes, such as `dana (2)` for the second user called `dana`.
 
 use std::collections::BTreeSet;
 
@@ -23,40 +27,30 @@ pub(super) struct Match {
 
 /// `person` is a user name, a display name, an address or a user's ID.
 pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem> {
-    let (office, users) = (app.address_name().await?, app.people.list());
-    let mut subject = Subject::named(person);
-    subject.names.extend(Person::token_authors(person));
-    subject.keys = app.handle.ask(OwnKeys).await?;
-    subject.offices = app.handle.ask(AddressNames).await?;
-    subject.offices.retain(|key, _| !subject.keys.contains(key));
-    let (text, typed) = (person.trim().to_owned(), address::in_uri(person));
-    let mut user = match app.people.change(move |people| people.resolve_any(&text)).await? {
-        Some(user) => Some(user),
-        None => only_user(&users, &typed, &office)?,
-    };
-    let own_domain = address::of_person("", &office);
-    if user.is_none() && typed.split('@').nth(1) == own_domain.split('@').nth(1) {
-        let name = unlisted_name(app, &subject, &typed, &users, &office).await?;
-        subject.account = Some(Account::new(&name));
-        user = app.people.change(move |people| people.resolve_any(&name)).await?;
-    }
+    let office = app.address_name().await?;
+    let users = app.people.list();
     let mut found = Match {
-        subject,
+        subject: initial_subject(app, person).await?,
         user: None,
         account_addresses: Vec::new(),
         remote_users: Vec::new(),
         warnings: Vec::new(),
     };
-    if let Some(user) = user {
-        if !person.contains('@') {
+
+    // First, `person` may identify a user of this office directly.
+    let is_address = person.contains('@');
+    if let Some(user) = local_user(app, person, &mut found.subject, &users, &office).await? {
+        if !is_address {
             // Text never has the number of an author name such as `dana (2)`.
             let authors = user.account.authors.iter().filter(|author| !author.ends_with(')'));
             found.subject.names = authors.chain([&user.name]).cloned().collect();
         }
         return found.with_user(app, user, users, &office).await;
     }
-    let candidates = if person.contains('@') {
-        group_by_user(app, vec![typed], &users, &office).await?
+
+    // Otherwise each candidate is one person whom it can mean, as a list of their addresses.
+    let candidates = if is_address {
+        group_by_user(app, vec![address::in_uri(person)], &users, &office).await?
     } else {
         bearers(app, &found.subject, &users, &office).await?
     };
@@ -80,8 +74,9 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
             ));
         }
     }
+
     // Names with a colon belong to systems and tokens, which have no address.
-    if !person.contains(['@', ':']) {
+    if !is_address && !person.contains(':') {
         found.remote_users =
             remote_users(app, &found.subject, &candidates, &users, &office).await?;
     }
@@ -94,6 +89,44 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
     Ok(found)
 }
 
+/// A subject with `person` as its name, this office's keys, and the other offices' names.
+async fn initial_subject(app: &AppState, person: &str) -> Result<Subject, Problem> {
+    let mut subject = Subject::named(person);
+    subject.names.extend(Person::token_authors(person));
+    subject.keys = app.handle.ask(OwnKeys).await?;
+    subject.offices = app.handle.ask(AddressNames).await?;
+    subject.offices.retain(|key, _| !subject.keys.contains(key));
+    Ok(subject)
+}
+
+/// The current or removed user of this office with this name, address or ID. For an address in this office's internal domain
+/// that no account has, it also sets the subject's account.
+async fn local_user(
+    app: &AppState,
+    person: &str,
+    subject: &mut Subject,
+    users: &[User],
+    office: &str,
+) -> Result<Option<User>, Problem> {
+    let text = person.trim().to_owned();
+    if let Some(user) = app.people.change(move |people| people.resolve_any(&text)).await? {
+        return Ok(Some(user));
+    }
+    let typed = address::in_uri(person);
+    if let Some(user) = only_user(users, &typed, office)? {
+        return Ok(Some(user));
+    }
+
+    let internal_address = address::of_person("", office);
+    let is_internal = typed.split('@').nth(1) == internal_address.split('@').nth(1);
+    if !is_internal {
+        return Ok(None);
+    }
+    let name = unlisted_name(app, subject, &typed, users, office).await?;
+    subject.account = Some(Account::new(&name));
+    app.people.change(move |people| people.resolve_any(&name)).await
+}
+
 /// The user name behind an internal address that no account has. Earlier releases kept no account after a removal.
 /// If the name is lost, the address takes its place.
 async fn unlisted_name(
@@ -103,17 +136,21 @@ async fn unlisted_name(
     users: &[User],
     office: &str,
 ) -> Result<String, Problem> {
-    let (keys, mut index) = (subject.keys.clone(), app.handle.records_index().await);
+    let keys = subject.keys.clone();
+    let mut index = app.handle.records_index().await;
     let names =
         app.handle.read(move |reader| Ok::<_, Problem>(reader.user_names(&mut index, &keys)?));
     let mut names = names.await?;
-    // Confidential events leave no entries.
-    let local = typed.split('@').next().unwrap_or_default().to_owned();
-    let owner = app.people.change(move |people| people.resolve_any(&local)).await?;
+
+    // Confidential events leave no log entries, so the address's local part is tried as their owner's name.
+    let local_part = typed.split('@').next().unwrap_or_default().to_owned();
+    let owner = app.people.change(move |people| people.resolve_any(&local_part)).await?;
     names.extend(owner.map(|user| user.name));
+
     names.retain(|name| {
-        address::of_person(name, office) == typed
-            && !users.iter().any(|user| user.name == *name || user.account.has_author(name))
+        let has_account =
+            users.iter().any(|user| user.name == *name || user.account.has_author(name));
+        address::of_person(name, office) == typed && !has_account
     });
     if names.len() > 1 {
         return Err(Problem::unprocessable(format!(
@@ -133,23 +170,33 @@ async fn remote_users(
     office: &str,
 ) -> Result<Vec<String>, Problem> {
     let mut addresses = candidates.concat();
-    let (named, mut index) = (subject.clone(), app.handle.records_index().await);
+    let named = subject.clone();
+    let mut index = app.handle.records_index().await;
     let authors =
         app.handle.read(move |reader| Ok::<_, Problem>(reader.namesakes(&mut index, &named)?));
     addresses.extend(authors.await?);
+
+    // A current user is listed once, by their primary address.
     let current = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
     addresses.retain(|address| !current.iter().any(|all| all.contains(address)));
     let mut found: BTreeSet<String> =
         current.into_iter().filter_map(|all| all.into_iter().next()).collect();
-    found.extend(addresses.into_iter().filter(|known| {
-        let domain = known.rsplit('@').next();
+
+    // Any other address is a former user's if it is in another office's internal domain.
+    let is_at_other_office = |address: &String| {
         subject
             .offices
             .values()
-            .any(|other| address::of_person("", other).rsplit('@').next() == domain)
-    }));
+            .any(|other| domain(&address::of_person("", other)) == domain(address))
+    };
+    found.extend(addresses.into_iter().filter(is_at_other_office));
+
     found.retain(|known| !users.iter().any(|user| user.all_addresses(office).contains(known)));
     Ok(found.into_iter().collect())
+}
+
+fn domain(address: &str) -> &str {
+    address.rsplit('@').next().unwrap_or_default()
 }
 
 /// The addresses that events use with these names, and the display names that they use with these addresses.
@@ -167,6 +214,7 @@ pub(super) fn for_audit(user: Option<&User>) -> String {
 }
 
 impl Match {
+    /// Completes the match with a user of this office. Names that another person shares are dropped, with a warning.
     async fn with_user(
         mut self,
         app: &AppState,
@@ -174,30 +222,35 @@ impl Match {
         mut others: Vec<User>,
         office: &str,
     ) -> Result<Self, Problem> {
-        let (account, subject) = (&user.account, &mut self.subject);
+        let account = &user.account;
         others.retain(|other| other.account.id() != account.id());
+
+        let subject = &mut self.subject;
         subject.account = Some(account.clone());
         subject.addresses = user.all_addresses(office).into_iter().collect();
         subject.excluded = others.iter().flat_map(|other| other.all_addresses(office)).collect();
+
         for name in std::mem::take(&mut subject.names) {
             let namesakes = namesakes(app, subject, &name, &others).await?;
-            if namesakes.is_empty() && (name != user.name || account.has_author(&name)) {
-                subject.names.insert(name);
-                continue;
-            }
             // A user has a numbered author name if another had their name, or a similar one.
-            let whom = if namesakes.is_empty() {
+            let had_earlier_bearer = name == user.name && !account.has_author(&name);
+            let whom = if !namesakes.is_empty() {
+                namesakes.join(" and ")
+            } else if had_earlier_bearer {
                 "an earlier user".into()
             } else {
-                namesakes.join(" and ")
+                subject.names.insert(name);
+                continue;
             };
             self.warnings.push(format!("text was searched for the user's addresses but not for {name:?}, which can also mean {whom}"));
         }
-        if let Some(shared) =
-            address::shared_by(account, office).filter(|shared| subject.excluded.contains(shared))
+
+        if let Some(shared) = address::shared_by(account, office)
+            && subject.excluded.contains(&shared)
         {
             self.warnings.push(format!("{shared} was not searched for, because several users share it; assign it with fasti user addresses"));
         }
+
         self.account_addresses = address::of_account(account, office);
         self.account_addresses.retain(|address| !subject.excluded.contains(address));
         Ok(Self { user: Some(user), ..self })
@@ -213,24 +266,28 @@ async fn namesakes(
 ) -> Result<Vec<String>, Problem> {
     let mut named = subject.clone();
     named.names = [name.to_owned()].into();
+
     let mut found = BTreeSet::new();
     for addresses in bearers(app, &named, &[], "").await? {
-        if addresses.iter().any(|address| subject.addresses.contains(address)) {
+        let is_same_person = addresses.iter().any(|address| subject.addresses.contains(address));
+        if is_same_person {
             subject.addresses.extend(addresses);
         } else {
             found.extend(addresses.into_iter().next());
         }
     }
+
     named.addresses.clone_from(&subject.addresses);
     let mut index = app.handle.records_index().await;
     let authors =
         app.handle.read(move |reader| Ok::<_, Problem>(reader.namesakes(&mut index, &named)?));
     found.extend(authors.await?);
+
     found.extend(others.iter().filter(|other| other.account.resembles(name)).map(User::label));
     Ok(found.into_iter().collect())
 }
 
-/// The user of this office with a lowercase name or address.
+/// The user of this office with this lowercase name or address. It is an error if there are several.
 fn only_user(users: &[User], text: &str, office: &str) -> Result<Option<User>, Problem> {
     let is_candidate = |user: &&User| {
         user.name.to_lowercase() == text || user.all_addresses(office).iter().any(|own| own == text)
@@ -259,6 +316,7 @@ async fn bearers(
     for name in &names {
         possible.extend(subject.offices.values().map(|other| address::of_person(name, other)));
     }
+
     let mut addresses = app.handle.ask(UserAddresses { addresses: possible }).await?.concat();
     addresses.extend(known_as(app, names).await?);
     group_by_user(app, addresses, users, office).await

@@ -1,4 +1,8 @@
 //! Manages the subscriptions of external systems.
+//!
+//! A subscription has a *target*, which is a URL with JSON options, and a *filter*, which selects the changes to deliver. A
+//! target is a webhook, a broker or a mail server that gets deliveries, a feed that is only read, or a *synced calendar* such
+//! as Google's, which is both read and written. A delivery is *dead* once the node has given up retrying it.
 
 pub(super) mod counts;
 pub(super) mod filter;
@@ -45,9 +49,9 @@ use crate::http::response::{Accepted, Created, DroppedDeliveries, NoContent};
 use crate::state::AppState;
 use crate::v1::idempotency::Idempotent;
 
-/// After a rotation the secret before is good for so long: until all receivers have the new one.
+/// How long the previous secret stays valid after a rotation, so that all receivers can switch to the new one.
 const ROTATION: Duration = Duration::from_secs(24 * 3600);
-/// The kind of changes that there are none of.
+/// A type that no change has. A filter with only this type delivers nothing.
 const NO_CHANGES: &str = "none";
 
 pub(super) const NAME: &str = "The subscription's name or ID.";
@@ -216,18 +220,20 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<Subscript
     Ok(Json(SubscriptionList { subscriptions, next: Next::after_key(page.next) }))
 }
 
+/// The subscription with this name or ID.
 pub(super) async fn find(app: &AppState, system: String) -> Result<SubscriptionView, Problem> {
-    let is_it = |it: &SubscriptionView| it.name == system || it.id.to_string() == system;
-    let found = app.handle.ask(Subscriptions).await?.into_iter().find(is_it);
+    let is_match = |view: &SubscriptionView| view.name == system || view.id.to_string() == system;
+    let found = app.handle.ask(Subscriptions).await?.into_iter().find(is_match);
     found.ok_or_else(|| CommandError::UnknownSystem(system).into())
 }
 
-/// With how it is reached, which the core doesn't look at.
+/// Adds the details of a subscription's target, which the core does not interpret, and redacts those that the caller may not see.
 async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscription, Problem> {
     let id = view.id;
     let read =
         move |reader: Reader<'_>| Ok::<_, Problem>(outbox::has_failed_test(reader.disk(), id)?);
     let test_failed = view.state != SystemState::Active && app.handle.read(read).await?;
+
     let target = Target { url: view.url.clone(), options: view.options.clone() };
     let targets = &app.handle.services().targets;
     view.problem = match (view.problem, targets.read_problem(view.id)) {
@@ -237,6 +243,7 @@ async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscriptio
         }
         (problem, read) => problem.or(read),
     };
+
     if redact::applies_to(&app.handle.viewer, &view.url) && !ownership::is_own(app, &target) {
         view.url = redact::url(&view.url);
         view.problem = view.problem.as_deref().map(redact::problem);
@@ -270,62 +277,58 @@ pub(crate) const ADD: Doc = Doc::new("subscribe", "Subscribe an external system"
 
 pub(crate) async fn add(
     app: AppState,
-    Idempotent(key, wanted): Idempotent<SubscribeBody>,
+    Idempotent(key, body): Idempotent<SubscribeBody>,
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
-    let new = parse(&app, wanted).await?;
+    let new = parse(&app, body).await?;
     let done = audit::did(format!("added system {:?} ({})", new.name, destination(&new.target)));
     let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter, &new.target, &new.name);
     warnings.extend(kind::warning(&new.target));
+
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
     ownership::check(&app, &stored.target)?;
     app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
+
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
     let missing = counts::missing(&app, &view).await?;
-    Ok((
-        done,
-        Created(Json(Subscription { secret: text, warnings, missing, ..shown(&app, view).await? })),
-    ))
+    let subscription = Subscription { secret: text, warnings, missing, ..shown(&app, view).await? };
+    Ok((done, Created(Json(subscription))))
 }
 
-async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription, Problem> {
-    let SubscribeBody {
-        name,
-        callback_url,
-        kind,
-        direction,
-        options,
-        types,
-        calendars,
-        offices,
-        approved,
-        format,
-        room,
-        start,
-        secret,
-    } = wanted;
-    let mut target = target(app, callback_url, options, format, kind, direction)?;
-    if kind.is_none() {
+/// Validates a new subscription, and resolves the names in it.
+async fn parse(app: &AppState, body: SubscribeBody) -> Result<NewSubscription, Problem> {
+    let mut target =
+        target(app, body.callback_url, body.options, body.format, body.kind, body.direction)?;
+    if body.kind.is_none() {
         kind::probe(app, &mut target).await?;
     }
-    let room = match room {
+
+    let room = match body.room {
         Some(named) => Some(resource(app, named).await?),
         None => None,
     };
-    let types = stored_types(app, &target, types);
-    let secret = match secret {
-        Some(text) => Key::from_text(&text).map_err(|it| invalid("secret", it.to_string()))?,
+    let filter = Filter {
+        types: stored_types(app, &target, body.types),
+        calendars: body.calendars,
+        offices: body.offices,
+        approved: body.approved,
+        room,
+    };
+    let secret = match body.secret {
+        Some(text) => {
+            Key::from_text(&text).map_err(|error| invalid("secret", error.to_string()))?
+        }
         None => new_secret()?,
     };
-    let filter = Filter { types, calendars, offices, approved, room };
+
     let names = FilterNames::load(app).await?;
-    names.resolve_option(&mut target, &name, None)?;
+    names.resolve_option(&mut target, &body.name, None)?;
     Ok(NewSubscription {
-        name,
+        name: body.name,
         target,
         filter: names.resolve(filter, &Filter::default()),
-        start: start.map_or(Ok(Start::Now), |text| begin(&text))?,
+        start: body.start.map_or(Ok(Start::Now), |text| parse_start(&text))?,
         secret: Secret(secret.into_bytes()),
     })
 }
@@ -341,18 +344,20 @@ fn is_read_only(app: &AppState, target: &Target) -> bool {
     target.direction() == Direction::Receive || app.handle.services().targets.is_read_only(target)
 }
 
-/// A receive-only calendar keeps its types for when it is sent events again.
+/// The types to store in a target's filter. A read-only target gets [`NO_CHANGES`], but a receive-only calendar keeps its types
+/// for when it is sent events again.
 fn stored_types(app: &AppState, target: &Target, types: BTreeSet<String>) -> BTreeSet<String> {
-    if is_read_only(app, target) && (types.is_empty() || !kind::is_synced(&target.url)) {
+    let keeps_types = !types.is_empty() && kind::is_synced(&target.url);
+    if is_read_only(app, target) && !keeps_types {
         return BTreeSet::from([NO_CHANGES.to_owned()]);
     }
     types
 }
 
-/// The resource that has this name or id.
+/// The bookable resource with this name or ID.
 async fn resource(app: &AppState, named: String) -> Result<ResourceId, Problem> {
     let mut all = app.handle.ask(command::Resources).await?;
-    all.retain(|it| it.description.name == named || it.id.to_string() == named);
+    all.retain(|resource| resource.description.name == named || resource.id.to_string() == named);
     match &all[..] {
         [one] => Ok(one.id),
         [] => Err(invalid("room", CommandError::UnknownResource(named).to_string())),
@@ -360,6 +365,7 @@ async fn resource(app: &AppState, named: String) -> Result<ResourceId, Problem> 
     }
 }
 
+/// Builds and validates a target. Its format, kind, direction and owning token are all stored among its options.
 fn target(
     app: &AppState,
     url: String,
@@ -372,18 +378,22 @@ fn target(
         return Err(invalid("direction", "only a synced calendar can have a direction"));
     }
     options.extend(direction.map(|direction| ("direction".to_owned(), json!(direction))));
+
     if options.contains_key("kind") {
         return Err(invalid("options", "kind is not an option: use the kind field, or --kind"));
     }
     if let Some(kind) = kind {
         kind.declare(&url, &mut options)?;
     }
+
     options.extend(format.map(|format| ("format".to_owned(), json!(format))));
     // Only webhooks have this option, so the default is not stored.
     options.retain(|name, value| name != "format" || *value != json!(Format::default()));
+
     if let Some(name) = app.token_name() {
         options.entry("token").or_insert_with(|| name.into());
     }
+
     let target = Target { url, options: Value::Object(options).to_string() };
     // Validating another kind of target can touch this machine's files.
     ownership::check_kind(app, &target)?;
@@ -409,6 +419,7 @@ fn set_option(options: &mut Map<String, Value>, path: &str, value: Value) -> Res
         Some((parent, key)) => (options.entry(parent).or_insert(json!({})).as_object_mut(), key),
         None => (Some(options), path),
     };
+
     let missing = || invalid("set_options", format!("the subscription has no option {path:?}"));
     let options = options.ok_or_else(missing)?;
     if value.is_null() {
@@ -425,8 +436,8 @@ fn new_secret() -> Result<Key, Problem> {
     Ok(Key::new(bytes))
 }
 
-/// `now`, `beginning`, a day (in UTC) or a moment.
-fn begin(text: &str) -> Result<Start, Problem> {
+/// Parses `now`, `beginning`, a day in UTC or a timestamp.
+fn parse_start(text: &str) -> Result<Start, Problem> {
     match text {
         "now" => Ok(Start::Now),
         "beginning" => Ok(Start::Beginning),
@@ -434,18 +445,22 @@ fn begin(text: &str) -> Result<Start, Problem> {
     }
 }
 
+/// Parses the field `name` as a timestamp or as the start of a day in UTC. Returns Unix milliseconds.
 fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(at.as_millisecond());
     }
-    let day = text.parse::<Date>().ok().filter(|_| text.len() == 10);
-    let at = day.and_then(|it| TimeZone::UTC.to_timestamp(it.to_datetime(Time::midnight())).ok());
-    at.map(|it| it.as_millisecond()).ok_or_else(|| {
-        invalid(
-            name,
-            "expected a date such as 2024-04-01, or a timestamp such as 2024-04-01T09:00:00Z",
-        )
-    })
+
+    if text.len() == "2024-04-01".len()
+        && let Ok(day) = text.parse::<Date>()
+        && let Ok(at) = TimeZone::UTC.to_timestamp(day.to_datetime(Time::midnight()))
+    {
+        return Ok(at.as_millisecond());
+    }
+    Err(invalid(
+        name,
+        "expected a date such as 2024-04-01, or a timestamp such as 2024-04-01T09:00:00Z",
+    ))
 }
 
 const NEW_VERSION: &str = "the subscription now gets other versions of policies, but the system keeps those that it has; send the new ones with `fasti subscription replay NAME --since beginning`";
@@ -456,106 +471,180 @@ pub(crate) const EDIT: Doc =
 pub(crate) async fn edit(
     app: AppState,
     Id(system): Id,
-    JsonObject(asked): JsonObject<EditSubscriptionBody>,
+    JsonObject(body): JsonObject<EditSubscriptionBody>,
 ) -> Result<(Extension<Did>, Json<Subscription>), Problem> {
     let system = ownership::managed(&app, system).await?;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
-    let (old_kind, replaces_options) = (Kind::of(&before.target), asked.options.is_some());
-    let mut target = match (asked.callback_url, asked.options, asked.set_options) {
-        (None, None, None) if (asked.kind, asked.direction, asked.format) == (None, None, None) => {
-            None
-        }
-        (url, options, changes) => {
-            let url = url.unwrap_or_else(|| before.target.url.clone());
-            let mut stored: Map<String, Value> =
-                serde_json::from_str(&before.target.options).unwrap_or_default();
-            stored
-                .retain(|name, _| name != "kind" && (name != "direction" || kind::is_synced(&url)));
-            if let Some(options) = options {
-                // New options must not silently change the format or the owner, or make a one-way sync two-way.
-                stored.retain(|name, _| name == "format" || name == "direction" || name == "token");
-                stored.extend(options);
-            }
-            for (path, value) in changes.unwrap_or_default() {
-                set_option(&mut stored, &path, value)?;
-            }
-            // A feed that moves stays a feed. Any other new URL is treated as in `add`.
-            let keeps_kind =
-                url == before.target.url || old_kind == Some(Kind::Feed) && kind::is_http(&url);
-            let kind = asked.kind.or(old_kind.filter(|_| keeps_kind));
-            // A stored URL stays valid, even if an `@` in its path now looks like the end of a password.
-            let checked =
-                if url == before.target.url { with_encoded_path(&url) } else { url.clone() };
-            let target = target(&app, checked, stored, asked.format, kind, asked.direction)?;
-            let mut target = Target { url, ..target };
-            if kind.is_none() {
-                kind::probe(&app, &mut target).await?;
-            } else if asked.kind.is_none() && before.target.is_unchecked() {
-                kind::mark_unchecked(&mut target);
-            }
-            Some(target)
-        }
+
+    let mut new_target = if body.changes_target() {
+        Some(edited_target(&app, &before.target, &body).await?)
+    } else {
+        None
     };
-    let mut types = asked.types.unwrap_or_else(|| before.filter.types.clone());
-    if is_read_only(&app, &before.target) {
-        types.remove(NO_CHANGES);
-    }
-    let filter = Filter {
-        types: stored_types(&app, target.as_ref().unwrap_or(&before.target), types),
-        calendars: asked.calendars.unwrap_or_else(|| before.filter.calendars.clone()),
-        offices: asked.offices.unwrap_or_else(|| before.filter.offices.clone()),
-        approved: asked.approved.unwrap_or(before.filter.approved),
-        room: before.filter.room,
-    };
+    let filter = edited_filter(&app, &before, new_target.as_ref().unwrap_or(&before.target), &body);
+
     let names = FilterNames::load(&app).await?;
     let filter = names.resolve(filter, &before.filter);
-    let name = asked.name.as_ref().unwrap_or(&before.name);
-    if let Some(target) = &mut target {
+    let name = body.name.as_ref().unwrap_or(&before.name);
+    if let Some(target) = &mut new_target {
         names.resolve_option(target, name, Some(&before.target))?;
     }
-    let changes = [
-        target.as_ref().map(|target| {
-            let subject = if target.url == before.target.url { "options" } else { "URL" };
-            format!("; new {subject} ({})", destination(target))
-        }),
-        asked.name.as_ref().map(|name| format!("; new name {name:?}")),
-        (filter != before.filter).then(|| "; new filter".to_owned()),
-        asked.paused.map(|paused| format!("; paused={paused}")),
-    ];
-    let changes: String = changes.into_iter().flatten().collect();
-    let done = audit::did(format!("edited system {:?}{changes}", before.name));
-    let mut warnings = names.warnings(&filter, target.as_ref().unwrap_or(&before.target), name);
-    let moved = target.as_ref().filter(|target| target.url != before.target.url);
-    warnings.extend(moved.and_then(kind::warning));
-    let [old, new] = [&before.target, target.as_ref().unwrap_or(&before.target)]
-        .map(|target| serde_json::from_str::<Value>(&target.options).unwrap_or_default());
-    let is_lost = |name: &&str| replaces_options && !old[*name].is_null() && new[*name].is_null();
-    let lost = Vec::from_iter(["effective", "proposals", "two_way"].into_iter().filter(is_lost));
-    warnings.extend((!lost.is_empty()).then(|| {
-        format!(
-            "the new options removed {}; to keep other options, use --keep-options or set_options",
-            lost.join(", ")
-        )
-    }));
-    let version = |options: &Value| (options["effective"] == true, options["proposals"] == false);
-    if version(&old) != version(&new) || filter.approved != before.filter.approved {
-        warnings.push(NEW_VERSION.into());
-    }
-    let sets_target = target.is_some();
+
+    let target = new_target.as_ref().unwrap_or(&before.target);
+    let mut warnings = names.warnings(&filter, target, name);
+    warnings.extend(edit_warnings(&before, target, &filter, body.options.is_some()));
+
+    let sets_target = new_target.is_some();
     let may_miss_policies = sets_target || filter != before.filter;
     let edit = SubscriptionEdit {
-        name: asked.name,
-        target,
+        name: body.name,
+        target: new_target,
         filter: Some(filter),
-        paused: asked.paused,
+        paused: body.paused,
         secret: None,
     };
+    let done = audit::did(describe_edit(&before, &edit));
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
+
     if sets_target {
         app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     }
     let missing = if may_miss_policies { counts::missing(&app, &view).await? } else { None };
     Ok((done, Json(Subscription { warnings, missing, ..shown(&app, view).await? })))
+}
+
+impl EditSubscriptionBody {
+    fn changes_target(&self) -> bool {
+        self.callback_url.is_some()
+            || self.options.is_some()
+            || self.set_options.is_some()
+            || self.kind.is_some()
+            || self.direction.is_some()
+            || self.format.is_some()
+    }
+}
+
+async fn edited_target(
+    app: &AppState,
+    old: &Target,
+    body: &EditSubscriptionBody,
+) -> Result<Target, Problem> {
+    let url = body.callback_url.clone().unwrap_or_else(|| old.url.clone());
+    let is_same_url = url == old.url;
+    let options = edited_options(old, &url, body)?;
+
+    // A feed that moves stays a feed. Any other new URL is treated as in `add`.
+    let old_kind = Kind::of(old);
+    let stays_feed = old_kind == Some(Kind::Feed) && kind::is_http(&url);
+    let inherited_kind = if is_same_url || stays_feed { old_kind } else { None };
+    let kind = body.kind.or(inherited_kind);
+
+    // A stored URL stays valid, even if an `@` in its path now looks like the end of a password.
+    let url_to_check = if is_same_url { with_encoded_path(&url) } else { url.clone() };
+    let checked = target(app, url_to_check, options, body.format, kind, body.direction)?;
+    let mut target = Target { url, ..checked };
+
+    if kind.is_none() {
+        kind::probe(app, &mut target).await?;
+    } else if body.kind.is_none() && old.is_unchecked() {
+        kind::mark_unchecked(&mut target);
+    }
+    Ok(target)
+}
+
+/// The stored options with a request's changes. They lack the kind, which [`target`] adds again.
+fn edited_options(
+    old: &Target,
+    url: &str,
+    body: &EditSubscriptionBody,
+) -> Result<Map<String, Value>, Problem> {
+    let mut options: Map<String, Value> = serde_json::from_str(&old.options).unwrap_or_default();
+    options.shift_remove("kind");
+    if !kind::is_synced(url) {
+        options.shift_remove("direction");
+    }
+
+    if let Some(replacement) = &body.options {
+        // New options must not silently change the format or the owner, or make a one-way sync two-way.
+        options.retain(|name, _| matches!(name.as_str(), "format" | "direction" | "token"));
+        options.extend(replacement.clone());
+    }
+    for (path, value) in body.set_options.iter().flatten() {
+        set_option(&mut options, path, value.clone())?;
+    }
+    Ok(options)
+}
+
+/// The filter after an edit, for the subscription's new `target`.
+fn edited_filter(
+    app: &AppState,
+    before: &outbox::Subscription,
+    target: &Target,
+    body: &EditSubscriptionBody,
+) -> Filter {
+    let old = &before.filter;
+    let mut types = body.types.as_ref().unwrap_or(&old.types).clone();
+    // `stored_types` adds this again if the target stays read-only.
+    if is_read_only(app, &before.target) {
+        types.remove(NO_CHANGES);
+    }
+
+    Filter {
+        types: stored_types(app, target, types),
+        calendars: body.calendars.as_ref().unwrap_or(&old.calendars).clone(),
+        offices: body.offices.as_ref().unwrap_or(&old.offices).clone(),
+        approved: body.approved.unwrap_or(old.approved),
+        room: old.room,
+    }
+}
+
+/// Warns of a new URL whose kind is unknown, of lost options, and of a switch to other versions of policies.
+fn edit_warnings(
+    before: &outbox::Subscription,
+    target: &Target,
+    filter: &Filter,
+    replaces_options: bool,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if target.url != before.target.url {
+        warnings.extend(kind::warning(target));
+    }
+
+    let old: Value = serde_json::from_str(&before.target.options).unwrap_or_default();
+    let new: Value = serde_json::from_str(&target.options).unwrap_or_default();
+    let is_lost = |name: &&str| !old[*name].is_null() && new[*name].is_null();
+    let lost = Vec::from_iter(["effective", "proposals", "two_way"].into_iter().filter(is_lost));
+    if replaces_options && !lost.is_empty() {
+        warnings.push(format!(
+            "the new options removed {}; to keep other options, use --keep-options or set_options",
+            lost.join(", ")
+        ));
+    }
+
+    let version = |options: &Value| (options["effective"] == true, options["proposals"] == false);
+    if version(&old) != version(&new) || filter.approved != before.filter.approved {
+        warnings.push(NEW_VERSION.into());
+    }
+    warnings
+}
+
+/// An edit's action for the audit log.
+fn describe_edit(before: &outbox::Subscription, edit: &SubscriptionEdit) -> String {
+    let mut text = format!("edited system {:?}", before.name);
+    if let Some(target) = &edit.target {
+        let subject = if target.url == before.target.url { "options" } else { "URL" };
+        text.push_str(&format!("; new {subject} ({})", destination(target)));
+    }
+    if let Some(name) = &edit.name {
+        text.push_str(&format!("; new name {name:?}"));
+    }
+    if edit.filter.as_ref().is_some_and(|filter| *filter != before.filter) {
+        text.push_str("; new filter");
+    }
+    if let Some(paused) = edit.paused {
+        text.push_str(&format!("; paused={paused}"));
+    }
+    text
 }
 
 pub(crate) const REMOVE: Doc =
@@ -581,6 +670,7 @@ pub(crate) async fn rotate(app: AppState, Id(system): Id) -> Result<Json<Subscri
     let secret = new_secret()?;
     let text = secret.to_text();
     let until = (Timestamp::now() + ROTATION).as_millisecond();
+
     let secret = Some((Secret(secret.into_bytes()), until));
     let edit = SubscriptionEdit { secret, ..SubscriptionEdit::default() };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
@@ -617,6 +707,7 @@ pub(crate) async fn test(app: AppState, Id(system): Id) -> Result<Json<TestResul
     let result = app.handle.services().targets.test(Arc::clone(&subscription)).await;
     let problem = result.as_ref().err().map(ToString::to_string);
     save_result(&app, &subscription, problem.clone()).await;
+
     let is_webhook = subscription.target.kind() == Some(outbox::TargetKind::Webhook);
     let problem =
         problem.map(|problem| if is_webhook { format!("{problem}; {TEST_HINT}") } else { problem });
@@ -659,6 +750,7 @@ pub(crate) async fn check(app: AppState, Id(system): Id) -> Result<Json<CheckRes
         steps.iter().find_map(|(_, result)| result.as_ref().err()).map(ToString::to_string);
     let passed = failure.is_none();
     save_result(&app, &subscription, failure).await;
+
     let steps = steps.into_iter().map(|(step, result)| CheckStep {
         step,
         problem: result.err().map(|error| error.to_string()),
@@ -674,8 +766,9 @@ pub(crate) async fn replay(
     JsonObject(ReplayBody { uid, cancel_unknown, since, from, to }): JsonObject<ReplayBody>,
 ) -> Result<Accepted<Json<ReplayResult>>, Problem> {
     let system = ownership::managed(&app, system).await?;
-    let time = |name: &str, text: Option<String>, other: i64| {
-        text.map_or(Ok(other), |text| moment(name, &text))
+
+    let time = |name: &str, text: Option<String>, default: i64| {
+        text.map_or(Ok(default), |text| moment(name, &text))
     };
     let what = match (uid, since) {
         (Some(uid), None) if cancel_unknown => {
@@ -693,6 +786,7 @@ pub(crate) async fn replay(
         }
         (Some(_), Some(_)) => return Err(invalid("since", "omit it to replay one event")),
     };
+
     let replayed = app.handle.ask(Replay { system: system.clone(), what: what.clone() }).await?;
     let events = match what {
         Replayed::Since(since) => Some(counts::replayed(&app, &system, since).await?),
@@ -712,12 +806,11 @@ pub(crate) async fn resolve(
     JsonObject(ResolveHeldChangesBody { keep, dry_run }): JsonObject<ResolveHeldChangesBody>,
 ) -> Result<(Extension<Did>, Json<HeldChanges>), Problem> {
     let subscription = app.handle.ask(command::Target { system: system.clone() }).await?;
-    let held = app
-        .handle
-        .services()
-        .targets
-        .resolve_held(subscription, (!dry_run).then_some(keep == Side::Remote));
+    // Without a decision, the changes are only listed.
+    let accepts = if dry_run { None } else { Some(keep == Side::Remote) };
+    let held = app.handle.services().targets.resolve_held(subscription, accepts);
     let uids = held.await.map_err(Problem::unavailable)?;
+
     if keep == Side::Fasti && !dry_run {
         let replay =
             |uid: &String| Replay { system: system.clone(), what: Replayed::Event(uid.clone()) };
@@ -726,6 +819,7 @@ pub(crate) async fn resolve(
             replayed?;
         }
     }
+
     let verb = match keep {
         _ if dry_run => "listed",
         Side::Fasti => "rejected",

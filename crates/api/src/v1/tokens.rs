@@ -122,6 +122,7 @@ pub(crate) async fn add(
     if scope == Scope::Publisher {
         check_publisher(&app).await?;
     }
+
     let mut bytes = [0_u8; 32];
     getrandom::fill(&mut bytes).map_err(|_| Problem::unexpected())?;
     let secret = Zeroizing::new(format!("fasti_{}", hex::encode(bytes)));
@@ -135,10 +136,12 @@ pub(crate) async fn add(
         creator: app.handle.viewer.name().to_owned(),
         last_used: LastUse::default(),
     };
+
     let summary = TokenSummary::new(name.clone(), &token);
     let validity = ttl_s.map(|seconds| format!(", valid for {seconds} s")).unwrap_or_default();
     let done =
         audit::did(format!("added token {name:?} with the scope {}{validity}", json!(scope)));
+
     let adding = app.tokens.change(&app.node, move |tokens| {
         if tokens.contains_key(&name) {
             let detail =
@@ -202,6 +205,7 @@ pub(crate) async fn remove(
         Ok(())
     });
     expiring.await?;
+
     let mut paused = Vec::new();
     for view in app.handle.ask(Subscriptions).await? {
         let target = Target { url: view.url, options: view.options };
@@ -211,6 +215,7 @@ pub(crate) async fn remove(
             paused.push(view.name);
         }
     }
+
     let key = name.clone();
     let removing = app.tokens.change(&app.node, move |tokens| {
         tokens.remove(&key);

@@ -1,7 +1,9 @@
 //! Reverts one user's changes.
 
 use axum::{Extension, Json};
-use fasti_core::command::{OtherEditingOffices, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects};
+use fasti_core::command::{
+    OtherEditingOffices, Reason, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects,
+};
 use fasti_core::policy::Effects;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -46,7 +48,7 @@ pub(crate) struct UndoResult {
     other_offices: Vec<String>,
 }
 
-/// Milliseconds since 1970.
+/// Parses the field `path` as a timestamp, and returns Unix milliseconds.
 fn moment(path: &str, text: &str) -> Result<i64, Problem> {
     text.parse()
         .map(Timestamp::as_millisecond)
@@ -65,53 +67,69 @@ pub(crate) const UNDO: Doc = Doc::new("undo", "Undo a user's edits at this offic
 pub(crate) async fn undo(
     app: AppState,
     Extension(caller): Extension<Caller>,
-    JsonBody(asked): JsonBody<UndoBody>,
+    JsonBody(body): JsonBody<UndoBody>,
 ) -> Result<(Option<Extension<Did>>, Json<UndoResult>), Problem> {
-    let author = |name: String| {
+    let author_of = |name: String| {
         app.people.resolve(&name).map_or(name, |user| user.account.author().to_owned())
     };
-    let mut undo = Undo {
-        person: asked.person.clone().map_or_else(|| caller.name.clone(), author),
-        since: moment("since", &asked.since)?,
-        // What is done by this is not to be undone by it.
-        until: match &asked.until {
+    let undo = Undo {
+        person: body.person.clone().map_or_else(|| caller.name.clone(), author_of),
+        since: moment("since", &body.since)?,
+        // A fixed end keeps later batches from undoing the edits that earlier ones write.
+        until: match &body.until {
             Some(until) => moment("until", until)?,
             None => Timestamp::now().as_millisecond(),
         },
         after: String::new(),
         preview: false,
     };
-    let (mode, mut result) = (Mode { dry_run: asked.preview }, UndoResult::default());
-    let (reason, mut recorded) = (effects::reason(asked.reason.as_deref())?, None);
+
+    let mode = Mode { dry_run: body.preview };
+    let reason = effects::reason(body.reason.as_deref())?;
+    let mut result = undo_in_batches(&app, mode, &reason, undo.clone()).await?;
+    if result.events.is_empty()
+        && let Some(person) = body.person
+    {
+        explain_empty(&app, person, &undo, &mut result).await?;
+    }
+    if mode.dry_run {
+        return Ok((None, Json(result)));
+    }
+
+    let whose = match undo.person.is_empty() {
+        true => "made with the node's token".to_owned(),
+        false => format!("of {:?}", undo.person),
+    };
+    let done = audit::did(format!("undid the edits {whose} since {}", body.since));
+    Ok((Some(done), Json(result)))
+}
+
+/// Repeats the request after the last UID of each batch, and adds up the results.
+async fn undo_in_batches(
+    app: &AppState,
+    mode: Mode,
+    reason: &Reason,
+    mut undo: Undo,
+) -> Result<UndoResult, Problem> {
+    let mut result = UndoResult::default();
+    let mut reason_outcome = None;
     loop {
         let outcome =
-            mode.write(&app, reason.attach(UndoWithEffects { undo: undo.clone() })).await?;
-        recorded = recorded.max(outcome.reason);
-        let (some, more) = outcome.answer;
-        undo.after = some.last().map(|it| it.event.uid.clone()).unwrap_or_default();
-        result.events.extend(some);
+            mode.write(app, reason.attach(UndoWithEffects { undo: undo.clone() })).await?;
+        let (events, has_more) = outcome.answer;
+        undo.after = events.last().map(|last| last.event.uid.clone()).unwrap_or_default();
+
+        reason_outcome = reason_outcome.max(outcome.reason);
+        result.events.extend(events);
         result.effects.append(outcome.effects);
         result.warnings.extend(outcome.warnings);
-        if !more || undo.after.is_empty() {
+        if !has_more || undo.after.is_empty() {
             break;
         }
     }
-    result.warnings.extend(recorded.and_then(ReasonOutcome::warning));
-    if let Some(person) = asked.person.filter(|_| result.events.is_empty()) {
-        explain_empty(&app, person, &undo, &mut result).await?;
-    }
-    let answer = Json(result);
-    Ok(match mode.dry_run {
-        true => (None, answer),
-        false => {
-            let whose = match undo.person.is_empty() {
-                true => "made with the node's token".to_owned(),
-                false => format!("of {:?}", undo.person),
-            };
-            let what = format!("undid the edits {whose} since {}", asked.since);
-            (Some(audit::did(what)), answer)
-        }
-    })
+
+    result.warnings.extend(reason_outcome.and_then(ReasonOutcome::warning));
+    Ok(result)
 }
 
 /// Says if there was nothing to undo because the user works at another office, or is unknown.
@@ -124,6 +142,7 @@ async fn explain_empty(
     let query =
         OtherEditingOffices { person: person.clone(), since: undo.since, until: undo.until };
     result.other_offices = app.handle.ask(query).await?;
+
     // Names with a colon belong to systems and tokens.
     let is_user_name = !person.is_empty() && !person.contains(':');
     if !result.other_offices.is_empty() {

@@ -109,8 +109,10 @@ pub(crate) async fn list(
     app: AppState,
     Query(query): Query<UsersQuery>,
 ) -> Result<Json<UserList>, Problem> {
-    let (mut all, office) = (app.people.list(), app.address_name().await?);
+    let mut all = app.people.list();
+    let office = app.address_name().await?;
     all.retain(|user| user.removed.is_some() == query.removed);
+
     let key = |user: &User| format!("{}\0{}", user.name, user.account.id());
     all.sort_by_cached_key(key);
     let (users, next) = Paging::new(query.limit, query.after).page(all, key)?;
@@ -165,10 +167,12 @@ pub(crate) async fn add(
         ..UserEdit::default()
     };
     let role_warning = role_warning(&app, edit.role).await?;
+
     let (user, password) = app.people.change(move |people| people.add(&edit)).await?;
     let id = user.account.id().to_string();
     let warnings = namesake_warning(&user).into_iter().chain(role_warning).collect();
     app.people.note_set_up(app.handle.viewer.name(), id.clone()).await;
+
     let expiry = expiry.map(|time| format!(", until {time}")).unwrap_or_default();
     let done = audit::did(format!(
         "added user {:?} with the role {}, the addresses {:?} and the ID {id}{expiry}",
@@ -197,63 +201,79 @@ pub(crate) async fn edit(
     JsonBody(edit): JsonBody<UserEdit>,
 ) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
     let before = app.people.current(&name)?;
-    let name = &before.name;
     if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < UserRole::Editor {
         return Err(invalid(
             "responsible",
             "a reader cannot sign off; give the user the role editor",
         ));
     }
-    let expiry = edit.expires.map(|time| time.map(future_time).transpose()).transpose()?;
-    let actions = [
-        expiry.map(|time| {
-            let time = time.map_or_else(|| "never".to_owned(), |time| time.to_string());
-            format!("set the expiry of {} to {time}", before.label())
-        }),
-        edit.responsible.map(|is_on| {
-            format!(
-                "made {} {}responsible for sign-offs",
-                before.label(),
-                if is_on { "" } else { "not " }
-            )
-        }),
-        edit.role.map(|role| format!("gave user {name:?} the role {}", json!(role))),
-        edit.name.as_ref().map(|new| format!("renamed {} to {new:?}", before.label())),
-        edit.addresses.as_ref().map(|all| format!("gave {} the addresses {all:?}", before.label())),
-        edit.disabled.map(|is_off| {
-            format!("{} {}", if is_off { "disabled" } else { "enabled" }, before.label())
-        }),
-    ];
-    let actions: Vec<String> = actions.into_iter().flatten().collect();
+    if let Some(Some(milliseconds)) = edit.expires {
+        future_time(milliseconds)?;
+    }
+    let actions = describe_edit(&before, &edit);
     if actions.is_empty() {
         return Err(Problem::unprocessable("expected at least one field to change"));
     }
-    let (author, disabled) = (before.account.author().to_owned(), edit.disabled);
+
+    let author = before.account.author().to_owned();
+    let disabled = edit.disabled;
+    let changes_expiry = edit.expires.is_some();
+    // Disabling deletes the passwords, so the credentials are listed first.
     let held = credentials::local(&app);
     let role_warning = role_warning(&app, edit.role).await?;
+
     let user = app.people.change(move |people| people.edit(&author, &edit)).await?;
     let mut effects = match disabled {
         Some(true) => depart(&app, &user, held).await,
         _ => Offboarding::default(),
     };
+
     let warnings = &mut effects.revocations.warnings;
     warnings.extend(role_warning);
     if disabled == Some(false) && user.passwords.is_empty() && user.signs_on.is_none() {
         warnings.push("the user has no password; create one with fasti user reset-password".into());
     }
-    if expiry.is_some() && disabled.is_none() && user.is_disabled() {
+    if changes_expiry && disabled.is_none() && user.is_disabled() {
         warnings.push("the user stays disabled; to change that, run fasti user enable".into());
     }
     if user.name != before.name {
         app.sessions.end_all(before.account.author());
         warnings.extend(namesake_warning(&user));
     }
+
     app.people.announce().await?;
     let done = audit::did(actions.join("; ") + &effects.for_audit());
-    Ok((
-        done,
-        Json(EditedUser { user: UserSummary::new(user, &app.address_name().await?), effects }),
-    ))
+    let user = UserSummary::new(user, &app.address_name().await?);
+    Ok((done, Json(EditedUser { user, effects })))
+}
+
+/// One action for the audit log for each field that an edit sets.
+fn describe_edit(before: &User, edit: &UserEdit) -> Vec<String> {
+    let label = before.label();
+    let mut actions = Vec::new();
+    if let Some(expires) = edit.expires {
+        let time = expires.and_then(|milliseconds| Timestamp::from_millisecond(milliseconds).ok());
+        let time = time.map_or_else(|| "never".to_owned(), |time| time.to_string());
+        actions.push(format!("set the expiry of {label} to {time}"));
+    }
+    if let Some(is_responsible) = edit.responsible {
+        let negation = if is_responsible { "" } else { "not " };
+        actions.push(format!("made {label} {negation}responsible for sign-offs"));
+    }
+    if let Some(role) = edit.role {
+        actions.push(format!("gave user {:?} the role {}", before.name, json!(role)));
+    }
+    if let Some(name) = &edit.name {
+        actions.push(format!("renamed {label} to {name:?}"));
+    }
+    if let Some(addresses) = &edit.addresses {
+        actions.push(format!("gave {label} the addresses {addresses:?}"));
+    }
+    if let Some(is_disabled) = edit.disabled {
+        let verb = if is_disabled { "disabled" } else { "enabled" };
+        actions.push(format!("{verb} {label}"));
+    }
+    actions
 }
 
 pub(crate) const RESET_PASSWORD: Doc = Doc::new("resetPassword", "Reset a user's password")
@@ -265,8 +285,9 @@ pub(crate) async fn reset_password(
     Id(name): Id,
 ) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
     let User { name, account, .. } = app.people.current(&name)?;
-    let (done, id) =
-        (audit::did(format!("reset the password of user {name:?}")), account.id().to_string());
+    let done = audit::did(format!("reset the password of user {name:?}"));
+    let id = account.id().to_string();
+
     let author = account.author().to_owned();
     let (password, role) = app.people.change(move |people| people.reset_password(&author)).await?;
     app.people.note_set_up(app.handle.viewer.name(), id.clone()).await;
@@ -290,9 +311,11 @@ pub(crate) async fn remove(
     app: AppState,
     Id(name): Id,
 ) -> Result<(Extension<Did>, Json<RemovedUser>), Problem> {
-    let (user, held) = (app.people.current(&name)?, credentials::local(&app));
+    let user = app.people.current(&name)?;
+    let held = credentials::local(&app);
     let author = user.account.author().to_owned();
     app.people.change(move |people| people.remove(&author, false)).await?;
+
     let mut effects = depart(&app, &user, held).await;
     if user.signs_on.is_some() {
         effects.revocations.warnings.push("single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here".into());
@@ -309,6 +332,7 @@ pub(super) async fn check_ambiguous(app: &AppState) -> Option<Check> {
         Some(format!("{:?} ({})", user.name, address::shared_by(&user.account, &office)?))
     };
     let listed: Vec<String> = current.filter_map(describe).collect();
+
     let summary = format!(
         "users share an address, and none of them sees private invitations to it: {}",
         listed.join(", ")

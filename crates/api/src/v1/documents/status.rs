@@ -1,4 +1,7 @@
 //! The documents that offices lack, for the status, the doctor and metrics.
+//!
+//! A document is a file that a policy names by its hash. Offices fetch the content separately from the policy, and report to
+//! each other which documents they still lack.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -63,15 +66,17 @@ pub(crate) async fn read(
     app: &AppState,
     members: &[MemberStatus],
 ) -> Result<DocumentStatus, Problem> {
-    let (inventory, storage) =
-        (app.handle.inventory()?, Arc::clone(&app.handle.services().storage));
+    let inventory = app.handle.inventory()?;
     let reported = |member: &MemberStatus| {
         Some((member.office, inventory.missing_at(member.office)?, member.name.clone()))
     };
     let elsewhere = Vec::from_iter(members.iter().filter_map(reported));
+
+    let storage = Arc::clone(&app.handle.services().storage);
     let updated = Arc::clone(&inventory);
     let holdings =
         app.handle.aside(move || updated.update(&*storage)).await?.map_err(Problem::unavailable)?;
+
     let reading = app.handle.read(move |reader| {
         let mut offices = Vec::new();
         for (office, missing, name) in elsewhere {
@@ -93,13 +98,15 @@ pub(crate) async fn read(
     reading.await
 }
 
-/// `None` for a node without a directory of documents.
+/// The check of `fasti doctor`. `None` for a node without a directory of documents.
 pub(crate) async fn check(app: &AppState) -> Option<Check> {
     const ID: &str = "documents";
     let inventory = app.handle.inventory().ok()?;
+
     // The cached holdings miss files that were deleted or renamed from outside.
     let cached = Arc::clone(&inventory);
     let _ = app.handle.aside(move || cached.files().note_missing()).await;
+
     let failure = |action: &str, error: &str| {
         Check::error(
             ID,
@@ -118,6 +125,7 @@ pub(crate) async fn check(app: &AppState) -> Option<Check> {
     if let Some(error) = inventory.store_error() {
         return Some(failure("store", &error));
     }
+
     let describe = move |MissingDocument { document, uid }: MissingDocument| {
         let is_damaged = inventory.files().is_damaged(document.sha256);
         let state = if is_damaged { "damaged on this disk" } else { "missing" };
@@ -155,9 +163,11 @@ pub(crate) async fn metrics(app: &AppState) -> Vec<Metric> {
 
 /// A warning for each document that a sign-off covers and this office lacks.
 pub(crate) async fn sign_off_warnings(app: &AppState, documents: Vec<Document>) -> Vec<String> {
-    let Some(inventory) = app.handle.inventory().ok().filter(|_| !documents.is_empty()) else {
+    let Ok(inventory) = app.handle.inventory() else { return Vec::new() };
+    if documents.is_empty() {
         return Vec::new();
-    };
+    }
+
     let checking = app.handle.aside(move || {
         let missing =
             documents.iter().filter(|found| inventory.files().size(found.sha256).is_none());
@@ -177,9 +187,8 @@ pub(super) fn visible_reference(
     reader: Reader<'_>,
     hash: DocumentHash,
 ) -> Result<Option<DocumentReference>, DiskError> {
-    for reference in
-        reader.document_references(Some(hash))?.into_iter().rev().filter(|found| found.is_valid)
-    {
+    let references = reader.document_references(Some(hash))?;
+    for reference in references.into_iter().rev().filter(|reference| reference.is_valid) {
         let Some(view) = reader.event(&reference.uid)? else { continue };
         // Other users see a private event without its details.
         if reference.is_shared() || view.event.contains_key("fasti:policy") {
@@ -192,10 +201,9 @@ pub(super) fn visible_reference(
 fn shortfall(reader: Reader<'_>, missing: MissingDocuments) -> Result<Shortfall, DiskError> {
     let mut missing_documents = Vec::new();
     for hash in missing.newest {
-        let found = visible_reference(reader, hash)?;
-        missing_documents.extend(
-            found.map(|found| MissingDocument { document: found.document, uid: found.uid }),
-        );
+        if let Some(DocumentReference { document, uid, .. }) = visible_reference(reader, hash)? {
+            missing_documents.push(MissingDocument { document, uid });
+        }
     }
     Ok(Shortfall { missing: missing.count, missing_documents })
 }

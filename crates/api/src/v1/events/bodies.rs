@@ -16,9 +16,10 @@ use crate::v1::batch;
 
 const JSCALENDAR: &str = "application/jscalendar+json";
 
-/// RFC 8984, section 6; a plain `application/json` is taken as well.
+/// The media types of responses (RFC 8984, section 6).
 const EVENT: &str = "application/jscalendar+json;type=event";
 const TASK: &str = "application/jscalendar+json;type=task";
+/// The media types that a request with a whole event may have.
 const WHOLE: &[&str] = &[JSON, JSCALENDAR];
 
 /// A whole event.

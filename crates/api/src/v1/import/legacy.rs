@@ -2,12 +2,14 @@
 //!
 //! It derived their UIDs from all lines, including the time of the download, so a later file cannot repeat them.
 
+use std::ops::Range;
+
 use fasti_calendar::Zone;
 use fasti_calendar::ical::NO_UID;
 use fasti_core::CommandError;
 use fasti_core::query::Reader;
 use fasti_import::Item;
-use jiff::ToSpan as _;
+use jiff::{Timestamp, ToSpan as _};
 
 use crate::state::AppState;
 
@@ -33,22 +35,19 @@ pub(super) async fn find_former_uids(
     app.handle.read(read).await
 }
 
+/// The UID under which release 0.1 stored an item. `None` if there is none, or if the item's own `former_uid` exists.
 fn find(reader: &Reader<'_>, item: &Item) -> Result<Option<String>, CommandError> {
+    let Some(former) = &item.former_uid else { return Ok(None) };
     let text = |name: &str| item.content.get(name)?.as_str();
+
     // Further events with the same title and start are numbered, and must not all match one stored event.
-    let is_first = text("uid")
-        .and_then(|uid| uid.strip_suffix(NO_UID))
-        .is_some_and(|hash| !hash.contains('-'));
-    let around = text("start").and_then(|start| {
-        let start = Zone::utc().to_timestamp(start.parse().ok()?)?;
-        Some(start.checked_sub(24.hours()).ok()?..start.checked_add(24.hours()).ok()?)
-    });
-    let (Some(former), Some(around), true) = (&item.former_uid, around, is_first) else {
-        return Ok(None);
-    };
-    if reader.event(former)?.is_some() {
+    let hash = text("uid").and_then(|uid| uid.strip_suffix(NO_UID));
+    let is_first = hash.is_some_and(|hash| !hash.contains('-'));
+    let Some(around) = text("start").and_then(day_around) else { return Ok(None) };
+    if !is_first || reader.event(former)?.is_some() {
         return Ok(None);
     }
+
     let mut uids = reader.near(&around)?;
     uids.retain(|uid| uid.strip_suffix(NO_UID).is_some_and(|hash| hash.len() == DIGITS));
     uids.sort();
@@ -59,4 +58,12 @@ fn find(reader: &Reader<'_>, item: &Item) -> Result<Option<String>, CommandError
         }
     }
     Ok(None)
+}
+
+/// The 24 hours before and after a local time, which include that time in any zone.
+fn day_around(local: &str) -> Option<Range<Timestamp>> {
+    let start = Zone::utc().to_timestamp(local.parse().ok()?)?;
+    let from = start.checked_sub(24.hours()).ok()?;
+    let to = start.checked_add(24.hours()).ok()?;
+    Some(from..to)
 }

@@ -103,51 +103,56 @@ pub(crate) struct ItemsQuery {
 impl FileQuery {
     /// Separates the options for reading from those for writing.
     pub(super) fn split(self, subject: Subject) -> Result<(Options, ItemsQuery), Problem> {
-        let Self { source, calendar, owner, overwrite, moves, cancel_missing, changed_ids, .. } =
-            self;
-        if subject == Subject::Policies
-            && (calendar.is_some() || owner.is_some() || moves || self.time_zone.is_some())
-        {
+        let has_event_options = self.calendar.is_some()
+            || self.owner.is_some()
+            || self.moves
+            || self.time_zone.is_some();
+        if subject == Subject::Policies && has_event_options {
             return Err(Problem::malformed(
                 "calendar, owner, move and time_zone apply only to events",
             ));
         }
-        let mut options = Options::new(subject);
-        options.mapping = serde_json::from_str::<Mapping>(self.mapping.as_deref().unwrap_or("{}"))
+
+        let mut mapping = serde_json::from_str::<Mapping>(self.mapping.as_deref().unwrap_or("{}"))
             .map_err(|error| Problem::malformed(format!("invalid mapping: {error}")))?;
-        let Mapping { id_prefix, statuses, .. } = &options.mapping;
-        if subject == Subject::Events && (self.amend || id_prefix.is_some() || !statuses.is_empty())
-        {
+        let has_policy_options =
+            self.amend || mapping.id_prefix.is_some() || !mapping.statuses.is_empty();
+        if subject == Subject::Events && has_policy_options {
             return Err(Problem::malformed("amend, id_prefix and statuses apply only to policies"));
         }
-        options.source = source.clone().filter(|name| !name.is_empty());
-        (options.is_same_list, options.overwrites, options.cancels_missing) =
-            (self.same_list, overwrite, cancel_missing);
-        options.zone = self.time_zone.or(options.mapping.time_zone.take());
-        if options.zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
+
+        let zone = self.time_zone.or(mapping.time_zone.take());
+        if zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
             return Err(Problem::malformed(
                 "time_zone must be an IANA time zone, such as America/Denver",
             ));
         }
-        (options.date_order, options.encoding, options.include_hidden) =
-            (self.date_order, self.encoding, self.include_hidden);
-        let dry_run = self.dry_run || self.preview;
-        Ok((
-            options,
-            ItemsQuery {
-                subject,
-                source,
-                calendar,
-                owner,
-                dry_run,
-                overwrite,
-                moves,
-                cancel_missing,
-                changed_ids,
-                amend: self.amend,
-                reason: self.reason,
-            },
-        ))
+
+        let mut options = Options::new(subject);
+        options.mapping = mapping;
+        options.zone = zone;
+        options.source = self.source.clone().filter(|name| !name.is_empty());
+        options.is_same_list = self.same_list;
+        options.overwrites = self.overwrite;
+        options.cancels_missing = self.cancel_missing;
+        options.date_order = self.date_order;
+        options.encoding = self.encoding;
+        options.include_hidden = self.include_hidden;
+
+        let query = ItemsQuery {
+            subject,
+            source: self.source,
+            calendar: self.calendar,
+            owner: self.owner,
+            dry_run: self.dry_run || self.preview,
+            overwrite: self.overwrite,
+            moves: self.moves,
+            cancel_missing: self.cancel_missing,
+            changed_ids: self.changed_ids,
+            amend: self.amend,
+            reason: self.reason,
+        };
+        Ok((options, query))
     }
 }
 

@@ -1,4 +1,5 @@
-//! Reads the node's records about a list that is imported repeatedly.
+//! Reads the node's records about a *source*: a named list that is imported repeatedly. The node remembers its rows and its
+//! *mapping*, which says how to read its columns. Samples of other sources' rows let an import recognize a renamed file.
 
 use std::cmp::Reverse;
 
@@ -61,24 +62,29 @@ pub(crate) async fn source(
     let SourceQuery { subject, source: name, mut calendar, owner, limit, after } = query;
     resolve_calendar(&app, &mut calendar).await?;
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?;
+
     let source = ImportSource { name, calendar, has_policies: subject == Subject::Policies };
     let mut context = ItemContext { source, owner, ..ItemContext::default() };
     context.owner = resolve_owner(&app, &context).await?;
     Ok(Json(page(&app, context, after.unwrap_or_default(), limit).await?))
 }
 
+/// A source's mapping, and the page of its rows that starts at `from`.
 pub(super) async fn page(
     app: &AppState,
     context: ItemContext,
     from: String,
     limit: Option<usize>,
 ) -> Result<ImportSourcePage, Problem> {
-    let (is_first, has_name) = (from.is_empty(), !context.source.name.is_empty());
+    let is_first = from.is_empty();
+    let has_name = !context.source.name.is_empty();
     let page = stored_page(app, context.clone(), from, limit).await?;
     let mut mapping: Mapping =
         page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
     mapping.other_sources.clear();
-    let (user, calendar) = (user(app, &context), context.source.calendar.clone());
+
+    let user = user(app, &context);
+    let calendar = context.source.calendar.clone();
     let read = move |reader: Reader<'_>| match is_first {
         true => {
             reader.import_samples(&context.source, &user).map_err(fasti_core::CommandError::from)
@@ -87,16 +93,17 @@ pub(super) async fn page(
     };
     for sample in app.handle.read(read).await? {
         match sample.mapping {
-            Some(json) => mapping.other_sources.push(OtherSource::new(
-                &json,
-                sample.rows,
-                calendar.as_deref(),
-            )),
+            Some(json) => {
+                let other = OtherSource::new(&json, sample.rows, calendar.as_deref());
+                mapping.other_sources.push(other);
+            }
+            // The sample without a mapping is this source's own.
             None => mapping.sample = sample.rows,
         }
     }
     mapping.other_sources.sort_by_cached_key(|other| Reverse(other.to_mapping().sequence));
     mapping.other_sources.truncate(SOURCES_MAX);
+
     // Imports without a name have no missing rows.
     let (rows, next) = if has_name { (page.rows, page.next) } else { Default::default() };
     Ok(ImportSourcePage { mapping, rows, next })
@@ -134,6 +141,7 @@ async fn stored_page(
     Ok(page)
 }
 
+/// The user whose sources are read: the import's owner, or else the caller.
 fn user(app: &AppState, context: &ItemContext) -> String {
     context.owner.clone().unwrap_or_else(|| app.handle.viewer.name().to_owned())
 }
@@ -148,8 +156,12 @@ pub(super) async fn resolve_calendar(
     let found = names.destination(name).map_err(|error| {
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
     })?;
+
     let reason = match found {
-        Some(id) => names.write_warning(&std::mem::replace(name, id.into())),
+        Some(id) => {
+            let typed = std::mem::replace(name, id.into());
+            names.write_warning(&typed)
+        }
         // With only the two built-in calendars, a new name is no misspelling.
         None if names.iter().count() <= 2 => None,
         None => names.find(name).err().map(|error| format!("the import adds a calendar: {error}")),
@@ -163,11 +175,16 @@ pub(super) async fn resolve_owner(
     context: &ItemContext,
 ) -> Result<Option<String>, Problem> {
     let Some(owner) = &context.owner else { return Ok(None) };
-    // The core decides about permissions.
-    let (item, context) = (Box::new(SourceItem::Mapping(String::new())), Box::new(context.clone()));
-    app.handle
-        .ask(ItemImport { item, dry_run: true, predictions: Predictions::default(), context })
-        .await?;
+
+    // The core decides about permissions, so a dry run of an empty mapping tests them.
+    let probe = ItemImport {
+        item: Box::new(SourceItem::Mapping(String::new())),
+        dry_run: true,
+        predictions: Predictions::default(),
+        context: Box::new(context.clone()),
+    };
+    app.handle.ask(probe).await?;
+
     if let Ok(user) = app.people.current(owner) {
         return Ok(Some(user.account.author().to_owned()));
     }

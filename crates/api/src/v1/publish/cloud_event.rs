@@ -34,6 +34,7 @@ pub(super) fn normalize(publication: &mut Value, budget: &mut ParseBudget) -> Re
     if *version != "1.0" && *version != "0.3" {
         return Err(invalid("specversion", "expected \"1.0\" or \"0.3\""));
     }
+
     *version = "1.0".into();
     if let Some(Value::String(name)) = event.get_mut("type")
         && name.contains('.')
@@ -52,8 +53,12 @@ pub(super) fn normalize(publication: &mut Value, budget: &mut ParseBudget) -> Re
 
 /// Reads a reverse-DNS type, such as `gov.example.policy_start` or `gov.example.policy.start.v2`.
 fn qualified_kind(name: &str) -> Result<PolicyKind, Problem> {
-    let versioned = name.rsplit_once(".v").filter(|(_, number)| number.parse::<u32>().is_ok());
-    let mut segments = versioned.map_or(name, |(rest, _)| rest).rsplit('.');
+    let unversioned = match name.rsplit_once(".v") {
+        Some((rest, number)) if number.parse::<u32>().is_ok() => rest,
+        _ => name,
+    };
+
+    let mut segments = unversioned.rsplit('.');
     let last = segments.next().unwrap_or_default();
     let last_two = format!("{}_{last}", segments.next().unwrap_or_default());
     last.parse().or_else(|_| last_two.parse()).map_err(|_: CommandError| {

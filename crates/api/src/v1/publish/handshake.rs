@@ -29,9 +29,12 @@ impl<S: Sync> FromRequestParts<S> for ValidationRequest {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let missing =
-            || Problem::malformed(format!("the handshake needs the header {ORIGIN_HEADER}"));
-        parts.headers.contains_key(ORIGIN_HEADER).then_some(Self).ok_or_else(missing)
+        if !parts.headers.contains_key(ORIGIN_HEADER) {
+            return Err(Problem::malformed(format!(
+                "the handshake needs the header {ORIGIN_HEADER}"
+            )));
+        }
+        Ok(Self)
     }
 }
 

@@ -21,15 +21,8 @@ pub(crate) struct FilterNames {
 
 impl FilterNames {
     pub(crate) async fn load(app: &AppState) -> Result<Self, Problem> {
-        let offices = app
-            .handle
-            .ask(Offices)
-            .await?
-            .into_iter()
-            .filter(|office| office.member)
-            .flat_map(|office| office.keys)
-            .map(|key| key.key)
-            .collect();
+        let members = app.handle.ask(Offices).await?.into_iter().filter(|office| office.member);
+        let offices = members.flat_map(|office| office.keys).map(|key| key.key).collect();
         Ok(Self { calendars: calendars::names(app).await?, offices })
     }
 
@@ -37,8 +30,12 @@ impl FilterNames {
     /// settings must not start to receive more.
     pub(super) fn resolve(&self, filter: Filter, stored: &Filter) -> Filter {
         let id = |name: &String, stored: &BTreeSet<String>, found: Result<&str, NameError>| {
-            found.ok().filter(|_| !stored.contains(name)).unwrap_or(name).to_owned()
+            match found {
+                Ok(id) if !stored.contains(name) => id.to_owned(),
+                _ => name.clone(),
+            }
         };
+
         let types =
             filter.types.iter().map(|name| id(name, &stored.types, names::change_type(name)));
         let calendars = filter
@@ -57,9 +54,11 @@ impl FilterNames {
     ) -> Result<(), Problem> {
         let is_stored =
             stored.is_some_and(|stored| calendar_option(stored) == calendar_option(target));
-        let Some(name) = import_calendar(target, subscription).filter(|_| !is_stored) else {
+        if is_stored {
             return Ok(());
-        };
+        }
+        let Some(name) = import_calendar(target, subscription) else { return Ok(()) };
+
         let found = self.calendars.destination(&name);
         let found = found.map_err(|error| invalid("options/calendar", error.to_string()))?;
         if let Some(id) = found.filter(|id| *id != name)
@@ -81,12 +80,14 @@ impl FilterNames {
             Ok(id) => Some((name.clone(), format!("{name:?} matches nothing; use {id:?}"))),
             Err(error) => Some((name.clone(), error.to_string())),
         });
+
         let offices = filter.offices.difference(&self.offices).map(|key| {
             (key.to_string(), format!("no member has the key {key}; see fasti member list"))
         });
         named.chain(offices).collect()
     }
 
+    /// Warns of the values that match nothing, and of the calendar names that are ambiguous.
     pub(super) fn warnings(
         &self,
         filter: &Filter,

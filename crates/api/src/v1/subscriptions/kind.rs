@@ -55,15 +55,17 @@ pub(super) fn is_synced(url: &str) -> bool {
         .is_some_and(|kind| kind.capabilities().direction == Direction::Both)
 }
 
-/// Refuses a presumed webhook that serves a calendar.
+/// Refuses a presumed webhook that serves a calendar. One that does not answer is marked as unchecked.
 pub(super) async fn probe(app: &AppState, target: &mut Target) -> Result<(), Problem> {
     let serves_calendar = app.handle.services().targets.probe(target.clone()).await;
-    if serves_calendar.is_none() {
-        mark_unchecked(target);
-    } else if serves_calendar == Some(true) {
-        let problem = "this URL serves an iCalendar feed. Set the kind to \"feed\" to import its events \
-                       (--kind feed), or to \"webhook\" to send this office's events to it";
-        return Err(invalid("kind", problem));
+    match serves_calendar {
+        Some(false) => {}
+        Some(true) => {
+            let problem = "this URL serves an iCalendar feed. Set the kind to \"feed\" to import its events \
+                           (--kind feed), or to \"webhook\" to send this office's events to it";
+            return Err(invalid("kind", problem));
+        }
+        None => mark_unchecked(target),
     }
     Ok(())
 }

@@ -25,6 +25,8 @@ pub(crate) async fn preview(
     }
     let new = parse(&app, wanted).await?;
     let done = audit::did(format!("previewed system {:?}", new.name));
+
+    // The core produces the first deliveries page by page, while the connector compares them with the calendar.
     let (pages, deliveries) = mpsc::channel(1);
     let plan = app.handle.services().targets.preview_sync(new.target.clone(), deliveries);
     let produce = async move {
@@ -33,10 +35,14 @@ pub(crate) async fn preview(
             let query = FirstDeliveries { subscription: Box::new(new.clone()), after };
             let (page, last) = app.handle.ask(query).await?;
             // A closed channel means that the plan failed, which it reports itself.
-            next = pages.send(page).await.ok().and(last);
+            if pages.send(page).await.is_err() {
+                break;
+            }
+            next = last;
         }
         Ok::<(), Problem>(())
     };
+
     let (produced, plan) = futures::join!(produce, plan);
     produced?;
     let plan = plan.map_err(Problem::unavailable)?;
