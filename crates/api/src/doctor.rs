@@ -139,6 +139,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             "See the database and disk checks and the node's log.",
         )],
     };
+
     checks.push(attempts::flagged(&facts.flagged));
     checks.extend([
         database(&facts.background),
@@ -229,6 +230,7 @@ fn sync_loops(policies: &[String]) -> Check {
     )
 }
 
+/// Joins items with commas. After [`LISTED_MAX`] of them, it only counts the rest.
 pub(crate) fn list(items: impl IntoIterator<Item = impl Into<String>>) -> String {
     let items: Vec<String> = items.into_iter().map(Into::into).collect();
     match items.split_at_checked(LISTED_MAX) {

@@ -89,6 +89,8 @@ impl DocumentFiles {
         options.read(true).write(true).create(true).truncate(false);
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+
+        // Without random bytes and cleanup, this "temporary" file has a fixed name and survives.
         let mut file = tempfile::Builder::new()
             .prefix(&format!("{hash}.{PARTIAL}"))
             .rand_bytes(0)
@@ -205,7 +207,8 @@ pub(crate) fn is_partial(path: &Path) -> bool {
 
 /// Reads a file to its end.
 fn hash_rest(file: &mut File) -> io::Result<Sha256> {
-    let (mut hasher, mut buffer) = (Sha256::new(), vec![0; BUFFER_BYTES]);
+    let mut hasher = Sha256::new();
+    let mut buffer = vec![0; BUFFER_BYTES];
     while let count @ 1.. = file.read(&mut buffer)? {
         hasher.update(&buffer[..count]);
     }

@@ -23,11 +23,11 @@ use crate::inventory::DocumentInventory;
 use crate::readers::{Pool, ReaderThreads};
 use crate::services::Services;
 
-/// Commands that wait for the core before callers have to: enough to fill a group commit many times
-/// over, and few enough that the last one waits for less than a second.
+/// The capacity of the core's queue, beyond which callers wait. It fills a group commit many times over, and the last command
+/// still waits for less than a second.
 const REQUESTS_MAX: usize = 1024;
 
-/// Batches that a follower may lag before it has to read changes from the disk: a few seconds under load.
+/// The number of batches by which a follower may lag before it must read changes from the disk: a few seconds under load.
 const BATCHES_MAX: usize = 1024;
 
 /// The engine's end of a [`Handle`]. When it is dropped, callers are told that the node is unavailable, and event streams

@@ -1,4 +1,7 @@
 //! Compares the stored documents with the policies that name them: finds the missing ones and deletes the unused ones.
+//!
+//! A *document* is a file that is attached to a policy, and a *reference* is one mention of it in a policy version. An upload
+//! that no policy names yet has a marker file, which keeps it for a grace period.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -56,12 +59,20 @@ pub struct MissingDocuments {
     pub(crate) newest: Vec<DocumentHash>,
 }
 
+/// The cached result of the last update.
 #[derive(Debug)]
 struct Scan {
-    /// The versions of the references and the files, and whether the node was catching up.
-    inputs: (u64, u64, bool),
+    inputs: ScanInputs,
     time: Instant,
     holdings: Arc<Holdings>,
+}
+
+/// A scan is repeated when one of these changes.
+#[derive(Debug, PartialEq, Eq)]
+struct ScanInputs {
+    references_version: u64,
+    file_changes: u64,
+    is_catching_up: bool,
 }
 
 impl Holdings {
@@ -103,21 +114,35 @@ impl DocumentInventory {
         let reader = Reader::office(&*disk);
         let version = reader.documents_version().map_err(io::Error::other)?;
         let is_catching_up = backup::is_catching_up(&*disk).map_err(io::Error::other)?;
-        let (inputs, mut last) = ((version, *changes, is_catching_up), locked(&self.last));
-        if let Some(scan) =
-            last.as_ref().filter(|scan| scan.inputs == inputs && scan.time.elapsed() < AGE_MAX)
+        let inputs =
+            ScanInputs { references_version: version, file_changes: *changes, is_catching_up };
+
+        let mut last = locked(&self.last);
+        if let Some(scan) = last.as_ref()
+            && scan.inputs == inputs
+            && scan.time.elapsed() < AGE_MAX
         {
             return Ok(Arc::clone(&scan.holdings));
         }
+
         let references = reader.document_references(None).map_err(io::Error::other)?;
         // A restored or repaired log may still lack references.
         if !is_catching_up {
             self.delete_unused(&references)?;
         }
-        let (mut holdings, mut seen) =
-            (Holdings { is_used: version > 0, ..Holdings::default() }, BTreeSet::new());
-        let shared = references.iter().rev().filter(|reference| reference.is_shared());
-        let documents = shared.map(|reference| &reference.document);
+
+        let holdings = Holdings { is_used: version > 0, ..self.holdings(&references) };
+        let scan = last.insert(Scan { inputs, time: Instant::now(), holdings: Arc::new(holdings) });
+        Ok(Arc::clone(&scan.holdings))
+    }
+
+    /// Sorts the documents that offices share into stored and missing ones.
+    fn holdings(&self, references: &[DocumentReference]) -> Holdings {
+        let newest_first = references.iter().rev().filter(|reference| reference.is_shared());
+        let documents = newest_first.map(|reference| &reference.document);
+
+        let mut holdings = Holdings::default();
+        let mut seen = BTreeSet::new();
         for document in documents.filter(|document| seen.insert(document.sha256)) {
             let hash = document.sha256;
             match self.files.size(hash) {
@@ -131,9 +156,9 @@ impl DocumentInventory {
                 }
             }
         }
+
         holdings.wanted.sort_by_key(|(size, _)| *size);
-        let scan = last.insert(Scan { inputs, time: Instant::now(), holdings: Arc::new(holdings) });
-        Ok(Arc::clone(&scan.holdings))
+        holdings
     }
 
     /// Records a peer's report. Returns whether it differs from the previous one.
@@ -171,12 +196,16 @@ impl DocumentInventory {
             *has_valid_reference.entry(reference.document.sha256).or_default() |=
                 reference.is_valid;
         }
+
         for path in self.files.paths()? {
             let Some(hash) = hash_in_name(&path) else { continue };
             let marker = path.with_extension(UPLOAD);
             let is_unused = match has_valid_reference.get(&hash) {
+                // A partial download is needed only while the document is wanted and still missing.
                 Some(is_valid) if is_partial(&path) => !is_valid || self.files.size(hash).is_some(),
+                // Any reference keeps the content. A valid one makes the upload's marker unnecessary.
                 Some(is_valid) => *is_valid && path == marker,
+                // Without a reference, only a recent upload stays.
                 None => !is_recent(&marker),
             };
             if is_unused {

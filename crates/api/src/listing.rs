@@ -12,24 +12,25 @@ use serde_json::Value;
 
 use crate::client::{Client, Rest};
 
-/// Events that a list reads ahead: some 100 kB.
+/// The number of events that a listing reads at a time, about 100 kB.
 const PAGE: usize = 500;
 
-/// A member that is a text.
+/// An object's member, if its value is a string.
 pub(crate) fn text<'a>(object: &'a Object, name: &str) -> Option<&'a str> {
     object.get(name).and_then(Value::as_str)
 }
 
-/// What is in calendars, by name: however much it is, a page at a time is in memory.
+/// A cursor over calendars' events, which each calendar sorts by their names in CalDAV URLs.
 pub(crate) struct Listing {
+    /// The remaining calendars, starting with the current one.
     calendars: VecDeque<String>,
     page: VecDeque<ItemHead>,
-    /// The one before.
+    /// The name of the last event that was returned from the current calendar.
     after: String,
 }
 
 impl Listing {
-    /// Of one calendar after the other; of the first, after this name.
+    /// Lists the calendars in order. The first one starts after the name `after`, which may be empty.
     pub(crate) fn new(calendars: impl IntoIterator<Item = String>, after: String) -> Self {
         Self { calendars: calendars.into_iter().collect(), page: VecDeque::new(), after }
     }
@@ -44,6 +45,7 @@ impl Listing {
                 self.after.clone_from(&head.name);
                 return Ok(Some((calendar.clone(), head)));
             }
+
             self.page = reader.items(calendar, &self.after, PAGE)?.items.into();
             if self.page.is_empty() {
                 self.calendars.pop_front();
@@ -54,7 +56,8 @@ impl Listing {
     }
 }
 
-/// The calendars' events in iCalendar, with these properties. `read` gives an event by its uid, if it is to be told.
+/// Streams the calendars' events as one iCalendar file with these properties. `read` loads an event by its UID, and returns
+/// `None` to omit it.
 pub(crate) async fn file(
     client: &Client,
     calendars: Vec<String>,
@@ -66,9 +69,11 @@ pub(crate) async fn file(
     let mut writer = None;
     let add = move |reader: Reader<'_>, out: &mut String| {
         let writer = writer.get_or_insert_with(|| {
-            let properties: Vec<_> = properties.iter().map(|it| (it.0, it.1.as_str())).collect();
+            let properties: Vec<_> =
+                properties.iter().map(|(name, value)| (*name, value.as_str())).collect();
             ical::Writer::begin(&properties, out)
         });
+
         let reader = reader.with_only_mine(only_mine);
         let Some((_, head)) = listing.next(reader)? else {
             writer.end(out);

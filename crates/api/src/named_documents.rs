@@ -16,8 +16,12 @@ pub(crate) async fn check(client: &Client, documents: Vec<Document>) -> Result<(
             let references = reader.document_references(Some(sha256))?;
             let is_known =
                 references.iter().any(|found| found.is_shared() && found.document.size == size);
-            let problem = match inventory.files().size(sha256) {
-                stored if is_known || stored == Some(size) => continue,
+            let stored_size = inventory.files().size(sha256);
+            if is_known || stored_size == Some(size) {
+                continue;
+            }
+
+            let problem = match stored_size {
                 Some(stored) => format!("{name:?} has {stored} bytes, not {size}"),
                 None => {
                     format!("{name:?} is not stored here; upload it first with POST /v1/documents")
@@ -32,9 +36,11 @@ pub(crate) async fn check(client: &Client, documents: Vec<Document>) -> Result<(
 
 /// Ends the grace period of the uploads that policies now name. After a failure, the next inventory does so.
 pub(crate) async fn finish(client: &Client, documents: Vec<Document>) {
-    let Some(inventory) = client.inventory().ok().filter(|_| !documents.is_empty()) else {
+    let Ok(inventory) = client.inventory() else { return };
+    if documents.is_empty() {
         return;
-    };
+    }
+
     let marking = client.read(move |reader| {
         for Document { sha256, .. } in documents {
             if reader.document_references(Some(sha256))?.iter().any(|found| found.is_valid) {

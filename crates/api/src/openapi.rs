@@ -71,7 +71,9 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     let mut operation = Operation::new(schemas);
     endpoint.describers.iter().for_each(|describe| describe(&mut operation));
     operation.errors.extend(doc.errors);
-    operation.errors.extend(role.iter().flat_map(|_| [401, 403, 429]));
+    if role.is_some() {
+        operation.errors.extend([401, 403, 429]);
+    }
 
     let mut described = json!({ "operationId": doc.id, "summary": doc.summary });
     if let Some(details) = doc.details {
@@ -91,6 +93,7 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     if let Some(body) = operation.body {
         described["requestBody"] = request_body(body);
     }
+
     let mut responses = successes(operation.successes);
     for status in operation.errors {
         responses[status.to_string()] = errors::response(status, operation.has_html_errors);
@@ -104,34 +107,50 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
 
 fn parameters(endpoint: &Endpoint, operation: &Operation<'_>) -> Vec<Value> {
     let mut parameters = Vec::new();
-    let mut add =
-        |name: &str, location: &str, required: bool, description: Option<&str>, schema| {
-            let mut parameter = json!({ "name": name, "in": location, "required": required });
-            if let Some(description) = description {
-                parameter["description"] = description.into();
-            }
-            parameter["schema"] = schema;
-            parameters.push(parameter);
-        };
+
+    // Only the first path parameter has a description.
     let mut description = endpoint.doc.path;
-    for name in
-        endpoint.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'))
-    {
-        add(name, "path", true, description.take(), json!({ "type": "string" }));
+    let segments = endpoint.path.split('/');
+    for name in segments.filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}')) {
+        parameters.push(parameter(
+            name,
+            "path",
+            true,
+            description.take(),
+            json!({ "type": "string" }),
+        ));
     }
+
     if let Some(query) = operation.query.as_ref().map(Schema::as_value) {
         for (name, property) in query["properties"].as_object().into_iter().flatten() {
             let required =
                 query["required"].as_array().is_some_and(|all| all.contains(&json!(name)));
             let description = property["description"].as_str();
-            add(name, "query", required, description, schemas::parameter(property.clone()));
+            let schema = schemas::parameter(property.clone());
+            parameters.push(parameter(name, "query", required, description, schema));
         }
     }
+
     for (header, schema) in &operation.headers {
         let schema = schemas::parameter(schema.clone().into());
-        add(header.name, "header", false, Some(header.description), schema);
+        parameters.push(parameter(header.name, "header", false, Some(header.description), schema));
     }
     parameters
+}
+
+fn parameter(
+    name: &str,
+    location: &str,
+    required: bool,
+    description: Option<&str>,
+    schema: Value,
+) -> Value {
+    let mut parameter = json!({ "name": name, "in": location, "required": required });
+    if let Some(description) = description {
+        parameter["description"] = description.into();
+    }
+    parameter["schema"] = schema;
+    parameter
 }
 
 fn request_body(body: RequestBody) -> Value {

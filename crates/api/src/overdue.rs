@@ -46,15 +46,19 @@ impl OverdueCounts {
         self.counts.lock().await.iter().map(metric).collect()
     }
 
+    /// Starts a count, unless one is running, its result would be the same, or the pause after the last has not ended.
     async fn refresh(&self, client: &Client, status: &NodeSummary) {
         let Ok(mut last) = Arc::clone(&self.last).try_lock_owned() else { return };
         let Ok(settings) = client.ask(PolicySettings {}).await else { return };
-        let (inputs, started) = ((status.frontier.to_string(), settings.today), Instant::now());
+        let inputs = (status.frontier.to_string(), settings.today);
+        let started = Instant::now();
         if last.as_ref().is_some_and(|last| last.inputs == inputs || started < last.pause_ends) {
             return;
         }
+
         let zeros = status.members.iter().map(|member| (member.name.clone(), 0)).collect();
-        let (client, shared) = (client.clone(), Arc::clone(&self.counts));
+        let client = client.clone();
+        let shared = Arc::clone(&self.counts);
         let task = tokio::spawn(async move {
             match count(&client, zeros).await {
                 Ok(counts) => {
@@ -70,24 +74,29 @@ impl OverdueCounts {
     }
 }
 
+/// Adds each office's overdue policies to `counts`, from the batches of a compliance report.
 async fn count(
     client: &Client,
     mut counts: BTreeMap<String, u32>,
 ) -> Result<BTreeMap<String, u32>, CommandError> {
-    let (mut next, mut heads) = (Some(String::new()), None::<Vec<_>>);
+    let mut next = Some(String::new());
+    // Each batch passes the log's heads to the next, so that all describe the same state.
+    let mut heads: Option<Vec<_>> = None;
     while let Some(after) = next {
         let range = PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() };
         let reading = client.read_planned(ReadScope::Range(range), move |plan, disk| {
             plan.dated_report(disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
         });
         let batch = reading.await?;
-        let offices = batch.compliance.into_iter().flatten().flat_map(|policy| policy.offices);
-        for office in offices
-            .filter(|office| office.duties.iter().any(|duty| duty.state == DutyState::Overdue))
-        {
-            *counts.entry(office.name).or_default() += 1;
+
+        for office in batch.compliance.into_iter().flatten().flat_map(|policy| policy.offices) {
+            if office.duties.iter().any(|duty| duty.state == DutyState::Overdue) {
+                *counts.entry(office.name).or_default() += 1;
+            }
         }
-        (next, heads) = (batch.report.next, Some(batch.report.heads));
+
+        next = batch.report.next;
+        heads = Some(batch.report.heads);
     }
     Ok(counts)
 }

@@ -64,12 +64,11 @@ const ASSETS: [File; 5] = [
     file!("assets/licenses.txt", "text/plain; charset=utf-8"),
 ];
 
-/// A file as it is sent.
-struct Sent {
+/// A file with the version in its references, ready to send.
+struct Prepared {
     file: File,
     bytes: Vec<u8>,
-    /// Gzip, made when it is first asked for.
-    packed: Vec<u8>,
+    gzipped: Vec<u8>,
     etag: String,
 }
 
@@ -79,8 +78,9 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     hex::encode(&digest.finalize()[..8])
 });
 
-static PAGE: LazyLock<io::Result<Vec<Sent>>> =
-    LazyLock::new(|| files().map(|file| Sent::new(file, with_versions(file))).collect());
+/// All files, prepared at the first request.
+static PAGE: LazyLock<io::Result<Vec<Prepared>>> =
+    LazyLock::new(|| files().map(|file| Prepared::new(file, with_versions(file))).collect());
 
 fn files() -> impl Iterator<Item = File> {
     [INDEX].into_iter().chain(ASSETS).chain(LAZY)
@@ -96,17 +96,17 @@ fn with_versions(file: File) -> Vec<u8> {
     text.into_bytes()
 }
 
-impl Sent {
+impl Prepared {
     fn new(file: File, bytes: Vec<u8>) -> io::Result<Self> {
-        let mut packed = GzEncoder::new(Vec::new(), Compression::best());
-        packed.write_all(&bytes)?;
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+        encoder.write_all(&bytes)?;
         let etag = hex::encode(&Sha256::digest(&bytes)[..8]);
-        Ok(Self { file, bytes, packed: packed.finish()?, etag })
+        Ok(Self { file, bytes, gzipped: encoder.finish()?, etag })
     }
 }
 
 pub(crate) async fn index(headers: HeaderMap) -> Result<Response, Problem> {
-    sent(INDEX.name, None, &headers)
+    respond(INDEX.name, None, &headers)
 }
 
 pub(crate) async fn asset(
@@ -115,44 +115,52 @@ pub(crate) async fn asset(
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    sent(&format!("assets/{name}"), uri.query(), &headers)
+    respond(&format!("assets/{name}"), uri.query(), &headers)
 }
 
-fn sent(name: &str, version: Option<&str>, asked: &HeaderMap) -> Result<Response, Problem> {
+fn respond(
+    name: &str,
+    query: Option<&str>,
+    request_headers: &HeaderMap,
+) -> Result<Response, Problem> {
     let page = PAGE.as_ref().map_err(|_| Problem::unexpected())?;
-    let Some(Sent { file, bytes, packed, etag }) = page.iter().find(|sent| sent.file.name == name)
+    let Some(Prepared { file, bytes, gzipped, etag }) =
+        page.iter().find(|prepared| prepared.file.name == name)
     else {
         let detail = format!("the web UI has no file {name}");
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail));
     };
-    let version = version.and_then(|query| query.strip_prefix("v="));
-    let is_for_good = version == Some(VERSION.as_str());
+
+    let version = query.and_then(|query| query.strip_prefix("v="));
+    let is_current_version = version == Some(VERSION.as_str());
     // In a page from before an upgrade, this script would start a second copy of the application.
-    if version.is_some() && !is_for_good && LAZY.iter().any(|lazy| lazy.name == name) {
+    if version.is_some() && !is_current_version && LAZY.iter().any(|lazy| lazy.name == name) {
         let detail = format!("{name} belongs to another version of the page; reload the page");
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail));
     }
+
     let mut headers = HeaderMap::from_iter(conditions::etag(etag)?);
-    // Else it is kept, but asked for each time.
-    let kept = if is_for_good { "max-age=31536000, immutable" } else { "no-cache" };
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(kept));
+    // With `no-cache`, a browser still stores the file, but revalidates it each time.
+    let caching = if is_current_version { "max-age=31536000, immutable" } else { "no-cache" };
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(caching));
     headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
     if name == WORKER.name {
-        // Else it would answer only for what is in its own folder.
+        // By default, a service worker controls only the URLs in its own directory.
         headers.insert("service-worker-allowed", HeaderValue::from_static("/"));
     }
-    if conditions::is_fresh(asked, etag)? {
+    if conditions::is_fresh(request_headers, etag)? {
         return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
     }
+
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(file.content_type));
-    if takes_gzip(asked) {
+    if takes_gzip(request_headers) {
         headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-        return Ok((headers, packed.as_slice()).into_response());
+        return Ok((headers, gzipped.as_slice()).into_response());
     }
     Ok((headers, bytes.as_slice()).into_response())
 }
 
-/// As far as browsers say it (RFC 9110, section 12.5.3): who gives weights gets it unpacked.
+/// Recognizes only the plain `gzip` that browsers send (RFC 9110, section 12.5.3). With a weight, the file is not compressed.
 fn takes_gzip(headers: &HeaderMap) -> bool {
     let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok());
     accepted.is_some_and(|accepted| accepted.split(',').any(|coding| coding.trim() == "gzip"))

@@ -21,7 +21,9 @@ impl Listed {
 }
 
 pub(crate) async fn all(client: &Client) -> Result<Vec<Listed>, CommandError> {
-    let (views, own) = (client.ask(Resources).await?, client.ask(OwnKeys).await?);
+    let views = client.ask(Resources).await?;
+    let own = client.ask(OwnKeys).await?;
+
     let listed = |view: ResourceView| Listed { is_local: own.contains(&view.owner.office), view };
     let mut all = Vec::from_iter(views.into_iter().map(listed));
     all.sort_by_cached_key(Listed::key);

@@ -13,7 +13,7 @@ use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, UnixListener};
+use tokio::net::{TcpListener, TcpStream, UnixListener};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
@@ -27,34 +27,33 @@ use crate::routes::router;
 use crate::state::{Guard, ServerState};
 use crate::v1::{departures, revocations};
 
-/// Connections at a time; for further ones others end, see [`Places`]. Each costs some 100 kB at most, besides
-/// the body that it sends.
+/// The most TCP connections. A further one evicts another: see [`Places`]. Each costs at most about 100 kB, besides the body
+/// that it sends.
 const CONNECTIONS_MAX: usize = 512;
 
-/// Those of the node's own user besides, through the socket in its folder.
+/// The most connections through the Unix socket in the data directory. They do not count toward [`CONNECTIONS_MAX`].
 const LOCAL_MAX: usize = 64;
 
-/// How long a client may take for TLS's handshake: two round trips over the worst line.
+/// How long a client may take for the TLS handshake: two round trips over the worst line.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may take for a request's head, and how long a connection may be idle.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Bytes of a request's head, and of what is buffered of its body.
+/// The limit on a request's head, and on the buffer for its body.
 const BUFFER_BYTES_MAX: usize = 64 * 1024;
 
-/// How long requests under way may take once the server stops: a commit takes milliseconds, a slow
-/// upload is cut off.
+/// How long running requests may take once the server stops. A commit takes milliseconds, and a slow upload is aborted.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often the times of last use are stored. A crash loses the later ones.
 const SAVE_USES_EVERY: Duration = Duration::from_secs(3600);
 
-/// Pause after a connection that could not be accepted: the usual cause, too many open files, passes.
+/// The pause after a failure to accept a connection. The usual cause, too many open files, is temporary.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
-/// The other end of what comes through the socket.
-const HERE: Peer = Peer(IpAddr::V4(Ipv4Addr::LOCALHOST));
+/// The address that clients of the Unix socket count as having.
+const LOCAL_PEER: Peer = Peer(IpAddr::V4(Ipv4Addr::LOCALHOST));
 
 /// Serves HTTP until `shutdown` completes. It then stops accepting connections, ends event streams, and gives requests
 /// in progress up to five seconds.
@@ -72,16 +71,22 @@ pub async fn serve(
 ) -> io::Result<()> {
     listener.set_nonblocking(true)?;
     let listener = TcpListener::from_std(listener)?;
-    let local = local.map(|it| it.set_nonblocking(true).and_then(|()| UnixListener::from_std(it)));
-    let local = local.transpose()?;
+    let local = match local {
+        Some(local) => {
+            local.set_nonblocking(true)?;
+            Some(UnixListener::from_std(local)?)
+        }
+        None => None,
+    };
+
     let (stop, stopping) = watch::channel(false);
-    let ending = stopping.clone();
-    let app = ServerState::new(handle, &guard, stopping)?;
+    let app = ServerState::new(handle, &guard, stopping.clone())?;
     // Access to private events depends on the accounts, so the core needs them before the first request.
     if let Err(error) = app.people.announce().await {
         tracing::warn!(%error, "cannot provide the accounts to the core");
     }
-    // Dropping the set ends the task.
+
+    // Dropping the set ends these tasks.
     let mut background = JoinSet::new();
     background.spawn(revocations::Reconciler::start(app.clone()).await.run());
     background.spawn(Arc::clone(&app.people).follow_erasures());
@@ -95,84 +100,107 @@ pub async fn serve(
     background.spawn(departures::disable_expired(app.clone()));
     background.spawn(crate::v1::automerge::editors::answer_edits(app.clone()));
     background.spawn(save_uses_regularly(app.clone()));
-    let router = router(app.clone());
-    let tls = guard.tls.map(TlsAcceptor::from);
-    let places = Places::new(CONNECTIONS_MAX);
-    let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));
-    let mut connections = JoinSet::new();
-    let mut shutdown = std::pin::pin!(shutdown);
-    loop {
-        let from_here = async {
-            let Some(local) = &local else { return std::future::pending().await };
-            let slot = Arc::clone(&local_slots).acquire_owned().await;
-            (slot, local.accept().await)
-        };
-        let accepted = tokio::select! {
-            accepted = listener.accept() => accepted,
-            (slot, accepted) = from_here => {
-                let Ok((stream, _)) = accepted else {
-                    tokio::time::sleep(ACCEPT_RETRY).await;
-                    continue;
-                };
-                let conversing = converse(stream, HERE, None, router.clone(), ending.clone());
-                connections.spawn(async move {
-                    let _slot = slot;
-                    conversing.await;
-                });
-                continue;
-            }
-            () = &mut shutdown => break,
-            Some(_) = connections.join_next() => continue,
-        };
-        let (stream, peer) = match accepted {
-            Ok((stream, address)) => (stream, Peer(address.ip())),
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept HTTP connections; retrying");
-                tokio::time::sleep(ACCEPT_RETRY).await;
-                continue;
-            }
-        };
-        let place = Arc::new(places.take(peer.0.into(), Instant::now()));
-        // An event must not wait for the acknowledgement of the one before.
-        let _ = stream.set_nodelay(true);
-        let (router, tls) = (router.clone(), tls.clone());
-        let mut ending = ending.clone();
-        let over = Arc::clone(&place);
-        let conversing = async move {
-            let place = Some(place);
-            let Some(tls) = tls else {
-                return converse(stream, peer, place, router, ending).await;
-            };
-            let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream));
-            let shaken = tokio::select! {
-                shaken = handshake => shaken,
-                _ = ending.wait_for(|ending| *ending) => return,
-            };
-            match shaken {
-                Ok(Ok(stream)) => converse(stream, peer, place, router, ending).await,
-                Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
-                Err(_) => tracing::debug!("TLS handshake timed out"),
-            }
-        };
-        connections.spawn(async move {
-            tokio::select! {
-                () = conversing => {}
-                () = over.over() => {
-                    tracing::debug!(from = %peer.0, "closing an HTTP connection: the connection limit is reached");
-                }
-            }
-        });
-    }
+
+    let acceptor =
+        Acceptor { router: router(app.clone()), tls: guard.tls.map(TlsAcceptor::from), stopping };
+    let mut connections = acceptor.accept_until(&listener, local.as_ref(), shutdown).await;
+
     drop(listener);
     stop.send_replace(true);
     let finished = async { while connections.join_next().await.is_some() {} };
     if tokio::time::timeout(STOP_TIMEOUT, finished).await.is_err() {
         tracing::warn!("aborted HTTP requests that did not finish in time");
     }
+
     // A disk that does not respond must not delay the shutdown.
     let saving = async { tokio::join!(sessions.save(), app.save_uses()) };
     let _ = tokio::time::timeout(STOP_TIMEOUT, saving).await;
     Ok(())
+}
+
+/// Accepts connections, and has what each needs.
+#[derive(Clone)]
+struct Acceptor {
+    router: axum::Router,
+    tls: Option<TlsAcceptor>,
+    stopping: watch::Receiver<bool>,
+}
+
+impl Acceptor {
+    /// Serves each connection in its own task. After `shutdown`, it returns the tasks that are still running.
+    async fn accept_until(
+        &self,
+        listener: &TcpListener,
+        local: Option<&UnixListener>,
+        shutdown: impl Future<Output = ()>,
+    ) -> JoinSet<()> {
+        let places = Places::new(CONNECTIONS_MAX);
+        let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));
+        let mut connections = JoinSet::new();
+        let mut shutdown = std::pin::pin!(shutdown);
+
+        loop {
+            let accept_local = async {
+                let Some(local) = local else { return std::future::pending().await };
+                let slot = Arc::clone(&local_slots).acquire_owned().await;
+                (slot, local.accept().await)
+            };
+            tokio::select! {
+                accepted = listener.accept() => match accepted {
+                    Ok((stream, address)) => {
+                        let place = Arc::new(places.take(address.ip().into(), Instant::now()));
+                        // A streamed event must not wait for the acknowledgment of the previous one.
+                        let _ = stream.set_nodelay(true);
+                        connections.spawn(self.clone().serve_until_evicted(stream, Peer(address.ip()), place));
+                    }
+                    Err(error) => {
+                        tracing::warn!(%error, "cannot accept HTTP connections; retrying");
+                        tokio::time::sleep(ACCEPT_RETRY).await;
+                    }
+                },
+                (slot, accepted) = accept_local => match accepted {
+                    Ok((stream, _)) => {
+                        let serving = serve_connection(stream, LOCAL_PEER, None, self.router.clone(), self.stopping.clone());
+                        connections.spawn(async move {
+                            let _slot = slot;
+                            serving.await;
+                        });
+                    }
+                    Err(_) => tokio::time::sleep(ACCEPT_RETRY).await,
+                },
+                () = &mut shutdown => return connections,
+                // Removes a finished task from the set.
+                Some(_) = connections.join_next() => {}
+            }
+        }
+    }
+
+    async fn serve_until_evicted(self, stream: TcpStream, peer: Peer, place: Arc<Place>) {
+        tokio::select! {
+            () = self.serve_tcp(stream, peer, Arc::clone(&place)) => {}
+            () = place.over() => {
+                tracing::debug!(from = %peer.0, "closing an HTTP connection: the connection limit is reached");
+            }
+        }
+    }
+
+    /// Serves a TCP connection, after a handshake if the server uses TLS.
+    async fn serve_tcp(self, stream: TcpStream, peer: Peer, place: Arc<Place>) {
+        let Self { router, tls, mut stopping } = self;
+        let Some(tls) = tls else {
+            return serve_connection(stream, peer, Some(place), router, stopping).await;
+        };
+
+        let handshake = tokio::select! {
+            result = tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream)) => result,
+            _ = stopping.wait_for(|stopping| *stopping) => return,
+        };
+        match handshake {
+            Ok(Ok(stream)) => serve_connection(stream, peer, Some(place), router, stopping).await,
+            Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
+            Err(_) => tracing::debug!("TLS handshake timed out"),
+        }
+    }
 }
 
 async fn save_uses_regularly(app: ServerState) {
@@ -183,7 +211,7 @@ async fn save_uses_regularly(app: ServerState) {
 }
 
 /// Answers the requests of one connection.
-async fn converse(
+async fn serve_connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: Peer,
     place: Option<Arc<Place>>,
@@ -199,6 +227,7 @@ async fn converse(
         }
         router.call(unread_body::discard_on_drop(request))
     });
+
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_TIMEOUT)
@@ -206,6 +235,7 @@ async fn converse(
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
     let mut connection = std::pin::pin!(connection);
+
     let stopping = async { drop(ending.wait_for(|ending| *ending).await) };
     let result = tokio::select! {
         result = connection.as_mut() => result,

@@ -166,7 +166,7 @@ pub(crate) struct Shared {
     pub(crate) staff_groups: Arc<BTreeSet<String>>,
     /// See [`crate::Guard::zone`].
     pub(crate) zone: Zone,
-    /// Becomes true when the server stops: answers without an end must end then.
+    /// Becomes true when the server stops, which ends event streams.
     pub(crate) stopping: watch::Receiver<bool>,
 }
 

@@ -32,10 +32,14 @@ impl Expiring {
         let tokens = handle.aside(load).await?.map_err(|error| {
             CommandError::Unavailable(format!("the API tokens cannot be read: {error}"))
         })?;
+
         let now = Timestamp::now().as_millisecond();
         let expiring = |(name, token): (String, Value)| {
             // A token without a hash is being removed.
-            let end = token["expires"].as_i64().filter(|_| token["hash"] != "")?;
+            if token["hash"] == "" {
+                return None;
+            }
+            let end = token["expires"].as_i64()?;
             let expires = Timestamp::from_millisecond(end).ok()?;
             (end - now < NOTICE_MS).then_some(Self { name, expires, has_expired: end <= now })
         };
@@ -60,6 +64,7 @@ pub(crate) async fn check(handle: &Handle) -> Check {
             return Check::error(ID, format!("Not checked: {error}."), "See the database check.");
         }
     };
+
     tokens.sort_by_key(|token| token.expires);
     let listed = list(tokens.iter().map(|token| format!("{} {}", token.name, token.describe())));
     let summary = format!("API tokens need to be replaced: {listed}.");

@@ -35,7 +35,8 @@ impl Client {
     {
         let piece = |client: Self, mut add: F| async move {
             let write = move |reader: Reader<'_>| {
-                let (mut text, began) = (String::new(), Instant::now());
+                let began = Instant::now();
+                let mut text = String::new();
                 while text.len() < PIECE_BYTES && began.elapsed() < PIECE_TIME {
                     if add(reader, &mut text)? == Rest::Nothing {
                         return Ok((text, None));
@@ -71,6 +72,8 @@ impl Client {
         self.stream((JsonList { scope, tail: None, separator: "" }, read), piece).await
     }
 
+    /// Streams text in pieces. `piece` returns a piece's text, and the state for the next one if there is more.
+    ///
     /// An error in the first piece is returned. A later one aborts the response, so that it cannot pass as complete.
     pub(crate) async fn stream<S: Send + 'static, P>(
         &self,
@@ -80,11 +83,13 @@ impl Client {
     where
         P: Future<Output = Result<(String, Option<S>), CommandError>> + Send + 'static,
     {
-        let (client, first) = (self.clone(), piece(self.clone(), state));
+        let client = self.clone();
+        let first = piece(self.clone(), state);
         let (first, state) = first.await?;
         if state.is_none() {
             return Ok(first.into());
         }
+
         let later = stream::try_unfold(state, move |state: Option<S>| {
             let next = state.map(|state| piece(client.clone(), state));
             async move {
@@ -102,10 +107,12 @@ struct JsonList {
     scope: ReadScope,
     /// The object's fields after the array. `None` before the first batch.
     tail: Option<String>,
+    /// The text before the next item: nothing for the first, and then a comma.
     separator: &'static str,
 }
 
 impl JsonList {
+    /// The JSON text for one batch. The first piece opens the object and its array, and the last closes them.
     fn piece(
         &mut self,
         batch: Page<impl Serialize>,
@@ -119,10 +126,12 @@ impl JsonList {
             text.extend([head, r#""policies":["#]);
             self.tail = tail.strip_suffix('}').map(str::to_owned);
         }
+
         for item in &batch.items {
             text.push_str(std::mem::replace(&mut self.separator, ","));
             text.push_str(&serde_json::to_string(item)?);
         }
+
         if let (ReadScope::Range(range), Some(next)) = (&mut self.scope, &batch.next)
             && range.limit > batch.items.len()
         {
@@ -130,10 +139,13 @@ impl JsonList {
             range.limit -= batch.items.len();
             return Ok((text, Rest::More));
         }
-        let next = batch.next.map(|next| format!(r#","next":{}"#, serde_json::json!(next)));
-        text.extend(
-            [Some("]"), self.tail.as_deref(), next.as_deref(), Some("}")].into_iter().flatten(),
-        );
+
+        text.push(']');
+        text.extend(self.tail.as_deref());
+        if let Some(next) = batch.next {
+            text.push_str(&format!(r#","next":{}"#, serde_json::json!(next)));
+        }
+        text.push('}');
         Ok((text, Rest::Nothing))
     }
 }

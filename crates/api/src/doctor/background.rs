@@ -101,6 +101,7 @@ pub(super) fn erasures(awaited: &[AwaitedOffice], is_absent: impl Fn(&str) -> bo
     if offices.is_empty() {
         return Check::ok(ID, "No erasure waits for an absent office.");
     }
+
     let revoked = list(awaited.iter().filter(|office| office.is_revoked).map(|key| &key.name));
     if !revoked.is_empty() {
         return Check::warning(

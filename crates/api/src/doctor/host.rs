@@ -53,11 +53,13 @@ pub fn disk(host: &HostFacts) -> Check {
 pub fn backups(host: &HostFacts, schedule: Option<&Backups>, now: i64) -> [Check; 2] {
     const REMEDY: &str =
         "Run `fasti backup FILE` now, and schedule backups with `fasti run --backup-dir DIR`.";
+    // Two intervals, in milliseconds.
     let age_max = schedule.map_or(BACKUP_AGE_MAX_MS, |schedule| {
         i64::try_from(schedule.every_s.saturating_mul(2000)).unwrap_or(i64::MAX)
     });
     let is_recent = |backup: &BackupRecord| now.saturating_sub(backup.time) <= age_max;
     let newest = host.backups.iter().max_by_key(|backup| backup.time);
+
     let recency = match (schedule.and_then(|schedule| schedule.problem.as_ref()), newest) {
         (Some(problem), _) => Check::error(
             "backup",
@@ -76,6 +78,7 @@ pub fn backups(host: &HostFacts, schedule: Option<&Backups>, now: i64) -> [Check
             }
         }
     };
+
     let has_safe_copy =
         host.backups.iter().any(|backup| !backup.is_on_data_disk && is_recent(backup));
     let location = match newest {
@@ -137,7 +140,8 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
     const ID: &str = "integrations";
     const REMEDY: &str = "Run `fasti subscription show NAME` for the error. After fixing it, run `fasti subscription resume NAME`, \
                           `fasti subscription test NAME`, and `fasti subscription replay NAME` for dead deliveries.";
-    let (mut problems, mut is_error) = (Vec::new(), false);
+    let mut problems = Vec::new();
+    let mut is_error = false;
     for (system, read_error) in subscriptions {
         let (problem, is_failure) = match system.state {
             SystemState::Failing => ("failing", true),
@@ -151,6 +155,7 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
         is_error |= is_failure;
         problems.push(format!("{} ({problem})", system.name));
     }
+
     if problems.is_empty() {
         return Check::ok(ID, "No external system of this office is failing.");
     }

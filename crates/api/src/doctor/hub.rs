@@ -1,4 +1,6 @@
-//! Notes when several offices depend on one reachable node. That can be intended, so it raises no alert.
+//! Notes when several offices depend on one reachable node, the *hub*. That can be intended, so it raises no alert.
+//!
+//! A node knows only its own links and those that its direct peers report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +28,9 @@ pub(super) fn single_hub(status: &NodeSummary, links: &[OfficeLinks]) -> Check {
     let Some((hub, dependents)) = find_hub(&links, status.office) else {
         return Check::ok(ID, "No three offices are known to depend on one node.");
     };
-    let (hub, dependents) = (names(&BTreeSet::from([hub])), names(&dependents));
+
+    let hub = names(&BTreeSet::from([hub]));
+    let dependents = names(&dependents);
     Check::ok(ID, format!("Note: {dependents} depend on the node of {hub}, and {ADVICE}."))
 }
 
@@ -48,12 +52,20 @@ fn find_hub(links: &Links<'_>, own: OfficeId) -> Option<(OfficeId, BTreeSet<Offi
 
 /// Whether an office is known to reach at most half of the hub's peers without the hub.
 fn is_cut_off(links: &Links<'_>, office: OfficeId, hub: OfficeId, hub_peers: usize) -> bool {
-    let (mut reached, mut queue) = (BTreeSet::from([office]), vec![office]);
+    let mut reached = BTreeSet::from([office]);
+    let mut queue = vec![office];
     while let Some(next) = queue.pop() {
-        let Some(peers) = links.get(&next).filter(|_| 2 * reached.len() <= hub_peers) else {
+        // An office whose links are unknown may reach any other.
+        let Some(peers) = links.get(&next) else { return false };
+        if 2 * reached.len() > hub_peers {
             return false;
-        };
-        queue.extend(peers.iter().filter(|peer| **peer != hub && reached.insert(**peer)));
+        }
+
+        for &peer in *peers {
+            if peer != hub && reached.insert(peer) {
+                queue.push(peer);
+            }
+        }
     }
     true
 }

@@ -28,6 +28,9 @@ fn repeated<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
 
 pub(super) fn membership(status: &NodeSummary, facts: &Facts) -> Check {
     const ID: &str = "membership";
+    let is_other_own_key =
+        |member: &MemberStatus| !member.this && facts.own_keys.contains(&member.office);
+
     if let Some(reason) = &facts.not_admitted {
         Check::error(
             ID,
@@ -48,11 +51,7 @@ pub(super) fn membership(status: &NodeSummary, facts: &Facts) -> Check {
             "This node has not received its admission yet.",
             "Check that the inviting office's node is running and reachable.",
         )
-    } else if status
-        .members
-        .iter()
-        .any(|member| !member.this && facts.own_keys.contains(&member.office))
-    {
+    } else if status.members.iter().any(is_other_own_key) {
         Check::warning(
             ID,
             "This office has two valid keys, because a key rotation is unfinished.",
@@ -108,6 +107,7 @@ pub(super) fn admins(status: &NodeSummary) -> Check {
     if admins.len() > 1 {
         return Check::ok(ID, format!("The admin offices are {names}."));
     }
+
     let command = if status.members.len() > 1 && status.level.active > Level::BASE {
         "fasti member edit OFFICE --role admin"
     } else {
@@ -139,15 +139,17 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
                           changed or there is a new hub, run `fasti member address ADDRESS`. Behind an HTTPS proxy, \
                           the address is /dns/HOST/tcp/443/tls/ws, and not HOST:443.";
-    let others = status.members.iter().filter(|member| {
+    let is_other_office = |member: &&MemberStatus| {
         !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
-    });
-    let away: Vec<_> = others.clone().filter(|member| !member.connected).collect();
+    };
+    let others: Vec<_> = status.members.iter().filter(is_other_office).collect();
+    let away: Vec<_> = others.iter().filter(|member| !member.connected).collect();
     let names = list(away.iter().map(|member| match facts.host.dial_errors.get(&member.office) {
         Some(error) => format!("{} (last dial: {error})", member.name),
         None => member.name.clone(),
     }));
-    if status.isolated && others.clone().next().is_none() {
+
+    if status.isolated && others.is_empty() {
         // Before the member list arrives, the offices have no names.
         let errors = facts.host.dial_errors.iter();
         let errors = errors.map(|(office, error)| format!(" Last dial of {office}: {error}."));
@@ -156,7 +158,7 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
             format!("No other office is reachable.{}", String::from_iter(errors)),
             REMEDY,
         )
-    } else if others.clone().next().is_none() {
+    } else if others.is_empty() {
         Check::ok(ID, "No other offices are known.")
     } else if facts.host.write_error.is_some() {
         Check::error(ID, "Replication is suspended because the disk fails.", "See the disk check.")
@@ -174,7 +176,7 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
             format!("These offices are not connected: {names}."),
             "See the revoked_keys check.",
         )
-    } else if away.len() == others.count() {
+    } else if away.len() == others.len() {
         Check::error(ID, format!("No other office is reachable: {names}."), REMEDY)
     } else {
         Check::warning(ID, format!("Some offices are unreachable: {names}."), REMEDY)

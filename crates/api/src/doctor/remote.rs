@@ -45,7 +45,12 @@ pub(crate) fn metrics(status: &NodeSummary, now: i64) -> Vec<Metric> {
 
 /// `None` unless this office is an admin.
 fn problems(status: &NodeSummary, now: i64) -> Option<Problems<'_>> {
-    status.members.iter().find(|member| member.this && member.roles.contains(&Role::Admin))?;
+    let is_admin =
+        status.members.iter().any(|member| member.this && member.roles.contains(&Role::Admin));
+    if !is_admin {
+        return None;
+    }
+
     let mut problems = Problems::new();
     for system in status.systems.iter().filter(|system| system.office != status.office) {
         let known = problems.entry((&system.office_name, &system.name)).or_default();
@@ -61,10 +66,10 @@ fn problem(system: &SystemView, now: i64) -> Option<&'static str> {
         SystemState::Gone => Some("gone"),
         SystemState::Paused => Some("paused"),
         SystemState::Active if system.dead > 0 => Some("dead deliveries"),
-        SystemState::Active => system
-            .unconfirmed_since
-            .is_some_and(is_late)
-            .then_some("unconfirmed for over 15 minutes"),
+        SystemState::Active if system.unconfirmed_since.is_some_and(is_late) => {
+            Some("unconfirmed for over 15 minutes")
+        }
+        SystemState::Active => None,
     }
 }
 

@@ -25,6 +25,7 @@ pub(super) fn components(mut schemas: Schemas) -> BTreeMap<String, Value> {
 
 /// The schema of a query parameter or a header, which can be absent but never null.
 pub(super) fn parameter(mut schema: Value) -> Value {
+    // An optional value is `anyOf: [T, null]` or `type: [T, "null"]`. Both become `T`.
     if let Some(alternatives) = schema.get_mut("anyOf") {
         schema = alternatives[0].take();
     }
@@ -70,12 +71,14 @@ fn merge_constants(schema: &mut Schema) {
     let Some(variants) = schema.get("oneOf").and_then(Value::as_array) else { return };
     let names = variants.iter().map(|variant| variant["const"].as_str().map(str::to_owned));
     let Some(names) = names.collect::<Option<Vec<_>>>() else { return };
+
     let mut description = schema.as_value()["description"].as_str().unwrap_or_default().to_owned();
     description.push('\n');
     for (name, variant) in names.iter().zip(variants) {
         let meaning = variant["description"].as_str().unwrap_or_default();
         description.push_str(&format!("\n- `{name}`: {meaning}"));
     }
+
     schema.remove("oneOf");
     schema.insert("description".into(), description.trim_start().into());
     schema.insert("type".into(), "string".into());

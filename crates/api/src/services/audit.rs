@@ -66,6 +66,8 @@ impl Record {
     pub const INTERNAL: &'static str = "internal";
 }
 
+// With `remote = "Self"`, the derives generate inherent functions, which these impls call. So neither is recursive, and
+// deserializing can fill in `role`.
 impl Serialize for Record {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         Self::serialize(self, to)
