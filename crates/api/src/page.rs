@@ -189,11 +189,11 @@ mod tests {
 
     #[test]
     fn the_first_load_is_small() {
-        let is_lazy = |sent: &&Sent| LAZY.iter().any(|lazy| lazy.name == sent.file.name);
-        let (lazy, eager): (Vec<&Sent>, Vec<&Sent>) =
+        let is_lazy = |sent: &&Prepared| LAZY.iter().any(|lazy| lazy.name == sent.file.name);
+        let (lazy, eager): (Vec<&Prepared>, Vec<&Prepared>) =
             PAGE.as_ref().unwrap().iter().partition(is_lazy);
-        let largest_lazy = lazy.iter().map(|sent| sent.packed.len()).max().unwrap();
-        let bytes = eager.iter().map(|sent| sent.packed.len()).sum::<usize>() + largest_lazy;
+        let largest_lazy = lazy.iter().map(|sent| sent.gzipped.len()).max().unwrap();
+        let bytes = eager.iter().map(|sent| sent.gzipped.len()).sum::<usize>() + largest_lazy;
         assert!(bytes < 150_000, "{bytes} bytes, compressed");
     }
 
@@ -204,8 +204,8 @@ mod tests {
         let current = format!("v={}", *VERSION);
         for File { name, .. } in LAZY {
             assert!(text.contains(&format!("{}?{current}", name.replace("assets", "."))), "{name}");
-            assert!(sent(name, Some(&current), &HeaderMap::new()).is_ok());
-            assert!(sent(name, Some("v=older"), &HeaderMap::new()).is_err());
+            assert!(respond(name, Some(&current), &HeaderMap::new()).is_ok());
+            assert!(respond(name, Some("v=older"), &HeaderMap::new()).is_err());
         }
     }
 }

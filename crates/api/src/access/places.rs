@@ -154,7 +154,7 @@ mod tests {
     }
 
     fn is_over(place: &Place) -> bool {
-        !place.places.lock().taken.contains_key(&place.number)
+        !place.places.lock().connections.contains_key(&place.number)
     }
 
     #[test]
@@ -169,7 +169,7 @@ mod tests {
         assert_eq!(silent.iter().map(is_over).collect::<Vec<_>>(), [false, true, false]);
         assert!(!is_over(&ann) && !is_over(&bob));
         drop(silent);
-        assert_eq!(places.lock().taken.len(), 2, "what ended gives nobody else's place back");
+        assert_eq!(places.lock().connections.len(), 2, "what ended gives nobody else's place back");
     }
 
     #[test]

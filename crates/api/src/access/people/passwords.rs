@@ -169,7 +169,7 @@ mod tests {
 
     #[test]
     fn passwords_have_140_bits_and_are_known_however_they_are_typed() {
-        let (one, two) = (draw().unwrap(), draw().unwrap());
+        let (one, two) = (random_password().unwrap(), random_password().unwrap());
         assert_ne!(one, two);
         assert_eq!(one.split('-').map(str::len).collect::<Vec<_>>(), [GROUP; GROUPS]);
         assert!(one.bytes().all(|byte| byte == b'-' || LETTERS.contains(&byte)), "{one:?}");
