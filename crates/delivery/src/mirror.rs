@@ -1,7 +1,13 @@
 //! Two-way sync with a remote calendar. A [`Remote`] implements the server's protocol.
 //!
-//! A delivery's write is conditional on the last synced version, so it never overwrites an unread edit. [`import`]
-//! reads remote edits, which become edits of this office.
+//! - An *item* is an event as the server stores it, with all its occurrences. Its *href* is the server's name for it.
+//! - A *delivery* asks for an event's current state to be written to the calendar.
+//! - A [`Receipt`] records an item as it was at its last sync. The core stores one for each event and subscription.
+//! - An event's *heads* are the latest log entries that changed it.
+//! - A *held* change is a remote change that looks like an accident, and waits for an operator's decision.
+//!
+//! This file handles deliveries, starting at [`Mirror::deliver`]. A write is conditional on the last synced version, so it
+//! never overwrites an unread edit. [`import`] reads remote edits, which become edits of this office.
 
 mod check;
 mod guard;
@@ -53,6 +59,7 @@ use crate::remote::{
 };
 use crate::resumed::Resumed;
 
+/// One subscription's connection to its calendar, shared by its deliveries and its [`Importer`].
 pub(crate) struct Mirror {
     remote: Box<dyn Remote>,
     options: Options,
@@ -60,28 +67,31 @@ pub(crate) struct Mirror {
     disk: Arc<dyn Disk>,
     /// The calendar's name in receipts, once it is found.
     name: OnceCell<String>,
-    /// What is there, by its href, as far as it was written or read by us.
+    /// The items that were written or read so far, by href.
     known: Mutex<BTreeMap<String, KnownResource>>,
-    /// Deliveries share it; the importer has it alone from fetching events until they are taken over. Else it could fetch what
-    /// we wrote, find that we have written again since, and take the older state for somebody's edit.
+    /// Deliveries share this lock. The importer holds it exclusively from fetching items until they are imported. Otherwise
+    /// it could fetch one of Fasti's writes, see the receipt of a later write, and mistake the older one for a user's edit.
     turn: RwLock<()>,
-    /// A write was refused, as something else was there: it is read at once.
+    /// Wakes the importer, as when the server refuses a write because the item has changed.
     conflict: Notify,
     /// Hrefs to import even if they are unchanged.
     rereads: Mutex<BTreeSet<String>>,
     /// Meetings whose copies here do not follow a change in Fasti, each with its warning.
     unsent: Mutex<BTreeMap<String, &'static str>>,
+    /// Detects events that keep coming back changed.
     loops: Mutex<Loops>,
+    /// Failed writes that may still take effect.
     unconfirmed: Mutex<Unconfirmed>,
+    /// Events whose recent edits needed no write.
     unwritten: Mutex<Unwritten>,
     /// Invitations to single occurrences, as the UID of the series and the href.
     occurrences: Mutex<BTreeSet<(String, String)>>,
-    /// Why it can't be read, or what of it.
+    /// Why the calendar, or a part of it, cannot be imported.
     obstacle: Obstacle,
     resumed: Resumed,
 }
 
-/// What we know of a resource on the server.
+/// The event and version that an href had when it was last read or written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct KnownResource {
     uid: String,
@@ -89,20 +99,28 @@ struct KnownResource {
     etag: Option<String>,
 }
 
-/// What is kept of an event when both sides have it.
+/// The last state of an event that this node and the calendar both had.
+struct LastSync {
+    receipt: Receipt,
+    /// The event's heads at that time.
+    heads: Vec<EntryHash>,
+}
+
+/// An item as it was last written or read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Receipt {
-    /// On which server, and in which calendar.
+    /// Identifies the server and the calendar.
     calendar: String,
     href: String,
     /// None if it was deleted there.
     etag: Option<String>,
-    /// As it was written or read there; cancelled if it was deleted. The core empties it when the event is erased.
+    /// The item in iCalendar, with a canceled status if it was deleted. The core empties it when the event is erased.
     #[serde(skip)]
     text: String,
-    /// Of what was sent, where the server made another text of it: whose changes nobody asked for, and that is not sent again.
+    /// The hash of the text that Fasti sent, if the server stored a different one. It keeps Fasti from sending that text again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sent: Option<String>,
+    /// The role of the calendar's owner in the meeting, such as organizer or attendee.
     #[serde(default, skip_serializing_if = "is_shared")]
     owner: CopyOwner,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -110,18 +128,19 @@ struct Receipt {
     /// See [`crate::remote::Identity::revision`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     revision: Option<String>,
-    /// `None` if the item does not show it.
+    /// How the item came into the calendar. `None` if the item does not show it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     origin: Option<Provenance>,
     /// The start of the ID of the office that marked the item as its copy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     writer: Option<String>,
+    /// Identifies Fasti's last write to the item. See [`seal`].
     #[serde(default, rename = "write", skip_serializing_if = "Option::is_none")]
     seal: Option<SeenSeal>,
     /// See [`legacy_seal`].
     #[serde(default, rename = "seal", skip_serializing_if = "Option::is_none")]
     legacy_seal: Option<String>,
-    /// `None` if the item has never had a partial field, or an earlier release wrote it.
+    /// The fields that the item has only in part. `None` if it never had one, or an earlier release wrote it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     partial: Option<Partial>,
     #[serde(default, skip_serializing_if = "LocalFields::is_empty")]
@@ -132,11 +151,13 @@ struct Receipt {
     /// See [`crate::remote::Identity::has_rooms`]. Absent up to 0.5, which did not read all rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     has_rooms: bool,
+    /// The item's earlier versions and holds. See [`guard`].
     #[serde(flatten)]
     trail: Trail,
 }
 
 impl Receipt {
+    /// The receipt after the item's deletion.
     fn deleted(self) -> Self {
         Self {
             etag: None,
@@ -154,7 +175,11 @@ impl Receipt {
 
     /// Whether a remote change to the event awaits a decision.
     fn is_held(&self) -> bool {
-        self.trail.reverted || self.etag.is_none() && !self.owner.is_former() && !self.is_canceled()
+        if self.trail.reverted {
+            return true;
+        }
+        // Applying a deletion cancels the receipt's text, and a move changes its owner. Any other missing item is held.
+        self.etag.is_none() && !self.owner.is_former() && !self.is_canceled()
     }
 
     /// Ends a hold in Fasti's favor without restoring the remote copy. `None` if nothing is held.
@@ -166,7 +191,7 @@ impl Receipt {
         }
     }
 
-    /// Whether the item has this text, or is what the server made of it.
+    /// Whether the item has this text, or is the server's rewritten form of it.
     fn has(&self, text: &str) -> bool {
         self.sent == Some(hashed(text)) || is_same(&self.text, text)
     }
@@ -184,6 +209,7 @@ impl Receipt {
             && !self.is_canceled()
     }
 
+    /// The trail for the receipt that replaces this one.
     fn next_trail(&self) -> Trail {
         let prints =
             guard::fingerprints(&self.text, self.etag.as_deref(), self.revision.as_deref());
@@ -223,6 +249,7 @@ impl Mirror {
         }
     }
 
+    /// The subscription's options, without secrets.
     pub(crate) fn shown(&self) -> Value {
         self.options.shown()
     }
@@ -232,17 +259,18 @@ impl Mirror {
         self.options.direction != Direction::Send
     }
 
-    /// Why it can't be read, or what of it.
+    /// Why the calendar, or a part of it, cannot be imported.
     pub(crate) fn problem(&self) -> Option<String> {
         self.obstacle.get()
     }
 
-    /// Whether it is a calendar that we may read.
+    /// Checks that the calendar exists and is readable, and describes it.
     pub(crate) async fn test(&self, id: SubscriptionId) -> Result<String, DeliveryError> {
         self.open(id).await?;
         self.remote.test().await
     }
 
+    /// Brings the event's item up to date. After a conflict, the importer reads the remote edit at once.
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         self.resumed
             .warn(attempt, "check the event if its server drops seals or the write was a deletion");
@@ -254,32 +282,47 @@ impl Mirror {
     }
 
     async fn put(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        let (id, delivery) = (attempt.subscription.id, &attempt.delivery);
+        let id = attempt.subscription.id;
+        let uid = &attempt.delivery.uid;
         self.open(id).await?;
         if self.options.direction == Direction::Receive {
-            return Ok(skipped(
-                self.agreed(id, &delivery.uid)?.and_then(|(receipt, _)| receipt.released()),
-            ));
+            let released = self.last_receipt(id, uid)?.and_then(Receipt::released);
+            return Ok(skipped(released));
         }
+
         let _turn = self.turn.read().await;
-        let (uid, is_cancelled) = (&delivery.uid, delivery.state == DeliveryState::Cancelled);
-        let agreed = self.agreed(id, uid)?;
-        let Some((mut before, heads)) = self.with_late_write(uid, agreed).await? else {
-            return match is_cancelled
-                || self.awaits_invitation(&delivery.event)
-                || self.reread_occurrences(uid)
-            {
-                true if is_cancelled => self.check_no_late_write(uid).map(|()| confirmed(None)),
-                true => Ok(skipped(None)),
-                false => self.write(attempt, &self.outgoing(delivery, None), None).await,
-            };
-        };
-        match self.known().get(&before.href) {
-            Some(there) if there.uid == delivery.uid => before.etag.clone_from(&there.etag),
-            // Another event is there now.
-            Some(_) => before.etag = None,
-            None => {}
+        let last_sync = self.last_sync(id, uid)?;
+        match self.with_late_write(uid, last_sync).await? {
+            Some(last_sync) => self.put_existing(attempt, last_sync).await,
+            None => self.put_new(attempt).await,
         }
+    }
+
+    /// Delivers an event that has no receipt in this calendar.
+    async fn put_new(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        let delivery = &attempt.delivery;
+        if delivery.state == DeliveryState::Cancelled {
+            self.check_no_late_write(&delivery.uid)?;
+            return Ok(confirmed(None));
+        }
+        // A copy would duplicate the organizer's invitation.
+        if self.awaits_invitation(&delivery.event) || self.reread_occurrences(&delivery.uid) {
+            return Ok(skipped(None));
+        }
+        self.write(attempt, &self.outgoing(delivery, None), None).await
+    }
+
+    /// Delivers an event that has been synced with this calendar before.
+    async fn put_existing(
+        &self,
+        attempt: &Attempt,
+        last_sync: LastSync,
+    ) -> Result<Confirmation, DeliveryError> {
+        let LastSync { receipt: mut before, heads } = last_sync;
+        let delivery = &attempt.delivery;
+        let uid = &delivery.uid;
+        self.refresh_etag(&mut before, uid);
+
         if self.has_declined(&before, &delivery.event)
             || !self.may_write(&before, uid, &delivery.event)
         {
@@ -288,8 +331,8 @@ impl Mirror {
         if self.defers_deletion(&before, delivery) || self.would_erase_details(&before, delivery) {
             return Ok(skipped(None));
         }
-        // Where those who wrote it don't count any more, its contents are not known.
-        let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
+
+        let is_gone = has_no_content(&delivery.event);
         if is_gone && before.text.is_empty() {
             // A restored server can have an erased event again.
             let found =
@@ -300,42 +343,51 @@ impl Mirror {
         if delivery.is_erased && before.etag.is_none() {
             before.text = blanked(&before.text);
         }
-        let remnant = |text: &str| Outgoing {
-            text: restore_copy(cancelled(text), &before.text),
-            lacking: BTreeSet::new(),
-            room: None,
+        let outgoing = if is_gone {
+            remnant(&before, delivery)
+        } else {
+            self.with_hold_note(&before, delivery)
         };
-        let outgoing = match is_gone {
-            true if delivery.is_erased => remnant(&blanked(&before.text)),
-            true => remnant(&before.text),
-            false => self.with_hold_note(&before, delivery),
-        };
+
         let text = &outgoing.text;
-        let nothing_to_do = match before.etag {
+        let is_up_to_date = match before.etag {
             Some(_) if before.trail.reverted => false,
             Some(_) => before.has(text) || self.echoes_first_import(&before, text),
-            None => is_cancelled,
+            None => delivery.state == DeliveryState::Cancelled,
         };
         let has_new_edits = heads != attempt.heads;
         if has_new_edits && before.etag.is_some() {
             lock(&self.unwritten).note(uid, heads);
         }
-        if nothing_to_do {
-            self.check_no_late_write(uid)?;
-            if has_new_edits {
-                self.check_unchanged(&before).await?;
-            } else if let Some(outdated) = self.outdated_at_replay(attempt, &before, text).await? {
-                return self.write(attempt, &outgoing, Some(outdated)).await;
-            }
-            if before.etag.is_none() {
-                // Neither side has it: whatever became of it there, that is as it should be.
-                self.known().remove(&before.href);
-                before.text = cancelled(&before.text);
-                before.trail.reverted = false;
-            }
-            return Ok(confirmed(Some(before)));
+        if !is_up_to_date {
+            return self.write(attempt, &outgoing, Some(before)).await;
         }
-        self.write(attempt, &outgoing, Some(before)).await
+
+        // The receipt shows nothing to write, but it can be out of date.
+        self.check_no_late_write(uid)?;
+        if has_new_edits {
+            self.check_unchanged(&before).await?;
+        } else if let Some(outdated) = self.outdated_at_replay(attempt, &before, text).await? {
+            return self.write(attempt, &outgoing, Some(outdated)).await;
+        }
+
+        if before.etag.is_none() {
+            // The event is canceled and its item is gone, so the two sides agree and any hold ends.
+            self.known().remove(&before.href);
+            before.text = cancelled(&before.text);
+            before.trail.reverted = false;
+        }
+        Ok(confirmed(Some(before)))
+    }
+
+    /// Updates a stored receipt with the latest ETag that was seen at its href.
+    fn refresh_etag(&self, receipt: &mut Receipt, uid: &str) {
+        match self.known().get(&receipt.href) {
+            Some(known) if known.uid == uid => receipt.etag.clone_from(&known.etag),
+            // Another event has taken the href.
+            Some(_) => receipt.etag = None,
+            None => {}
+        }
     }
 
     /// Edits that cancel each other need no write. Confirming them would make an unread remote edit look newer than they are.
@@ -352,35 +404,39 @@ impl Mirror {
         Ok(())
     }
 
-    /// Nothing polls a send-only calendar, so a delivery looks for the result of a failed write itself.
+    /// Updates the last sync if a failed write has taken effect after all. Nothing polls a send-only calendar, so the
+    /// delivery has to look itself.
     async fn with_late_write(
         &self,
         uid: &str,
-        agreed: Option<(Receipt, Vec<EntryHash>)>,
-    ) -> Result<Option<(Receipt, Vec<EntryHash>)>, DeliveryError> {
+        last_sync: Option<LastSync>,
+    ) -> Result<Option<LastSync>, DeliveryError> {
         if self.is_read() || lock(&self.unconfirmed).of(uid).next().is_none() {
-            return Ok(agreed);
+            return Ok(last_sync);
         }
-        let last = agreed.as_ref().map(|(last, _)| last);
-        let current = match self.locate(uid, last).await? {
-            Some((href, found)) => Some(self.new_receipt(uid, &href, found)),
-            None => last.cloned().map(Receipt::deleted),
+
+        let last = last_sync.as_ref().map(|sync| &sync.receipt);
+        let current = match (self.locate(uid, last).await?, last) {
+            (Some((href, found)), _) => self.new_receipt(uid, &href, found),
+            (None, Some(last)) => last.clone().deleted(),
+            (None, None) => return Ok(last_sync),
         };
-        let Some(current) =
-            current.filter(|current| last.is_none_or(|last| last.etag != current.etag))
-        else {
-            return Ok(agreed);
-        };
+        if last.is_some_and(|last| last.etag == current.etag) {
+            return Ok(last_sync);
+        }
+
         self.set_known(&current.href, uid, current.etag.as_deref());
         lock(&self.unconfirmed).note_applied(uid);
-        Ok(Some((current, Vec::new())))
+        Ok(Some(LastSync { receipt: current, heads: Vec::new() }))
     }
 
+    /// Call when the event's item has changed, or no longer `exists`.
     fn note_change(&self, uid: &str, exists: bool) {
         lock(&self.unconfirmed).outdate(uid, exists);
         lock(&self.unwritten).forget(uid);
     }
 
+    /// Fails, so that the delivery is retried, while a failed write to a send-only calendar may still take effect.
     fn check_no_late_write(&self, uid: &str) -> Result<(), DeliveryError> {
         if !self.is_read() && lock(&self.unconfirmed).is_pending(uid) {
             return Err(CalendarError::UnconfirmedWrite.into());
@@ -411,107 +467,95 @@ impl Mirror {
             && self.remote.differs(text, Some(&there)).is_ok_and(|differs| !differs)
     }
 
+    /// Writes the event over the item that `before` describes. In a send-only calendar, it also overwrites a remote edit.
     async fn write(
         &self,
         attempt: &Attempt,
         outgoing: &Outgoing,
         before: Option<Receipt>,
     ) -> Result<Confirmation, DeliveryError> {
-        let (delivery, uid) = (&attempt.delivery, &attempt.delivery.uid);
+        let delivery = &attempt.delivery;
+        let uid = &delivery.uid;
         let subject = Subject::of(uid, Some(&delivery.event), before.is_some());
         lock(&self.loops).check(subject, tokio::time::Instant::now())?;
-        let result = self.write_on(attempt, outgoing, before.clone()).await;
-        if self.is_read() || !matches!(result, Err(DeliveryError::Conflict(_))) {
+
+        let result = self.write_once(attempt, outgoing, before.clone()).await;
+        let is_conflict = matches!(result, Err(DeliveryError::Conflict(_)));
+        if self.is_read() || !is_conflict {
             return result.map(confirmed);
         }
+
         // Nothing imports the remote change, so it is overwritten.
-        let there = self.locate(uid, before.as_ref()).await?;
+        let found = self.locate(uid, before.as_ref()).await?;
         if let Some(before) = &before
-            && there.as_ref().is_none_or(|(href, _)| *href != before.href)
+            && found.as_ref().is_none_or(|(href, _)| *href != before.href)
             && self.has_moved(before).await?
         {
             return Ok(skipped(None));
         }
-        let current = match there {
+        let current = match found {
             Some((href, found)) => Some(self.new_receipt(uid, &href, found)),
             None => before.map(|before| Receipt { etag: None, ..before }),
         };
         if current.as_ref().is_some_and(|current| !self.may_write(current, uid, &delivery.event)) {
             return Ok(skipped(None));
         }
-        self.write_on(attempt, outgoing, current).await.map(confirmed)
+        self.write_once(attempt, outgoing, current).await.map(confirmed)
     }
 
-    async fn write_on(
+    /// Makes one conditional write, and returns the new receipt.
+    async fn write_once(
         &self,
         attempt: &Attempt,
         outgoing: &Outgoing,
         before: Option<Receipt>,
     ) -> Result<Option<Receipt>, DeliveryError> {
-        let (uid, text) = (attempt.delivery.uid.as_str(), outgoing.text.as_str());
-        let href = before.as_ref().map(|it| it.href.as_str());
-        let etag = before.as_ref().and_then(|it| it.etag.as_deref());
-        let expected = before.as_ref().map(|before| (before.text.as_str(), &before.owner));
-        let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
-        let is_copy = before.as_ref().is_none_or(|before| before.origin == Some(Provenance::Copy));
-        let (certain, planned) = self.plan_partial(uid, outgoing, before.as_ref());
-        let mut mark =
-            CopyMark::new(uid, is_copy.then_some(attempt.delivery.source.1), planned.as_ref());
-        mark.seal = self.new_seal(attempt, text, before.as_ref());
-        if is_copy {
-            mark.legacy_seal =
-                legacy_seal::new(attempt.subscription.id, before.as_ref(), text, planned.as_ref());
-        }
-        let (mark, is_mailed) = (&mark, attempt.delivery.is_mailed);
+        let uid = attempt.delivery.uid.as_str();
+        let text = outgoing.text.as_str();
+        let href = before.as_ref().map(|before| before.href.as_str());
+        let etag = before.as_ref().and_then(|before| before.etag.as_deref());
+        let plan = self.plan_partial(uid, outgoing, before.as_ref());
+        let mark = self.new_mark(attempt, text, before.as_ref(), plan.marked.as_ref());
         let may_fold_mark =
             Reader::office(&*self.disk).level().is_ok_and(|level| level >= FOLDING_LEVEL);
-        let write =
-            Write { uid, text, href, etag, expected, mark, may_fold_mark, is_mailed, is_taken };
-        let written = self.remote.write(write).await;
-        if written.as_ref().is_err_and(unconfirmed::is_ambiguous) {
-            let write = FailedWrite {
-                text: text.to_owned(),
-                heads: attempt.heads.clone(),
-                is_deletion: self.remote.differs(text, None) == Ok(false),
-                at: Some(tokio::time::Instant::now()),
-                is_outdated: false,
-            };
-            lock(&self.unconfirmed).note(uid, write);
+        let write = Write {
+            uid,
+            text,
+            href,
+            etag,
+            expected: before.as_ref().map(|before| (before.text.as_str(), &before.owner)),
+            mark: &mark,
+            may_fold_mark,
+            is_mailed: attempt.delivery.is_mailed,
+            is_taken: &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid),
+        };
+
+        let result = self.remote.write(write).await;
+        if result.as_ref().is_err_and(unconfirmed::is_ambiguous) {
+            self.note_failed_write(attempt, text);
         }
-        let mut written = written?;
+        let mut written = result?;
         let partial = match &mut written {
-            Written::There(href, there) => {
-                self.confirm_partial(write, (href.as_str(), there), (certain, planned)).await
-            }
+            Written::There(href, stored) => self.confirm_partial(write, href, stored, plan).await,
             Written::Absent => None,
         };
+
         match &written {
-            Written::There(_, there) if etag == Some(there.etag.as_str()) => {
-                self.check_no_late_write(uid)?;
+            // The server already had this version.
+            Written::There(_, stored) if etag == Some(stored.etag.as_str()) => {
+                self.check_no_late_write(uid)?
             }
-            _ => self.note_change(uid, matches!(written, Written::There(..))),
+            Written::There(..) => self.note_change(uid, true),
+            Written::Absent => self.note_change(uid, false),
         }
         if let Some(href) = href {
             self.known().remove(href);
         }
+
         Ok(match written {
-            Written::There(href, there) => {
-                self.set_known(&href, uid, Some(&there.etag));
-                let sent = (there.text != text).then(|| hashed(text));
-                let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
-                let mut observed = self.observe_calendar();
-                observed.invited = there.identity.invited();
-                let new = self.new_receipt(uid, &href, there);
-                // An import records whom the server has invited.
-                if new.owner == CopyOwner::Organizer
-                    && observed.leave_to_server(&attempt.delivery.event).is_some()
-                {
-                    lock(&self.rereads).insert(href);
-                }
-                let origin = before.as_ref().map_or(new.origin, |before| before.origin);
-                let local = before.map(|before| before.local).unwrap_or_default();
-                let partial = partial.or_else(|| new.partial.clone());
-                Some(Receipt { sent, trail, origin, local, partial, ..new })
+            Written::There(href, stored) => {
+                let receipt = self.record_write(attempt, text, href, stored, before);
+                Some(Receipt { partial: partial.or(receipt.partial), ..receipt })
             }
             Written::Absent if attempt.delivery.is_erased => {
                 before.map(|before| Receipt { text: blanked(&before.text), ..before }.deleted())
@@ -520,13 +564,76 @@ impl Mirror {
         })
     }
 
+    /// The mark that tells other offices who wrote the item, and with which values. An item is Fasti's copy if Fasti created it.
+    fn new_mark(
+        &self,
+        attempt: &Attempt,
+        text: &str,
+        before: Option<&Receipt>,
+        partial: Option<&Partial>,
+    ) -> CopyMark {
+        let is_copy = before.is_none_or(|before| before.origin == Some(Provenance::Copy));
+        let (_, office) = attempt.delivery.source;
+
+        let mut mark = CopyMark::new(&attempt.delivery.uid, is_copy.then_some(office), partial);
+        mark.seal = self.new_seal(attempt, text, before);
+        if is_copy {
+            mark.legacy_seal = legacy_seal::new(attempt.subscription.id, before, text, partial);
+        }
+        mark
+    }
+
+    /// Remembers a write that may still take effect, so that its result is not imported as a user's edit.
+    fn note_failed_write(&self, attempt: &Attempt, text: &str) {
+        let write = FailedWrite {
+            text: text.to_owned(),
+            heads: attempt.heads.clone(),
+            is_deletion: self.remote.differs(text, None) == Ok(false),
+            at: Some(tokio::time::Instant::now()),
+            is_outdated: false,
+        };
+        lock(&self.unconfirmed).note(&attempt.delivery.uid, write);
+    }
+
+    /// Records that the server has `stored` the `text` at `href`, and returns the item's receipt.
+    fn record_write(
+        &self,
+        attempt: &Attempt,
+        text: &str,
+        href: String,
+        stored: Resource,
+        before: Option<Receipt>,
+    ) -> Receipt {
+        let uid = &attempt.delivery.uid;
+        self.set_known(&href, uid, Some(&stored.etag));
+        let sent = (stored.text != text).then(|| hashed(text));
+        let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
+        let mut observed = self.observe_calendar();
+        observed.invited = stored.identity.invited();
+        let new = self.new_receipt(uid, &href, stored);
+
+        // An import records whom the server has invited.
+        if new.owner == CopyOwner::Organizer
+            && observed.leave_to_server(&attempt.delivery.event).is_some()
+        {
+            lock(&self.rereads).insert(href);
+        }
+
+        let origin = before.as_ref().map_or(new.origin, |before| before.origin);
+        let local = before.map(|before| before.local).unwrap_or_default();
+        Receipt { sent, trail, origin, local, ..new }
+    }
+
+    /// Finds the calendar on the first call. If the server has several, it prefers the one that the receipts name.
     async fn open(&self, id: SubscriptionId) -> Result<(), DeliveryError> {
         let find = || async {
-            let mut before: Option<Receipt> = None;
-            outbox::all_agreed(&*self.disk, id, |_, it| {
-                before = before.take().or_else(|| Receipt::decode(&it.receipt));
+            let mut first: Option<Receipt> = None;
+            outbox::all_agreed(&*self.disk, id, |_, agreed| {
+                if first.is_none() {
+                    first = Receipt::decode(&agreed.receipt);
+                }
             })?;
-            self.remote.open(before.as_ref().map(|it| it.calendar.as_str())).await
+            self.remote.open(first.as_ref().map(|receipt| receipt.calendar.as_str())).await
         };
         self.name.get_or_try_init(find).await.map(drop)
     }
@@ -540,27 +647,31 @@ impl Mirror {
         self.known().insert(href.to_owned(), there);
     }
 
-    /// How this calendar and the node had an event both, last, and what had changed it here by then.
-    fn agreed(
+    /// `None` if the event was never synced with this calendar.
+    fn last_sync(&self, id: SubscriptionId, uid: &str) -> Result<Option<LastSync>, DeliveryError> {
+        let Some(agreed) = outbox::agreed(&*self.disk, id, uid)? else { return Ok(None) };
+        let Some(mut receipt) = self.receipt(&agreed.receipt) else { return Ok(None) };
+        // The owner's address may have been configured since.
+        receipt.owner = self.remote.owner_in(&receipt.text).unwrap_or(receipt.owner);
+        Ok(Some(LastSync { receipt, heads: agreed.heads }))
+    }
+
+    /// The receipt of [`Self::last_sync`].
+    fn last_receipt(
         &self,
         id: SubscriptionId,
         uid: &str,
-    ) -> Result<Option<(Receipt, Vec<EntryHash>)>, DeliveryError> {
-        let agreed = outbox::agreed(&*self.disk, id, uid)?;
-        Ok(agreed.and_then(|agreed| {
-            let mut receipt = self.receipt(&agreed.receipt)?;
-            // The owner's address may have been configured since.
-            receipt.owner = self.remote.owner_in(&receipt.text).unwrap_or(receipt.owner);
-            Some((receipt, agreed.heads))
-        }))
+    ) -> Result<Option<Receipt>, DeliveryError> {
+        Ok(self.last_sync(id, uid)?.map(|sync| sync.receipt))
     }
 
-    /// Unless it is of another calendar, where the subscription led before.
+    /// Decodes a stored receipt. `None` if it is from another calendar, to which the subscription pointed earlier.
     fn receipt(&self, bytes: &[u8]) -> Option<Receipt> {
         let receipt = Receipt::decode(bytes)?;
         (Some(&receipt.calendar) == self.name.get()).then_some(receipt)
     }
 
+    /// The receipt of an item that has no history yet.
     fn new_receipt(
         &self,
         uid: &str,
@@ -605,7 +716,7 @@ pub(crate) fn written(delivery: &Delivery) -> String {
     ical::write(&[for_calendars(delivery)])
 }
 
-/// An event for calendar programs: without what they have no place for, and could lose.
+/// The event for calendar apps, without the `fasti:` properties that they cannot store and could lose.
 fn for_calendars(delivery: &Delivery) -> Object {
     let mut event = envelope::for_calendars(delivery);
     if let Some(taken) = &delivery.room_taken {
@@ -615,15 +726,26 @@ fn for_calendars(delivery: &Delivery) -> Object {
     event
 }
 
-/// The same event, cancelled.
+/// Whether an event is only a stub, as after an erasure or when its authors' entries no longer count.
+fn has_no_content(event: &Object) -> bool {
+    event.keys().all(|name| ["@type", "uid", "status"].contains(&name.as_str()))
+}
+
+/// The text for an event without content: its last synced version, canceled. An erasure also removes the details.
+fn remnant(before: &Receipt, delivery: &Delivery) -> Outgoing {
+    let text = if delivery.is_erased {
+        cancelled(&blanked(&before.text))
+    } else {
+        cancelled(&before.text)
+    };
+    Outgoing { text: restore_copy(text, &before.text), lacking: BTreeSet::new(), room: None }
+}
+
+/// The same event, canceled.
 fn cancelled(text: &str) -> String {
-    match event_in(text) {
-        Ok(mut event) => {
-            Status::cancel(&mut event);
-            ical::write(&[event])
-        }
-        Err(_) => text.to_owned(),
-    }
+    let Ok(mut event) = event_in(text) else { return text.to_owned() };
+    Status::cancel(&mut event);
+    ical::write(&[event])
 }
 
 /// The same event with only its times and status.
@@ -651,6 +773,7 @@ fn confirmed(receipt: Option<Receipt>) -> Confirmation {
     Confirmation { receipt, ..Confirmation::default() }
 }
 
+/// The delivery is finished, but its state was not written.
 fn skipped(receipt: Option<Receipt>) -> Confirmation {
     Confirmation { is_skipped: true, ..confirmed(receipt) }
 }

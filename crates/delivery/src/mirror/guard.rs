@@ -1,7 +1,8 @@
-//! Tells a rolled-back or emptied remote calendar from ordinary edits.
+//! Tells a rolled-back or emptied remote calendar from ordinary edits. The importer *holds* such changes: it leaves Fasti's
+//! events as they are until an operator decides.
 //!
-//! The guard's state is part of each event's receipt, so it is saved with the import and survives
-//! restarts.
+//! The guard's state, a [`Trail`], is part of each event's receipt (the record of its last sync). It is therefore saved with
+//! the import, and survives restarts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -73,7 +74,9 @@ impl Trail {
         versions.retain(|version| !newest.contains(version));
         versions.extend(newest);
         versions.drain(..versions.len().saturating_sub(FINGERPRINTS_MAX));
-        Self { versions, resolved_at: was_held.then(now).or(self.resolved_at), ..Self::default() }
+
+        let resolved_at = if was_held { Some(now()) } else { self.resolved_at };
+        Self { versions, resolved_at, ..Self::default() }
     }
 
     /// Whether the server had this version before.
@@ -93,7 +96,8 @@ pub(super) struct Burst {
 }
 
 impl Burst {
-    /// Takes the deletions that are not applied yet, and returns whether they have to wait.
+    /// Takes the deletions that are not applied yet, and returns whether they have to wait. They wait until no new one has
+    /// appeared for `quiet`, but at most for [`BURST_MAX`].
     pub(super) fn continues(
         &mut self,
         hrefs: BTreeSet<String>,
@@ -112,22 +116,26 @@ impl Burst {
 
 /// Whether two versions differ in more than their attendees, who may change their minds at any time.
 pub(super) fn differs_beyond_attendees(one: &str, other: &str) -> bool {
-    let content = |text: &str| {
-        let mut event: Object = event_in(text).ok()?;
-        event.retain(|name, _| !["participants", "updated", ical::KEPT].contains(&name.as_str()));
-        if let Some(Value::Object(mut overrides)) = event.shift_remove("recurrenceOverrides") {
-            overrides.retain(|_, patch| {
-                let Some(patch) = patch.as_object_mut().filter(|patch| !patch.is_empty()) else {
-                    return true;
-                };
+    !one.contains("ATTENDEE") || without_attendees(one) != without_attendees(other)
+}
+
+/// An event's content for comparison, with each remaining occurrence's patch as a top-level member.
+fn without_attendees(text: &str) -> Option<Object> {
+    let mut event = event_in(text).ok()?;
+    event.retain(|name, _| !["participants", "updated", ical::KEPT].contains(&name.as_str()));
+
+    if let Some(Value::Object(mut overrides)) = event.shift_remove("recurrenceOverrides") {
+        overrides.retain(|_, patch| match patch.as_object_mut() {
+            Some(patch) if !patch.is_empty() => {
                 patch.retain(|path, _| !path.starts_with("participants"));
                 !patch.is_empty()
-            });
-            event.extend(overrides);
-        }
-        Some(event)
-    };
-    !one.contains("ATTENDEE") || content(one) != content(other)
+            }
+            // A patch that was already empty adds an occurrence.
+            _ => true,
+        });
+        event.extend(overrides);
+    }
+    Some(event)
 }
 
 /// Whether one poll looks like a rollback. A lone reverted event is a user's undo, and deleted
@@ -141,7 +149,9 @@ pub(super) fn is_emptying(earlier: &[Deletion], gone: usize, size: usize, now: i
     LIMITS.iter().any(|limit| {
         let recent = earlier.iter().filter(|deletion| (now - deletion.at).abs() < limit.window_ms);
         let peak = recent.clone().map(|deletion| deletion.size).fold(size, usize::max);
-        let lost = gone + recent.count().min(peak - size);
+        // A calendar that had 30 events and now has 28 has lost two, however many were deleted in between.
+        let lost_earlier = recent.count().min(peak - size);
+        let lost = gone + lost_earlier;
         lost >= limit.count && lost * 100 > peak * limit.percent
     })
 }
@@ -158,6 +168,7 @@ pub(super) fn fingerprints(text: &str, etag: Option<&str>, revision: Option<&str
     if let Some(revision) = revision {
         return vec![hashed(revision)[..FINGERPRINT_LENGTH].to_owned()];
     }
+
     let content = event_in(text).ok().map(|mut event| {
         event.retain(|name, _| name != ical::KEPT && name != "prodId");
         let mut event = Value::Object(event);

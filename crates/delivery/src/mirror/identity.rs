@@ -1,7 +1,9 @@
-//! Decides which of Fasti's events a remote resource is, when several UIDs could name it.
+//! Decides which of Fasti's events a remote item is, when several UIDs could name it. An *item* is an event as the server
+//! stores it, and its *href* is the server's name for it.
 //!
-//! Outlook lets several items claim one UID: users copy items, and concurrent requests can both create
-//! one. Of Fasti's own duplicates every office keeps the oldest, so that they never delete all of them.
+//! Outlook lets several items claim one UID: users copy items, and concurrent requests can both create one. A creation ID,
+//! which names the request that created an item, tells these apart, because a user's copy inherits it. Of Fasti's own
+//! duplicates every office keeps the oldest, so that they never delete all of them.
 
 use fasti_core::command::CopyOwner;
 use fasti_core::query::Reader;
@@ -34,26 +36,34 @@ impl Mirror {
         found: &Resource,
     ) -> Result<Claim, DeliveryError> {
         let identity = &found.identity;
-        let own = identity.if_copied.as_ref().filter(|own| *own != uid && !self.holds(href, uid));
-        let Some(own) = own else { return Ok(Claim::Original) };
+        // The UID that the item gets if it is a user's copy. Without one, its claim is not in doubt.
+        let Some(own) = &identity.if_copied else { return Ok(Claim::Original) };
+        if own == uid || self.holds(href, uid) {
+            return Ok(Claim::Original);
+        }
+
         let others = self.remote.others_with_uid(uid, href).await?;
         let is_older =
             |id: &str, other: &Resource| (other.identity.created, id) < (identity.created, href);
         let is_source = |(id, other): &(String, Resource)| {
-            other.identity.creation == identity.creation
-                && (is_older(id, other) || self.holds(id, uid))
+            let has_same_creation = other.identity.creation == identity.creation;
+            has_same_creation && (is_older(id, other) || self.holds(id, uid))
         };
         if identity.creation.is_some() && others.iter().any(is_source) {
             return Ok(Claim::Copy(own.clone()));
         }
+        // Fasti created this series to replace one that still exists.
         if others.iter().any(|(id, _)| identity.replaces.as_ref() == Some(id)) {
             return Ok(Claim::Original);
         }
+
         let others = self.without_copies(uid, others)?;
         let mut older = others.iter().filter(|(id, other)| is_older(id, other));
         if older.clone().any(|(_, other)| is_duplicate(found, other)) {
             return Ok(Claim::Duplicate);
         }
+
+        // The rival is the item that this office uses for the event, or else an older one.
         let current = others.iter().find(|(id, _)| self.holds(id, uid));
         Ok(match current.or_else(|| older.next()) {
             None => Claim::Original,
@@ -73,6 +83,7 @@ impl Mirror {
     ) -> Result<Option<String>, DeliveryError> {
         let others = self.remote.others_with_uid(uid, deleted).await?;
         let hrefs = self.without_copies(uid, others)?.into_iter().map(|(href, _)| href);
+        // `false` sorts first, so the item that this office already uses is preferred.
         Ok(hrefs.min_by_key(|href| !self.holds(href, uid)))
     }
 
@@ -122,7 +133,9 @@ fn is_duplicate(item: &Resource, original: &Resource) -> bool {
     let Some(creation) = &item.identity.creation else { return false };
     let first = original.identity.creation.as_ref();
     let is_retry = first.is_some_and(|first| first.transaction() == creation.transaction());
-    item.owner == CopyOwner::Shared
-        && first != Some(creation)
-        && (is_retry || item.etag == original.etag)
+
+    let has_no_guests = item.owner == CopyOwner::Shared;
+    let is_from_other_request = first != Some(creation);
+    let is_redundant = is_retry || item.etag == original.etag;
+    has_no_guests && is_from_other_request && is_redundant
 }

@@ -1,5 +1,11 @@
-//! Polls a remote calendar for changes. The core stores each edit and its receipt in one transaction. An interrupted
-//! import loses nothing, because all ETags are compared after a start.
+//! Polls a remote calendar for changes, and imports them. [`Importer::poll`] has the steps.
+//!
+//! An *item* is an event as the server stores it, and its *href* is the server's name for it. A *receipt* records an item
+//! as it was at its last sync. A change that looks like an accident, such as a restored backup, is *held* until an operator
+//! decides.
+//!
+//! The core stores each edit and its receipt in one transaction. An interrupted import loses nothing, because all ETags are
+//! compared after a start.
 
 mod added_rooms;
 mod deletions;
@@ -29,12 +35,12 @@ use crate::error::{DeliveryError, Retry};
 use crate::import::Refusal;
 use crate::remote::{Changes, LISTING_INTERVAL, Resource};
 
-/// Resources that are asked for at a time, and taken over in one step of the core.
+/// The most items that are fetched at once, and imported in one step of the core.
 pub(super) const FETCHED_MAX: usize = 100;
-/// After events were left out that a delivery was under way for.
+/// The pause after a poll that left items pending, as when their delivery was in progress.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// A server that wants to be left alone for longer is asked all the same.
-const REST_MAX: Duration = Duration::from_secs(600);
+/// The longest `Retry-After` that is honored.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 /// Deletions wait until half the polling interval passes without new ones, or this long.
 const QUIET_MAX: Duration = Duration::from_secs(30);
 
@@ -46,12 +52,18 @@ struct Suspects {
     revived: Vec<String>,
 }
 
-/// The mark on an item, which still applies if an app drops it before the import.
+/// An item that is marked as an office's copy of an event. This still applies if an app drops the mark before the import.
 struct FoundCopy {
     uid: String,
     writer: String,
     /// Whether the event has yet to reach this office.
     is_early: bool,
+}
+
+/// An item that Fasti knew, and that the server no longer has.
+struct Missing {
+    href: String,
+    known: KnownResource,
 }
 
 /// Reads one calendar, until it is dropped.
@@ -68,9 +80,9 @@ pub(crate) struct Importer {
     saved_token: Option<String>,
     /// Whether it imports held changes that an operator has accepted.
     is_resolving: bool,
-    /// What is to be taken over: the etag that was seen last, none if it was deleted.
+    /// The hrefs to import, each with its last listed ETag: empty if it is unknown, and `None` if the item was deleted.
     pending: BTreeMap<String, Option<String>>,
-    /// What can't be, and why, until it is changed again.
+    /// The hrefs that cannot be imported until they change again, each with its ETag and the reason.
     refused: BTreeMap<String, (Option<String>, DeliveryError)>,
     /// The UIDs of events whose remote change awaits a decision.
     held: BTreeSet<String>,
@@ -78,7 +90,7 @@ pub(crate) struct Importer {
     deletions: Vec<Deletion>,
     /// Pending hrefs to hold. On a retry, each alone would look harmless.
     holding: BTreeSet<String>,
-    /// What the server didn't give, which it may the next time.
+    /// The hrefs that the server failed to return. The next poll tries them again.
     unread: Vec<String>,
     /// Events that came in full with this poll's list.
     listed: BTreeMap<String, Resource>,
@@ -87,6 +99,7 @@ pub(crate) struct Importer {
     /// Marked copies that are yet to be imported, by href.
     found_copies: BTreeMap<String, FoundCopy>,
     added_rooms: AddedRooms,
+    /// Deletions that wait until no more follow.
     burst: Burst,
     /// Whether only the burst's deletions are pending.
     is_waiting: bool,
@@ -100,7 +113,6 @@ impl Importer {
         subscription: Arc<Subscription>,
         reports: mpsc::UnboundedSender<Report>,
     ) -> Self {
-        let (pending, refused, held) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         Self {
             mirror,
             subscription,
@@ -110,9 +122,9 @@ impl Importer {
             token: None,
             saved_token: None,
             is_resolving: false,
-            pending,
-            refused,
-            held,
+            pending: BTreeMap::new(),
+            refused: BTreeMap::new(),
+            held: BTreeSet::new(),
             deletions: Vec::new(),
             holding: BTreeSet::new(),
             unread: Vec::new(),
@@ -126,29 +138,21 @@ impl Importer {
         }
     }
 
+    /// Polls at intervals, and at once after a delivery's conflict.
     pub(crate) async fn run(mut self) {
         loop {
-            let result = self.poll().await.and(self.blocked.take().map_or(Ok(()), Err));
-            let default = if result.is_ok() {
-                self.mirror.remote.interval(self.token.as_deref())
-            } else {
-                LISTING_INTERVAL
-            };
-            let every = self.mirror.options.interval_or(default);
-            let (pause, problem) = match result {
-                Ok(()) if self.pending.is_empty() => (every, self.refusals()),
-                Ok(()) if self.is_waiting => (self.quiet().min(every), self.refusals()),
-                Ok(()) => (RETRY_PAUSE, self.refusals()),
-                Err(error) => {
-                    let pause = match error.retry() {
-                        Retry::After(delay) => every.max(delay.min(REST_MAX)),
-                        Retry::Backoff | Retry::Never => every,
-                    };
-                    (pause, Some(error.to_string()))
-                }
+            let polled = self.poll().await;
+            let blocked = self.blocked.take();
+            let error = polled.err().or(blocked);
+
+            let pause = self.pause_after(error.as_ref());
+            let problem = match error {
+                Some(error) => Some(error.to_string()),
+                None => self.warning(),
             };
             self.listed.clear();
             self.mirror.obstacle.set(&self.subscription.name, problem);
+
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
                 () = self.mirror.conflict.notified() => {}
@@ -156,38 +160,62 @@ impl Importer {
         }
     }
 
+    /// The time until the next poll, given the last one's error.
+    fn pause_after(&self, error: Option<&DeliveryError>) -> Duration {
+        let options = &self.mirror.options;
+        if let Some(error) = error {
+            let interval = options.interval_or(LISTING_INTERVAL);
+            return match error.retry() {
+                Retry::After(delay) => interval.max(delay.min(RETRY_AFTER_MAX)),
+                Retry::Backoff | Retry::Never => interval,
+            };
+        }
+
+        let interval = options.interval_or(self.mirror.remote.interval(self.token.as_deref()));
+        if self.pending.is_empty() {
+            interval
+        } else if self.is_waiting {
+            self.quiet().min(interval)
+        } else {
+            RETRY_PAUSE
+        }
+    }
+
+    /// How long deletions wait for further ones.
     fn quiet(&self) -> Duration {
         (self.mirror.options.interval_or(LISTING_INTERVAL) / 2).min(QUIET_MAX)
     }
 
-    /// What is known to be there, from what was agreed.
+    /// Loads the known items and the holds from the stored receipts.
     fn load_known(&mut self) -> Result<(), DeliveryError> {
-        let (mut known, mut held) = (BTreeMap::new(), BTreeSet::new());
+        let mut stored = BTreeMap::new();
+        let mut held = BTreeSet::new();
         all_agreed(&*self.mirror.disk, self.subscription.id, |uid, agreed| {
-            if let Some(receipt) = self.mirror.receipt(&agreed.receipt) {
-                if receipt.is_held() {
-                    held.insert(uid.to_owned());
-                }
-                if receipt.is_busy_policy(uid) && !receipt.is_held() {
-                    self.rereads.insert(receipt.href.clone());
-                }
-                self.added_rooms.watch(uid, &receipt);
-                let Receipt { href, etag, .. } = receipt;
-                // Another event may have come in the place of one that was deleted.
-                if etag.is_some() || !known.contains_key(&href) {
-                    known.insert(href, KnownResource { uid: uid.to_owned(), etag });
-                }
+            let Some(receipt) = self.mirror.receipt(&agreed.receipt) else { return };
+            if receipt.is_held() {
+                held.insert(uid.to_owned());
+            } else if receipt.is_busy_policy(uid) {
+                self.rereads.insert(receipt.href.clone());
+            }
+            self.added_rooms.watch(uid, &receipt);
+
+            // Another event may have taken a deleted one's href, so an existing item wins.
+            let Receipt { href, etag, .. } = receipt;
+            if etag.is_some() || !stored.contains_key(&href) {
+                stored.insert(href, KnownResource { uid: uid.to_owned(), etag });
             }
         })?;
+
         self.held = held;
-        self.is_first_sync = known.is_empty();
+        self.is_first_sync = stored.is_empty();
         if !self.held.is_empty() {
             self.load_deletions()?;
         }
-        let mut there = self.mirror.known();
-        // What was written meanwhile is newer.
-        for (href, it) in known {
-            there.entry(href).or_insert(it);
+
+        // An entry from a delivery in the meantime is newer.
+        let mut known = self.mirror.known();
+        for (href, item) in stored {
+            known.entry(href).or_insert(item);
         }
         Ok(())
     }
@@ -199,87 +227,124 @@ impl Importer {
             self.load_known()?;
             self.is_loaded = true;
         }
+
         let changes = mirror.remote.changes(self.token.as_deref()).await?;
         {
             let _turn = mirror.turn.write().await;
-            self.note(changes);
+            self.queue_changes(changes);
         }
         if self.saved_token.is_none() {
             self.resume().await?;
         }
-        for (href, copy) in &mut self.found_copies {
-            if copy.is_early && Reader::office(&*mirror.disk).event(&copy.uid)?.is_some() {
-                copy.is_early = false;
-                self.pending.entry(href.clone()).or_insert_with(|| Some(String::new()));
-            }
-        }
-        self.rereads.append(&mut lock(&mirror.rereads));
-        for href in &self.rereads {
-            self.pending.entry(href.clone()).or_insert_with(|| Some(String::new()));
-        }
-        // What is not in a list is asked for as well: it may have been written since.
-        let (mut pending, mut gone) = (Vec::from_iter(self.pending.keys().cloned()), Vec::new());
-        // A shortened series must reach the core before the new one that continues it.
-        pending.sort_by_cached_key(|href| !mirror.known().contains_key(href));
-        self.holding.retain(|href| self.pending.contains_key(href));
-        let mut suspects = Suspects::default();
-        for hrefs in pending.chunks(FETCHED_MAX) {
+        self.queue_rereads()?;
+
+        let missing = self.import_pending().await?;
+        {
             let _turn = mirror.turn.write().await;
-            gone.extend(self.take_changed(hrefs, Some(&mut suspects)).await?);
+            self.import_deletions(missing).await?;
         }
-        let Suspects { reverted, revived } = suspects;
-        let is_rollback = guard::is_rollback(reverted.len(), revived.len() + gone.len());
-        let mut held = self.refresh_held();
-        held.retain(|receipt| !receipt.trail.is_held_alone);
-        if is_rollback || !held.is_empty() {
-            self.holding.extend(reverted.iter().chain(gone.iter().map(|(href, _)| href)).cloned());
-        }
-        // Refilling an emptied calendar needs no decision.
-        if is_rollback || held.iter().any(|receipt| receipt.trail.reverted) {
-            self.holding.extend(revived.iter().cloned());
-        }
-        let suspects = [reverted, revived].concat();
-        // Fetched again, because a delivery may have replaced them in the meantime.
-        for hrefs in suspects.chunks(FETCHED_MAX) {
-            let _turn = mirror.turn.write().await;
-            gone.extend(self.take_changed(hrefs, None).await?);
-        }
-        let turn = mirror.turn.write().await;
-        self.take_gone(gone).await?;
-        drop(turn);
+
         self.save_token().await;
         self.is_first_sync = false;
         self.added_rooms.review(&mirror, &self.subscription).await;
         Ok(())
     }
 
-    /// Keeps in mind what of a list is news.
-    fn note(&mut self, changes: Changes) {
+    /// Queues unchanged items that need another import: copies whose event has now arrived, and requested rereads.
+    fn queue_rereads(&mut self) -> Result<(), DeliveryError> {
+        for (href, copy) in &mut self.found_copies {
+            if copy.is_early && Reader::office(&*self.mirror.disk).event(&copy.uid)?.is_some() {
+                copy.is_early = false;
+                self.pending.entry(href.clone()).or_insert_with(unknown_etag);
+            }
+        }
+
+        self.rereads.append(&mut lock(&self.mirror.rereads));
+        for href in &self.rereads {
+            self.pending.entry(href.clone()).or_insert_with(unknown_etag);
+        }
+        Ok(())
+    }
+
+    /// Imports the pending items that exist, and returns the missing ones.
+    ///
+    /// Items that are back at an earlier version wait for a second pass, because only the whole poll shows whether they are
+    /// a user's undo or a restored backup.
+    async fn import_pending(&mut self) -> Result<Vec<Missing>, DeliveryError> {
+        let mirror = Arc::clone(&self.mirror);
+        // Items that were listed as deleted are fetched too, because a delivery may have written them since.
+        let mut pending = Vec::from_iter(self.pending.keys().cloned());
+        // Known items go first: a shortened series must reach the core before the new one that continues it.
+        pending.sort_by_cached_key(|href| !mirror.known().contains_key(href));
+        self.holding.retain(|href| self.pending.contains_key(href));
+
+        let mut missing = Vec::new();
+        let mut suspects = Suspects::default();
+        for hrefs in pending.chunks(FETCHED_MAX) {
+            let _turn = mirror.turn.write().await;
+            missing.extend(self.import_batch(hrefs, Some(&mut suspects)).await?);
+        }
+
+        self.hold_rollback(&suspects, &missing);
+
+        // Fetched again, because a delivery may have replaced them in the meantime.
+        let suspects = [suspects.reverted, suspects.revived].concat();
+        for hrefs in suspects.chunks(FETCHED_MAX) {
+            let _turn = mirror.turn.write().await;
+            missing.extend(self.import_batch(hrefs, None).await?);
+        }
+        Ok(missing)
+    }
+
+    /// Marks this poll's suspicious changes for holding, if they look like a rollback or earlier ones are still held.
+    fn hold_rollback(&mut self, suspects: &Suspects, missing: &[Missing]) {
+        let Suspects { reverted, revived } = suspects;
+        let is_rollback = guard::is_rollback(reverted.len(), revived.len() + missing.len());
+        let mut held = self.refresh_held();
+        held.retain(|receipt| !receipt.trail.is_held_alone);
+
+        if is_rollback || !held.is_empty() {
+            self.holding.extend(reverted.iter().cloned());
+            self.holding.extend(missing.iter().map(|item| item.href.clone()));
+        }
+        // Refilling an emptied calendar needs no decision.
+        if is_rollback || held.iter().any(|receipt| receipt.trail.reverted) {
+            self.holding.extend(revived.iter().cloned());
+        }
+    }
+
+    /// Queues the listed items whose ETags differ from the known ones.
+    fn queue_changes(&mut self, changes: Changes) {
         let Changes { changed, mut deleted, token, whole, may_be_restored, listed } = changes;
         self.listed = listed;
         let known = self.mirror.known();
-        let etag_of = |href: &String| known.get(href).and_then(|it| it.etag.as_ref());
-        self.pending.extend(self.unread.drain(..).map(|href| (href, Some(String::new()))));
+        self.pending.extend(self.unread.drain(..).map(|href| (href, unknown_etag())));
+
+        // A full list reports a deletion by omitting the item.
         if whole {
-            let live = known.iter().filter(|it| it.1.etag.is_some()).map(|it| it.0);
-            let all = live.chain(self.pending.keys()).chain(self.refused.keys());
-            deleted.extend(all.filter(|it| !changed.contains_key(*it)).cloned());
+            let live = known.iter().filter(|(_, item)| item.etag.is_some()).map(|(href, _)| href);
+            let expected = live.chain(self.pending.keys()).chain(self.refused.keys());
+            deleted.extend(expected.filter(|href| !changed.contains_key(*href)).cloned());
         }
         if !deleted.is_empty() {
-            // One may have had the UID of another.
+            // An item may have been refused only because a deleted one had the same UID.
             let refused = std::mem::take(&mut self.refused).into_iter();
             self.pending.extend(refused.map(|(href, (etag, _))| (href, etag)));
         }
+
         let changed = changed.into_iter().map(|(href, etag)| (href, Some(etag)));
         for (href, etag) in changed.chain(deleted.into_iter().map(|href| (href, None))) {
             if etag.is_none() {
                 self.found_copies.remove(&href);
             }
-            match etag_of(&href) == etag.as_ref() {
-                true => self.pending.remove(&href),
-                false => self.pending.insert(href, etag),
-            };
+            let known_etag = known.get(&href).and_then(|item| item.etag.as_ref());
+            if known_etag == etag.as_ref() {
+                self.pending.remove(&href);
+            } else {
+                self.pending.insert(href, etag);
+            }
         }
+
         if may_be_restored {
             // Only missing items and earlier versions stay held.
             self.holding.extend(self.pending.keys().cloned());
@@ -287,12 +352,13 @@ impl Importer {
         self.token = token;
     }
 
+    /// Whether Fasti's event is canceled or unknown.
     fn is_canceled_here(&self, uid: &str) -> Result<bool, DeliveryError> {
         let here = Reader::office(&*self.mirror.disk).event(uid)?;
         Ok(here.is_none_or(|here| Status::has_cancellation(&here.event)))
     }
 
-    /// Keeps in mind what came of a resource: it stays pending if it has to wait.
+    /// Records the outcome of an item's import. A deferred or blocked item stays pending.
     fn settle(
         &mut self,
         href: String,
@@ -336,6 +402,7 @@ impl Importer {
         Ok(event)
     }
 
+    /// Parses an item, without the labels and notes that Fasti added to it.
     fn event_in(&self, text: &str) -> Result<Object, DeliveryError> {
         let mut event = self.mirror.remote.event_in(text)?;
         remove_room_labels(&mut event);
@@ -349,5 +416,10 @@ impl Importer {
 }
 
 fn uid_of(event: &Object) -> &str {
-    event.get("uid").and_then(|it| it.as_str()).unwrap_or_default()
+    event.get("uid").and_then(|uid| uid.as_str()).unwrap_or_default()
+}
+
+/// The value in [`Importer::pending`] for an item that must be fetched to learn its ETag.
+fn unknown_etag() -> Option<String> {
+    Some(String::new())
 }

@@ -1,6 +1,7 @@
 //! The seal of release 0.5: an ID of a write to a CalDAV copy, and one digest of its values.
 //!
-//! Fasti still writes it, because that release imports any write without it. It is read only if an item has no new [`super::seal`].
+//! A seal is stored in the remote item, and tells Fasti's writes from users' edits. Fasti still writes this one, because that
+//! release imports any write without it. It is read only if an item has no new [`super::seal`].
 
 use fasti_calendar::{Object, ical};
 use fasti_core::command::CopyField;
@@ -15,6 +16,7 @@ use crate::remote::{event_in, hashed};
 /// With these lengths, the mark's line has 74 bytes, which servers do not fold.
 const ID_DIGITS: usize = 8;
 const DIGITS: usize = 12;
+/// The digest covers these texts and [`MEMBERS`].
 const TEXTS: [CopyField; 3] = [CopyField::Title, CopyField::Location, CopyField::Description];
 const MEMBERS: [&str; 8] = [
     "start",
@@ -52,16 +54,22 @@ pub(super) fn with_values(seal: &str, text: &str, partial: Option<&Partial>) -> 
     Some(seal.get(..ID_DIGITS)?.to_owned() + &digest(text, partial)?)
 }
 
-/// An unchanged seal proves nothing, because a user can return to the sealed values.
+/// Who made the change from an item's `last` version to the one in `receipt`.
 pub(super) fn source(subscription: SubscriptionId, receipt: &Receipt, last: &Receipt) -> Source {
-    let new = receipt.legacy_seal.as_deref().filter(|_| receipt.legacy_seal != last.legacy_seal);
-    let intact = new.filter(|seal| {
-        with_values(seal, &receipt.text, receipt.partial.as_ref()) == receipt.legacy_seal
-    });
-    match intact {
-        Some(seal) if seal.starts_with(&write_id(subscription, Some(last))) => Source::Unconfirmed,
-        Some(_) => Source::Writer,
-        None => Source::User,
+    let Some(seal) = &receipt.legacy_seal else { return Source::User };
+    // An unchanged seal proves nothing, because a user can return to the sealed values.
+    if receipt.legacy_seal == last.legacy_seal {
+        return Source::User;
+    }
+
+    let is_intact =
+        with_values(seal, &receipt.text, receipt.partial.as_ref()) == receipt.legacy_seal;
+    if !is_intact {
+        Source::User
+    } else if seal.starts_with(&write_id(subscription, Some(last))) {
+        Source::Unconfirmed
+    } else {
+        Source::Writer
     }
 }
 
@@ -71,8 +79,10 @@ pub(super) fn as_written(item: &Object, last: &Object) -> Object {
         ["title", "locations", "description", "recurrenceOverrides", "sequence", ical::KEPT];
     let mut written = item.clone();
     for name in ical::changed(last, item) {
+        if MEMBERS.contains(&name) || others.contains(&name) {
+            continue;
+        }
         match last.get(name) {
-            _ if MEMBERS.contains(&name) || others.contains(&name) => None,
             Some(value) => written.insert(name.into(), value.clone()),
             None => written.shift_remove(name),
         };
@@ -91,11 +101,13 @@ fn digest(text: &str, partial: Option<&Partial>) -> Option<String> {
     let item = event_in(text).ok()?;
     let texts = TEXTS.iter().filter(|field| partial.is_none_or(|own| !own.fields.contains(field)));
     let texts = Vec::from_iter(texts.map(|field| content(&item, *field)));
+
     let members = |part: &Object| json!(MEMBERS.map(|name| part.get(name)));
     let overrides = item.get("recurrenceOverrides").and_then(Value::as_object);
     let occurrences = overrides.into_iter().flatten().map(|(id, patch)| {
         (id.clone(), json!([patch.as_object().map(members), patch.get("excluded")]))
     });
+
     let mut values = json!([texts, members(&item), Object::from_iter(occurrences)]);
     values.sort_all_objects();
     Some(hashed(&values.to_string()).chars().take(DIGITS).collect())

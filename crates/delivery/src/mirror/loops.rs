@@ -37,11 +37,11 @@ struct Rounds {
 
 impl Subject {
     pub(super) fn of(uid: &str, event: Option<&Object>, is_known: bool) -> Self {
-        match event.filter(|_| !is_known) {
-            Some(event) => {
+        match event {
+            Some(event) if !is_known => {
                 Self::New(hashed(&json!([event.get("title"), event.get("start")]).to_string()))
             }
-            None => Self::Known(uid.to_owned()),
+            _ => Self::Known(uid.to_owned()),
         }
     }
 
@@ -57,12 +57,13 @@ impl Loops {
         }
     }
 
-    /// Call before each write.
+    /// Call before each write. Fails for [`PAUSE`] once a subject has reached its limit of rounds within [`WINDOW`].
     pub(super) fn check(&mut self, subject: Subject, now: Instant) -> Result<(), CalendarError> {
         self.0.retain(|_, rounds| rounds.expires > now);
         if self.0.len() >= SUBJECTS_MAX && !self.0.contains_key(&subject) {
             return Ok(());
         }
+
         let limit = subject.limit();
         let rounds = self.0.entry(subject).or_insert(Rounds {
             count: 0,

@@ -1,4 +1,7 @@
 //! Tells a calendar's users why a policy that they deleted is back.
+//!
+//! A policy's deletion in a synced calendar is *held* for an operator. If the operator keeps Fasti's version, the policy is
+//! written again, with a note in its text.
 
 use fasti_core::attachments::restore_copy;
 use fasti_core::outbox::{Delivery, DeliveryState};
@@ -19,9 +22,11 @@ impl Mirror {
         if delivery.policy.is_none() || delivery.state == DeliveryState::Cancelled {
             return text(delivery);
         }
-        let mut noted = delivery.clone();
-        set_edit_note(&mut noted.event, RESTORED);
-        let noted = text(&noted);
+
+        let mut with_note = delivery.clone();
+        set_edit_note(&mut with_note.event, RESTORED);
+        let noted = text(&with_note);
+
         let ends_hold = receipt.trail.is_held_alone && receipt.is_held();
         if ends_hold || receipt.has(&noted.text) { noted } else { text(delivery) }
     }

@@ -16,6 +16,7 @@ impl Mirror {
         observed
     }
 
+    /// The facts about the calendar, and about the item that the receipt records.
     pub(super) fn observe(&self, receipt: &Receipt, uid: &str) -> Observation {
         let mut observed = self.observe_calendar();
         // The UID keeps the hash from linking one owner's private meetings.
@@ -32,15 +33,18 @@ impl Mirror {
         observed
     }
 
-    /// See [`Observation::has_rival`].
+    /// Whether another subscription's calendar has an item with this UID that is not Fasti's copy.
     pub(super) fn has_rival(&self, id: SubscriptionId, uid: &str) -> Result<bool, DeliveryError> {
         for other in outbox::subscriptions(&*self.disk)? {
-            if other.id != id
-                && let Some(agreed) = outbox::agreed(&*self.disk, other.id, uid)?
-                && let Some(receipt) = Receipt::decode(&agreed.receipt)
-                && (receipt.etag.is_some() || receipt.is_held())
-                && receipt.origin != Some(Provenance::Copy)
-            {
+            if other.id == id {
+                continue;
+            }
+            let Some(agreed) = outbox::agreed(&*self.disk, other.id, uid)? else { continue };
+            let Some(receipt) = Receipt::decode(&agreed.receipt) else { continue };
+
+            // A held deletion has not been accepted, so its item still counts.
+            let exists = receipt.etag.is_some() || receipt.is_held();
+            if exists && receipt.origin != Some(Provenance::Copy) {
                 return Ok(true);
             }
         }

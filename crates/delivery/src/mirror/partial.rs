@@ -1,6 +1,10 @@
-//! Tracks the fields that an item has only in part, because its server limits them or Fasti hides them.
+//! Tracks the fields that a remote item has only in part, because its server limits them or Fasti hides them.
 //!
-//! A write records them in the item's mark and in the receipt. An import passes them to the core, which keeps the full values.
+//! For example, Outlook keeps 255 characters of a title, and a private event may appear as a *placeholder* that says only
+//! "Busy". Importing those values would destroy the full ones.
+//!
+//! A write records the partial fields in the item's *mark* (Fasti's own properties in it), and in its *receipt* (this
+//! office's record of the last sync). An import passes them to the core, which keeps the full values.
 
 use std::collections::BTreeSet;
 
@@ -25,13 +29,27 @@ pub(super) struct Outgoing {
     pub(super) room: Option<String>,
 }
 
+/// The partial fields that a write expects its item to have.
+pub(super) struct PartialPlan {
+    /// These are partial whatever the server does.
+    certain: BTreeSet<CopyField>,
+    /// The record for the item's mark. It also has the fields that the server cut last time.
+    pub(super) marked: Option<Partial>,
+}
+
 impl Mirror {
     /// A delivery's event within the server's limits.
     pub(super) fn outgoing(&self, delivery: &Delivery, last: Option<&Receipt>) -> Outgoing {
         let mut event = for_calendars(delivery);
-        let is_original = |last: &&Receipt| last.origin != Some(Provenance::Copy);
-        let original = last.filter(|_| self.limits != Limits::default()).filter(is_original);
-        let original = original.and_then(|last| event_in(&last.text).ok());
+        // Values that the server's own original already has are known to fit.
+        let has_limits = self.limits != Limits::default();
+        let original = match last {
+            Some(last) if has_limits && last.origin != Some(Provenance::Copy) => {
+                event_in(&last.text).ok()
+            }
+            _ => None,
+        };
+
         let mut lacking = shorten(&mut event, self.limits, original.as_ref());
         if self.lacks_details(&delivery.uid, &delivery.event) {
             lacking.insert(CopyField::Details);
@@ -60,10 +78,12 @@ impl Mirror {
 
     /// An item's partial fields. Releases up to 0.4 recorded none, so only there does the content decide.
     fn partial_of(&self, uid: &str, receipt: &Receipt) -> Option<Partial> {
+        // A private item has a `CLASS` line. Looking for it spares most items the parsing.
         let may_be_partial = self.limits != Limits::default() || receipt.text.contains("CLASS");
         if receipt.partial.is_some() || !may_be_partial {
             return receipt.partial.clone();
         }
+
         let item = event_in(&receipt.text).ok()?;
         let here = Reader::office(&*self.disk).event_in(uid, Version::Effective).ok()?;
         let mut fields =
@@ -86,47 +106,66 @@ impl Mirror {
             last.etag.is_some() && last.href == receipt.href && last.owner == receipt.owner
         };
         let earlier = last.filter(is_same_item).and_then(|last| self.partial_of(uid, last));
+
         // An office that has made a field whole again may not have its long value yet. If it has changed it, the log brings that.
         let shortened = earlier.iter().flat_map(|earlier| &earlier.fields);
         observed.partial.extend(shortened.filter(|field| **field != CopyField::Details));
         if receipt.partial.is_none() {
-            // An app or the server may have dropped the mark.
-            let found = earlier.or_else(|| self.partial_of(uid, receipt));
-            let is_hidden = |found: &Partial| found.fields.contains(&CopyField::Details);
-            receipt.partial = match last {
-                _ if !found.as_ref().is_some_and(is_hidden) => found,
-                // Fasti would have marked a placeholder, so a user has chosen this title.
-                Some(last) if !self.is_placeholder(uid, last) => Some(Partial::default()),
-                None if receipt.origin != Some(Provenance::Copy) => None,
-                _ => found,
-            };
+            receipt.partial = self.infer_partial(uid, receipt, last, earlier);
         }
         observed.booked_rooms = booked_rooms(receipt, last);
+
         let Some(marked) = receipt.partial.as_ref().filter(|own| !own.fields.is_empty()) else {
             return;
         };
-        let read = |text: &str| {
-            Some(partial(marked.fields.clone(), &event_in(text).ok()?).with_room_of(Some(marked)))
-        };
-        let current = read(&receipt.text);
         observed.partial.extend(&marked.fields);
-        observed.is_partial_edited =
-            current.as_ref() != Some(marked) && last.is_none_or(|last| read(&last.text) != current);
+
+        // A user has edited a partial field if its value is neither the marked one nor that of the last sync.
+        let values_in = |text: &str| {
+            let item = event_in(text).ok()?;
+            Some(partial(marked.fields.clone(), &item).with_room_of(Some(marked)))
+        };
+        let current = values_in(&receipt.text);
+        observed.is_partial_edited = current.as_ref() != Some(marked)
+            && last.is_none_or(|last| values_in(&last.text) != current);
     }
 
-    /// The fields that are certain to be partial after a write, and the record for its mark.
+    /// The partial fields of an item whose mark names none, which an app or the server may have dropped.
+    fn infer_partial(
+        &self,
+        uid: &str,
+        receipt: &Receipt,
+        last: Option<&Receipt>,
+        earlier: Option<Partial>,
+    ) -> Option<Partial> {
+        let found = earlier.or_else(|| self.partial_of(uid, receipt))?;
+        if !found.fields.contains(&CopyField::Details) {
+            return Some(found);
+        }
+
+        // The item looks like a placeholder.
+        match last {
+            // Fasti would have marked a placeholder, so a user has chosen this title.
+            Some(last) if !self.is_placeholder(uid, last) => Some(Partial::default()),
+            None if receipt.origin != Some(Provenance::Copy) => None,
+            _ => Some(found),
+        }
+    }
+
+    /// Predicts which fields are partial after a write of `outgoing` over the item's `last` version.
     pub(super) fn plan_partial(
         &self,
         uid: &str,
         outgoing: &Outgoing,
         last: Option<&Receipt>,
-    ) -> (BTreeSet<CopyField>, Option<Partial>) {
+    ) -> PartialPlan {
         let mut certain = outgoing.lacking.clone();
         let earlier = last.and_then(|last| self.partial_of(uid, last));
         let is_marked = earlier.is_some() || outgoing.room.is_some();
         if certain.is_empty() && !is_marked && !outgoing.text.contains("CLASS") {
-            return (certain, None);
+            return PartialPlan { certain, marked: None };
         }
+
         let sent = event_in(&outgoing.text).unwrap_or_default();
         let mut likely = BTreeSet::new();
         if let Some((last, earlier)) = last.zip(earlier.as_ref()) {
@@ -140,76 +179,97 @@ impl Mirror {
             }));
             likely = &earlier.fields & &cut_fields(&stored, &sent);
         }
+
         // A private copy always says whether it is a placeholder.
         let is_private_copy = Privacy::of(&sent) != Privacy::Public
             && last.is_none_or(|last| last.origin == Some(Provenance::Copy));
         let is_needed = !certain.is_empty() || is_marked || is_private_copy || is_redacted(&sent);
-        let planned = is_needed
+        let marked = is_needed
             .then(|| partial(&certain | &likely, &sent).with_room(outgoing.room.as_deref()));
-        (certain, planned)
+        PartialPlan { certain, marked }
     }
 
-    /// Compares a write's result with its text, and corrects the mark if the server has cut a field.
+    /// Compares a write's `stored` result with its text, and returns the fields that are actually partial.
+    /// Corrects the item's mark if the plan was wrong.
     pub(super) async fn confirm_partial(
         &self,
         write: Write<'_>,
-        (href, stored): (&str, &mut Resource),
-        (certain, planned): (BTreeSet<CopyField>, Option<Partial>),
+        href: &str,
+        stored: &mut Resource,
+        plan: PartialPlan,
     ) -> Option<Partial> {
-        if stored.text == write.text && planned.as_ref().is_none_or(|own| own.fields == certain) {
-            return planned;
+        let PartialPlan { certain, marked } = plan;
+        if stored.text == write.text && marked.as_ref().is_none_or(|own| own.fields == certain) {
+            return marked;
         }
-        let (Ok(item), Ok(sent)) = (event_in(&stored.text), event_in(write.text)) else {
-            return planned;
-        };
+        let Ok(item) = event_in(&stored.text) else { return marked };
+        let Ok(sent) = event_in(write.text) else { return marked };
+
         let fields = &certain | &cut_fields(&item, &sent);
-        let actual = (!fields.is_empty() || planned.is_some())
-            .then(|| partial(fields, &item).with_room_of(planned.as_ref()));
-        if actual != planned {
-            let partial = CopyMark::new(write.uid, None, actual.as_ref()).partial;
-            let legacy_seal = write
-                .mark
-                .legacy_seal
-                .as_ref()
-                .and_then(|own| legacy_seal::with_values(own, write.text, actual.as_ref()));
-            let again = Write {
-                href: Some(href),
-                etag: Some(&stored.etag),
-                expected: Some((&stored.text, &stored.owner)),
-                mark: &CopyMark { partial, legacy_seal, ..write.mark.clone() },
-                ..write
-            };
-            let result = self.remote.write(again).await;
-            // The first write stands, and its receipt protects the field at this office.
-            match result {
-                Ok(Written::There(same, mut marked)) if same == href => {
-                    marked.identity.is_new = stored.identity.is_new;
-                    *stored = marked;
-                }
-                Ok(_) => {}
-                Err(error) => {
-                    tracing::warn!(%error, "cannot mark a copy that its server shortened");
-                }
-            }
+        if fields.is_empty() && marked.is_none() {
+            return None;
+        }
+        let actual = Some(partial(fields, &item).with_room_of(marked.as_ref()));
+        if actual != marked {
+            self.correct_mark(write, href, stored, actual.as_ref()).await;
         }
         actual
+    }
+
+    /// Repeats a write with a mark that names the `actual` partial fields, and updates `stored`.
+    async fn correct_mark(
+        &self,
+        write: Write<'_>,
+        href: &str,
+        stored: &mut Resource,
+        actual: Option<&Partial>,
+    ) {
+        let partial = CopyMark::new(write.uid, None, actual).partial;
+        let old_seal = write.mark.legacy_seal.as_ref();
+        let legacy_seal =
+            old_seal.and_then(|seal| legacy_seal::with_values(seal, write.text, actual));
+        let again = Write {
+            href: Some(href),
+            etag: Some(&stored.etag),
+            expected: Some((&stored.text, &stored.owner)),
+            mark: &CopyMark { partial, legacy_seal, ..write.mark.clone() },
+            ..write
+        };
+
+        let result = self.remote.write(again).await;
+        match result {
+            Ok(Written::There(same, mut marked)) if same == href => {
+                marked.identity.is_new = stored.identity.is_new;
+                *stored = marked;
+            }
+            Ok(_) => {}
+            // The first write stands, and its receipt protects the field at this office.
+            Err(error) => tracing::warn!(%error, "cannot mark a copy that its server shortened"),
+        }
     }
 }
 
 /// The locations of an item's two versions that Fasti wrote as the booked room.
 fn booked_rooms(receipt: &Receipt, last: Option<&Receipt>) -> Vec<String> {
-    let room = |receipt: &Receipt| {
-        let marked = receipt.partial.as_ref().filter(|marked| marked.has_room())?;
-        let item = event_in(&receipt.text).ok()?;
-        let name = item.get("locations")?.as_object()?.values().next()?["name"].as_str()?;
-        marked.is_room(name).then(|| name.trim().to_owned())
-    };
-    let earlier = last.and_then(room);
+    let mut rooms = Vec::from_iter(last.and_then(booked_room));
     // Under an unchanged mark, a user has typed the name over another location.
     let is_written = last.is_none_or(|last| last.partial != receipt.partial);
-    earlier.into_iter().chain(room(receipt).filter(|_| is_written)).collect()
+    if is_written {
+        rooms.extend(booked_room(receipt));
+    }
+    rooms
 }
 
+/// The item's first location, if its mark identifies it as the booked room.
+fn booked_room(receipt: &Receipt) -> Option<String> {
+    let marked = receipt.partial.as_ref().filter(|marked| marked.has_room())?;
+    let item = event_in(&receipt.text).ok()?;
+    let location = item.get("locations")?.as_object()?.values().next()?;
+    let name = location["name"].as_str()?;
+    marked.is_room(name).then(|| name.trim().to_owned())
+}
+
+/// Records these fields with a digest of their values in the item.
 fn partial(fields: BTreeSet<CopyField>, item: &Object) -> Partial {
     let values = Vec::from_iter(fields.iter().map(|field| content(item, *field)));
     Partial::new(fields, &serde_json::json!(values).to_string())

@@ -35,31 +35,15 @@ impl Mirror {
         let mut preview = SyncPreview::default();
         self.remote.open(None).await?;
         let mut remote = self.survey(&mut preview).await?;
+
         let direction = self.options.direction;
         while let Some(page) = deliveries.recv().await {
-            if direction == Direction::Receive {
-                continue;
-            }
-            let common = page.iter().filter_map(|delivery| remote.get(&delivery.uid));
-            let hrefs: Vec<String> = common.map(|found| found.href.clone()).collect();
-            let mut resources = self.fetch_all(&hrefs).await?;
-            for delivery in page {
-                let found = remote.get(&delivery.uid);
-                let is_writable = match found {
-                    Some(found) => self.observe_calendar().may_write(&found.owner, &delivery.event),
-                    None => {
-                        delivery.state != DeliveryState::Cancelled
-                            && !self.awaits_invitation(&delivery.event)
-                    }
-                };
-                if is_writable {
-                    let found = remote.remove(&delivery.uid);
-                    let there =
-                        found.as_ref().and_then(|found| resources.remove(&found.href)?.ok()?);
-                    self.plan_write(&mut preview, &delivery, found.as_ref(), there.as_ref());
-                }
+            if direction != Direction::Receive {
+                self.plan_page(&mut preview, &mut remote, page).await?;
             }
         }
+
+        // The remote events that no delivery covers would be imported.
         if direction != Direction::Send {
             for (uid, found) in remote.into_iter().filter(|(_, found)| !found.is_canceled) {
                 add(&mut preview, change(PlannedAction::Import, uid, found.title));
@@ -69,6 +53,38 @@ impl Mirror {
         Ok(preview)
     }
 
+    /// Plans a page of deliveries, and removes the events that they would write from `remote`.
+    async fn plan_page(
+        &self,
+        preview: &mut SyncPreview,
+        remote: &mut BTreeMap<String, Found>,
+        page: Vec<Delivery>,
+    ) -> Result<(), DeliveryError> {
+        let common = page.iter().filter_map(|delivery| remote.get(&delivery.uid));
+        let hrefs: Vec<String> = common.map(|found| found.href.clone()).collect();
+        let mut resources = self.fetch_all(&hrefs).await?;
+
+        for delivery in page {
+            let is_writable = match remote.get(&delivery.uid) {
+                Some(found) => self.observe_calendar().may_write(&found.owner, &delivery.event),
+                None => {
+                    delivery.state != DeliveryState::Cancelled
+                        && !self.awaits_invitation(&delivery.event)
+                }
+            };
+            if !is_writable {
+                continue;
+            }
+
+            let found = remote.remove(&delivery.uid);
+            let fetched = found.as_ref().and_then(|found| resources.remove(&found.href));
+            let resource = fetched.and_then(Result::ok).flatten();
+            self.plan_write(preview, &delivery, found.as_ref(), resource.as_ref());
+        }
+        Ok(())
+    }
+
+    /// Adds the change that a delivery would make, if any. `found` and `there` describe the event's remote item.
     fn plan_write(
         &self,
         preview: &mut SyncPreview,
@@ -87,6 +103,7 @@ impl Mirror {
             }
             (Ok(true), Some(_)) => (PlannedAction::Update, None),
         };
+
         let title = found.map_or_else(|| title_of(&delivery.event), |found| found.title.clone());
         let has_attendees = found.is_some_and(|found| found.owner == CopyOwner::Organizer);
         let change = change(action, delivery.uid.clone(), title);
@@ -99,8 +116,10 @@ impl Mirror {
         preview: &mut SyncPreview,
     ) -> Result<BTreeMap<String, Found>, DeliveryError> {
         let mut changes = self.remote.changes(None).await?;
-        let (hrefs, mut all) = (Vec::from_iter(changes.changed.into_keys()), BTreeMap::new());
+        let hrefs = Vec::from_iter(changes.changed.into_keys());
+        let mut all = BTreeMap::new();
         for hrefs in hrefs.chunks(FETCHED_MAX) {
+            // The list may already have an item in full.
             let (listed, rest): (Vec<String>, Vec<String>) =
                 hrefs.iter().cloned().partition(|href| changes.listed.contains_key(href));
             let mut resources = self.fetch_all(&rest).await?;
@@ -108,12 +127,16 @@ impl Mirror {
                 let resource = changes.listed.remove(&href);
                 resources.insert(href, Ok(resource));
             }
+
             for (href, resource) in resources {
-                let resource =
-                    resource.map(|found| found.filter(|found| !found.identity.is_ignored));
-                let Some(resource) = resource.transpose() else { continue };
-                if let Err(error) = resource.and_then(|found| self.identify(&mut all, &href, found))
-                {
+                let result = match resource {
+                    Ok(Some(found)) if !found.identity.is_ignored => {
+                        self.identify(&mut all, &href, found)
+                    }
+                    Ok(_) => continue,
+                    Err(error) => Err(error),
+                };
+                if let Err(error) = result {
                     let skipped = change(PlannedAction::Skip, href, String::new());
                     add(preview, PlannedChange { problem: Some(error.to_string()), ..skipped });
                 }
@@ -122,6 +145,7 @@ impl Mirror {
         Ok(all)
     }
 
+    /// Adds an item to `all` under the UID that its import would use.
     fn identify(
         &self,
         all: &mut BTreeMap<String, Found>,
@@ -132,12 +156,15 @@ impl Mirror {
         let own = event.get("uid").and_then(Value::as_str).unwrap_or_default();
         let mut uid = self.established_uid(href, &resource.identity)?.unwrap_or_else(|| own.into());
         if let Some(first) = all.get(&uid) {
+            // A second item with this UID is a separate event if it has a UID of its own.
             let duplicate = ImportError::DuplicateUid { href: first.href.clone(), uid };
             uid = resource.identity.if_copied.ok_or(duplicate)?;
         }
-        if !uid.starts_with(check::UIDS) {
+
+        if !uid.starts_with(check::UID_PREFIX) {
             let owner = self.remote.owner_in(&resource.text).unwrap_or(resource.owner);
-            let (title, is_canceled) = (title_of(&event), Status::has_cancellation(&event));
+            let title = title_of(&event);
+            let is_canceled = Status::has_cancellation(&event);
             all.insert(uid, Found { href: href.to_owned(), title, owner, is_canceled });
         }
         Ok(())
@@ -148,7 +175,8 @@ impl Mirror {
         &self,
         hrefs: &[String],
     ) -> Result<BTreeMap<String, Result<Option<Resource>, DeliveryError>>, DeliveryError> {
-        let (mut all, mut rest) = (BTreeMap::new(), hrefs.to_vec());
+        let mut all = BTreeMap::new();
+        let mut rest = hrefs.to_vec();
         while !rest.is_empty() {
             all.extend(self.remote.fetch(&rest).await?);
             rest.retain(|href| !all.contains_key(href));

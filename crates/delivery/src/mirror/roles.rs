@@ -1,4 +1,7 @@
 //! Decides whether Fasti may write to a copy of a meeting, given the role of the calendar's owner.
+//!
+//! The owner is the meeting's organizer or an invitee. The role is `Shared` if the event has no guests, or the owner's part
+//! in it is unknown. A [`Receipt`] records the copy as it was at its last sync, and has no ETag once the copy is deleted.
 
 use std::collections::BTreeSet;
 
@@ -16,6 +19,7 @@ use super::{Mirror, Receipt, lock};
 use crate::error::DeliveryError;
 use crate::remote::event_in;
 
+// Warnings about a meeting. Each follows its UID.
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
@@ -28,16 +32,15 @@ impl Mirror {
 
     /// Whether an invitee deleted their copy, and has not been asked again since.
     pub(super) fn has_declined(&self, receipt: &Receipt, event: &Object) -> bool {
-        let is_asked = |own: &str| {
-            self.remote.scheduling().writes_invitation(event)
-                && (awaits_occurrence_response(event, own)
-                    || address::participants(event).any(|(address, invitee)| {
-                        address == own && invitee["participationStatus"] != "declined"
-                    }))
-        };
-        receipt.etag.is_none()
-            && !receipt.is_held()
-            && receipt.owner.invitee().is_some_and(|own| !is_asked(own))
+        let Some(invitee) = receipt.owner.invitee() else { return false };
+        let is_deleted = receipt.etag.is_none() && !receipt.is_held();
+        if !is_deleted {
+            return false;
+        }
+
+        let is_asked_again =
+            self.remote.scheduling().writes_invitation(event) && is_expected(event, invitee);
+        !is_asked_again
     }
 
     /// Whether the calendar gets this meeting from its organizer, so that Fasti's copy would be a duplicate.
@@ -86,20 +89,37 @@ impl Mirror {
     /// A new organizer's subscription may not be entitled to the details.
     pub(super) fn would_erase_details(&self, receipt: &Receipt, delivery: &Delivery) -> bool {
         let uid = &delivery.uid;
+        if !self.lacks_details(uid, &delivery.event) {
+            return false;
+        }
+
+        let is_original =
+            receipt.owner == CopyOwner::Organizer || receipt.origin == Some(Provenance::Moved);
+        if !is_original && !self.may_have_unknown_details(receipt, delivery) {
+            return false;
+        }
+        let is_private =
+            event_in(&receipt.text).is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public);
+        is_private && !self.is_placeholder(uid, receipt)
+    }
+
+    /// Whether an item may be another office's, with details that this office does not have.
+    fn may_have_unknown_details(&self, receipt: &Receipt, delivery: &Delivery) -> bool {
+        let uid = &delivery.uid;
+        let (_, office) = delivery.source;
+        let is_other_office = |writer: &str| !office.to_string().starts_with(writer);
         // An item of unknown origin may be the original that another office imports.
-        let knows_details = || {
-            let found = Reader::office(&*self.disk).event(uid);
-            found.is_ok_and(|found| found.is_none_or(|here| !self.lacks_details(uid, &here.event)))
-        };
-        let is_other_office = |writer: &str| !delivery.source.1.to_string().starts_with(writer);
         let may_be_others =
             receipt.origin.is_none() || receipt.writer.as_deref().is_some_and(is_other_office);
-        self.lacks_details(uid, &delivery.event)
-            && (receipt.owner == CopyOwner::Organizer
-                || receipt.origin == Some(Provenance::Moved)
-                || may_be_others && !knows_details())
-            && event_in(&receipt.text).is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public)
-            && !self.is_placeholder(uid, receipt)
+        if !may_be_others {
+            return false;
+        }
+
+        match Reader::office(&*self.disk).event(uid) {
+            Ok(Some(here)) => self.lacks_details(uid, &here.event),
+            Ok(None) => false,
+            Err(_) => true,
+        }
     }
 
     /// Handles a delivery that is not written. Returns the receipt if it changed.
@@ -112,6 +132,8 @@ impl Mirror {
             }
             return None;
         }
+
+        // Warn if the calendar now shows the meeting at the wrong time.
         if receipt.owner == CopyOwner::Shared && differs_in_time(&receipt, delivery) {
             lock(&self.unsent).insert(delivery.uid.clone(), OWNER_UNKNOWN);
         } else if is_external_meeting(&delivery.event) && differs_in_time(&receipt, delivery) {
@@ -119,14 +141,16 @@ impl Mirror {
         } else {
             lock(&self.unsent).remove(&delivery.uid);
         }
-        // Nothing restores this copy, so ending its hold would lose a decline.
-        receipt.released().filter(|_| Status::has_cancellation(&delivery.event))
+
+        // Nothing restores this copy, so ending its hold would lose a decline, unless the meeting is canceled anyway.
+        if Status::has_cancellation(&delivery.event) { receipt.released() } else { None }
     }
 
-    /// The text that replaces a copy.
+    /// The text that replaces a copy. It keeps the settings that belong to the calendar's owner.
     pub(super) fn written_over(&self, receipt: &Receipt, delivery: &Delivery) -> Outgoing {
         let mut delivery = delivery.clone();
         let Ok(copy) = event_in(&receipt.text) else { return self.outgoing(&delivery, None) };
+
         // A confidential meeting is only private in Fasti once it has a room, and that must not change the organizer's copy.
         if receipt.owner == CopyOwner::Organizer
             && Privacy::of(&delivery.event) == Privacy::Private
@@ -134,12 +158,14 @@ impl Mirror {
         {
             delivery.event.insert("privacy".into(), Privacy::Secret.as_str().into());
         }
+
         // A guest's copy also keeps its own availability.
-        let is_guests = receipt.owner.invitee().is_some()
-            || receipt.owner == CopyOwner::Shared
-                && receipt.origin == Some(Provenance::Copy)
-                && delivery.policy.is_none();
-        if is_guests && delivery.event.contains_key("replyTo") && copy.contains_key("replyTo") {
+        let is_event_copy = receipt.owner == CopyOwner::Shared
+            && receipt.origin == Some(Provenance::Copy)
+            && delivery.policy.is_none();
+        let is_guest_copy = receipt.owner.invitee().is_some() || is_event_copy;
+        let is_meeting = delivery.event.contains_key("replyTo") && copy.contains_key("replyTo");
+        if is_guest_copy && is_meeting {
             keep_personal(&mut delivery.event, copy);
         } else {
             receipt.local.keep(&mut delivery.event, copy);
@@ -148,17 +174,31 @@ impl Mirror {
     }
 }
 
+/// Whether a guest is invited and has not declined, or has yet to respond to an occurrence.
+fn is_expected(event: &Object, guest: &str) -> bool {
+    if awaits_occurrence_response(event, guest) {
+        return true;
+    }
+    address::participants(event)
+        .any(|(address, invitee)| address == guest && invitee["participationStatus"] != "declined")
+}
+
 /// Whether writing the event would cancel the copy or one of its occurrences.
 fn cancels(copy: &Object, event: &Object) -> bool {
-    let canceled = |event: &Object| -> BTreeSet<String> {
-        let overrides = event.get("recurrenceOverrides").and_then(Value::as_object);
-        let overrides = overrides.into_iter().flatten().filter(|(_, patch)| {
-            patch["excluded"] == true || patch.as_object().is_some_and(Status::has_cancellation)
-        });
-        overrides.map(|(id, _)| id.clone()).collect()
-    };
-    !Status::has_cancellation(copy)
-        && (Status::has_cancellation(event) || !canceled(event).is_subset(&canceled(copy)))
+    if Status::has_cancellation(copy) {
+        return false;
+    }
+    Status::has_cancellation(event)
+        || !canceled_occurrences(event).is_subset(&canceled_occurrences(copy))
+}
+
+/// The recurrence IDs of the excluded and canceled occurrences.
+fn canceled_occurrences(event: &Object) -> BTreeSet<String> {
+    let overrides = event.get("recurrenceOverrides").and_then(Value::as_object);
+    let canceled = overrides.into_iter().flatten().filter(|(_, patch)| {
+        patch["excluded"] == true || patch.as_object().is_some_and(Status::has_cancellation)
+    });
+    canceled.map(|(id, _)| id.clone()).collect()
 }
 
 /// Whether Fasti's version was moved or canceled, and the copy was not.
@@ -167,7 +207,9 @@ fn differs_in_time(receipt: &Receipt, delivery: &Delivery) -> bool {
     if receipt.etag.is_none() || Status::has_cancellation(&copy) {
         return false;
     }
+
     let ours = ical::as_read(&delivery.event);
-    delivery.state == DeliveryState::Cancelled && Status::has_cancellation(&ours)
-        || ["start", "duration"].iter().any(|name| ours.get(*name) != copy.get(*name))
+    let is_canceled = delivery.state == DeliveryState::Cancelled && Status::has_cancellation(&ours);
+    let is_moved = ["start", "duration"].iter().any(|name| ours.get(*name) != copy.get(*name));
+    is_canceled || is_moved
 }

@@ -1,4 +1,5 @@
-//! A room's calendar, where the label of a displaced event also names the next free time.
+//! Adapts events for a room's calendar. If an event lost the room to another booking, its title says so and names the next
+//! free time.
 
 use fasti_calendar::{Object, Zone};
 use fasti_core::collection::ZONE;
@@ -15,8 +16,12 @@ pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
     let schedule = Schedule::of(event);
     let zone =
         [schedule.time_zone(), schedule.booking_zone()].into_iter().flatten().find_map(Zone::iana);
-    let (zone, named) = zone.map_or_else(|| (Zone::utc(), " UTC"), |it| (it, ""));
+    let (zone, zone_suffix) = match zone {
+        Some(zone) => (zone, ""),
+        None => (Zone::utc(), " UTC"),
+    };
     let local = |at: i64| zone.to_local(Timestamp::from_second(at).unwrap_or_default());
+
     let day = local(taken.start).date();
     let when = match taken.count {
         1 if !schedule.has_rules() => String::new(),
@@ -24,7 +29,8 @@ pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
         count => format!(" {count} times from {day}"),
     };
     let free =
-        taken.next_free.map(|at| format!(": free {}{named}", local(at).strftime("%F %H:%M")));
+        taken.next_free.map(|at| format!(": free {}{zone_suffix}", local(at).strftime("%F %H:%M")));
+
     let mut plain = event.clone();
     remove_room_labels(&mut plain);
     let title = plain.get("title").and_then(Value::as_str).unwrap_or_default();
@@ -32,7 +38,7 @@ pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
     event.insert("title".into(), json!(marked.trim_end()));
 }
 
-/// An event of a room's calendar as it is meant. `zone` is the subscription's option, which overrides the room's zone.
+/// Prepares an event from a room's calendar for import. `zone` is the subscription's option, which overrides the room's zone.
 pub(super) fn read(event: &mut Object, zone: Option<&str>) {
     // All offices see when a room is booked.
     if Privacy::of(event) == Privacy::Secret {

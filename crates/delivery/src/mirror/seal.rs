@@ -1,7 +1,9 @@
-//! Tells Fasti's writes from users' edits, where no receipt records the write.
+//! Tells Fasti's writes to a remote item from users' edits, where no receipt (this office's record of the last sync)
+//! covers the write.
 //!
 //! That is so after a crash, and for another office that shares the calendar. Importing such a write would let an older
-//! or approved version undo an edit. Every write therefore carries a seal. It has its order in 12 hexadecimal
+//! or approved version undo an edit. Every write therefore carries a *seal*, with a digest of each *part* of the item: a
+//! property such as the title, the time, or a changed occurrence. A seal has its order in 12 hexadecimal
 //! digits, and then these bytes in Base64:
 //!
 //! ```text
@@ -33,8 +35,11 @@ const PARTS_MAX: usize = 96;
 const HEADS_MAX: usize = 4;
 const ORDER_DIGITS: usize = 12;
 
+/// The start of the hash of a part's name.
 type Name = [u8; 3];
+/// The start of the hash of a value.
 type Digest = [u8; 4];
+/// The start of a log entry's hash.
 type Head = [u8; 16];
 
 /// A receipt's record of the seal on its item.
@@ -84,13 +89,17 @@ impl Mirror {
         if parts.len() > PARTS_MAX {
             join_occurrences(&mut parts);
         }
+
         let next = last.and_then(|last| last.seal.as_ref()).map_or(0, |seen| seen.order + 1);
         // The clock covers seals that this office never read. Outlook needs each retry of a creation to be identical.
         let exists = last.is_some_and(|last| last.etag.is_some());
+        let order = if exists { next.max(guard::now().unsigned_abs()) } else { next };
+
+        let (_, office) = delivery.source;
         let heads = heads.iter().filter_map(|head| head.0.first_chunk().copied());
         let seal = Seal {
-            order: if exists { next.max(guard::now().unsigned_abs()) } else { next },
-            office: *delivery.source.1.0.first_chunk()?,
+            order,
+            office: *office.0.first_chunk()?,
             subscription: digest(&json!(subscription.id.0)),
             write: digest(&json!([delivery.version, last.map(|last| (&last.etag, &last.seal))])),
             heads: heads.take(HEADS_MAX).collect(),
@@ -114,48 +123,28 @@ impl Mirror {
         if is_service && receipt.owner.invitee().is_some() {
             return None;
         }
+
         // Deleting the occurrence with the latest seal uncovers an earlier one.
         let is_same_item = last.etag.is_some() && last.href == receipt.href;
-        if let Some(latest) = last.seal.as_ref().filter(|_| is_service && is_same_item)
+        if let Some(latest) = &last.seal
+            && is_service
+            && is_same_item
             && latest.order > seen.order
         {
             seen.clone_from(latest);
             return None;
         }
+
+        // If the last sync saw the same seal, it explains only the parts that were still unwritten then.
         let awaited = last.seal.as_ref().filter(|old| old.id == seen.id).map(|old| &old.unwritten);
         if awaited.is_some_and(BTreeSet::is_empty) {
             observed.sealed_heads = seal.heads;
             return None;
         }
-        let mut versions = [self.remote.parts(&last.text)?, self.remote.parts(&receipt.text)?];
-        if seal.parts.contains_key(&key(OVERRIDES)) {
-            versions.iter_mut().for_each(join_occurrences);
-        }
-        let [old, new] = versions.each_ref().map(digests);
-        let is_open = |key: &Name| awaited.is_none_or(|awaited| awaited.contains(key));
-        let matches = |key: &Name| new.get(key) == seal.parts.get(key);
-        let is_changed = |key: &Name| new.get(key) != old.get(key);
-        // A service drops the changed occurrences of a series that gets another schedule. The write then restores them.
-        let schedule = [TIME, "recurrenceRules"].map(key);
-        let is_reset =
-            is_service && schedule.iter().all(matches) && schedule.iter().any(is_changed);
 
-        let mut unwritten = BTreeSet::from_iter(seal.parts.keys().chain(new.keys()).copied());
-        unwritten.retain(|key| is_service && is_open(key) && !matches(key));
-        let mut has_edit = false;
-        for name in BTreeSet::from_iter(versions.iter().flat_map(Parts::keys)) {
-            let (key, is_occurrence) = (key(name), name.starts_with(OVERRIDES));
-            let is_dropped = is_occurrence && is_reset && !new.contains_key(&key);
-            if is_open(&key) && (matches(&key) || is_dropped) {
-                observed.sealed.extend(members(name));
-            } else if is_changed(&key) || !is_occurrence {
-                unwritten.remove(&key);
-                has_edit |= is_changed(&key) && !is_shortened(name, observed);
-            }
-        }
-        if !has_edit {
-            observed.sealed.extend(BOOKKEEPING.map(String::from));
-        }
+        let old = self.remote.parts(&last.text)?;
+        let new = self.remote.parts(&receipt.text)?;
+        let unwritten = seal.explain_changes(old, new, awaited, observed);
         if unwritten.is_empty() {
             observed.sealed_heads.clone_from(&seal.heads);
         }
@@ -168,6 +157,60 @@ impl Mirror {
 }
 
 impl Seal {
+    /// Adds the members that this seal's write has set to `observed.sealed`, and returns the parts that it has yet to write.
+    ///
+    /// `old` and `new` are the item's two versions. With `awaited`, only those parts can belong to the write.
+    fn explain_changes(
+        &self,
+        mut old: Parts,
+        mut new: Parts,
+        awaited: Option<&BTreeSet<Name>>,
+        observed: &mut Observation,
+    ) -> BTreeSet<Name> {
+        let is_service = observed.scheduling == Scheduling::Service;
+        if self.parts.contains_key(&key(OVERRIDES)) {
+            join_occurrences(&mut old);
+            join_occurrences(&mut new);
+        }
+        let old_digests = digests(&old);
+        let new_digests = digests(&new);
+        let is_awaited = |key: &Name| awaited.is_none_or(|awaited| awaited.contains(key));
+        let matches_seal = |key: &Name| new_digests.get(key) == self.parts.get(key);
+        let is_changed = |key: &Name| new_digests.get(key) != old_digests.get(key);
+
+        // A service drops the changed occurrences of a series that gets another schedule. The write then restores them.
+        let schedule = [key(TIME), key("recurrenceRules")];
+        let is_reset =
+            is_service && schedule.iter().all(matches_seal) && schedule.iter().any(is_changed);
+
+        // Only a service's write takes several requests, and so can be seen unfinished.
+        let mut unwritten =
+            BTreeSet::from_iter(self.parts.keys().chain(new_digests.keys()).copied());
+        unwritten.retain(|key| is_service && is_awaited(key) && !matches_seal(key));
+
+        let mut has_user_edit = false;
+        for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
+            let key = key(name);
+            let is_occurrence = name.starts_with(OVERRIDES);
+            let is_dropped = is_occurrence && is_reset && !new_digests.contains_key(&key);
+            let is_explained = matches_seal(&key) || is_dropped;
+
+            if is_awaited(&key) && is_explained {
+                observed.sealed.extend(members(name));
+            } else if is_changed(&key) {
+                unwritten.remove(&key);
+                has_user_edit |= !is_shortened(name, observed);
+            } else if !is_occurrence {
+                // Only occurrences come in later requests.
+                unwritten.remove(&key);
+            }
+        }
+        if !has_user_edit {
+            observed.sealed.extend(BOOKKEEPING.map(String::from));
+        }
+        unwritten
+    }
+
     fn encode(&self, uid: &str) -> String {
         let mut bytes = [&self.office[..], &self.subscription, &self.write].concat();
         bytes.push(u8::try_from(self.heads.len()).unwrap_or(u8::MAX));
@@ -189,6 +232,7 @@ impl Seal {
         let parts = rest.chunks_exact(size_of::<Name>() + size_of::<Digest>());
         let parts =
             parts.filter_map(|part| Some((*part.first_chunk()?, *part.last_chunk()?))).collect();
+
         let seal = Self {
             order: u64::from_str_radix(order, 16).ok()?,
             office: *office,
@@ -197,6 +241,7 @@ impl Seal {
             heads: heads.as_chunks().0.to_vec(),
             parts,
         };
+        // Encoding it again verifies the checksum.
         (seal.encode(uid) == text).then_some(seal)
     }
 }
@@ -220,6 +265,7 @@ fn is_shortened(part: &str, observed: &Observation) -> bool {
     })
 }
 
+/// Replaces the occurrences' parts with a single one.
 fn join_occurrences(parts: &mut Parts) {
     let all = parts.extract_if(.., |name, _| name.starts_with(OVERRIDES));
     let all = Value::from_iter(all.filter(|(_, value)| !value.is_null()));

@@ -1,4 +1,7 @@
 //! Fits an event to a server's limits, and compares the fields that those limits affect.
+//!
+//! A server can limit the length of a title, location or description, and an event's duration. A *member* is the JSCalendar
+//! property that holds such a field. A *part* is the series itself, or the patch of one changed occurrence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,6 +53,7 @@ pub(super) fn shorten(
         event.insert("duration".into(), json!("P1D"));
         fields.insert(CopyField::Period);
     }
+
     for (field, member, max) in text_fields(limits) {
         let Some(max) = max else { continue };
         let stored = original.map(|original| values(original, member)).unwrap_or_default();
@@ -63,6 +67,7 @@ pub(super) fn shorten(
                     fields.insert(field);
                 }
             }
+            // A limit of zero means that the server drops the field.
             if max == 0 && fields.contains(&field) {
                 part.retain(|path, _| path.split('/').next() != Some(member));
             }
@@ -93,15 +98,21 @@ pub(super) fn cut_fields(stored: &Object, sent: &Object) -> BTreeSet<CopyField> 
 pub(super) fn cut_at_limit(stored: &Object, full: &Object, limits: Limits) -> BTreeSet<CopyField> {
     let cut = text_fields(limits).into_iter().filter(|(_, member, max)| {
         let Some(max) = *max else { return false };
-        any_pair(stored, full, member, |stored, full| {
-            let ends_at_limit =
-                stored.chars().count() <= max && max <= length(stored) + TRIMMED_CHARS_MAX;
-            let [own, whole] = [stored, full].map(without_notes);
-            let needs_room = length(full).max(length(&whole) + length(stored) - length(&own)) > max;
-            ends_at_limit && needs_room && is_beginning(&own, &whole)
-        })
+        any_pair(stored, full, member, |stored, full| is_cut_at(max, stored, full))
     });
     cut.map(|(field, ..)| field).collect()
+}
+
+/// Whether `stored` is `full` as a server would cut it at `max`. Either text may also have lines that Fasti added.
+fn is_cut_at(max: usize, stored: &str, full: &str) -> bool {
+    let ends_at_limit = stored.chars().count() <= max && max <= length(stored) + TRIMMED_CHARS_MAX;
+
+    let stored_body = without_notes(stored);
+    let full_body = without_notes(full);
+    let length_with_stored_notes = length(&full_body) + length(stored) - length(&stored_body);
+    let is_too_long = length(full).max(length_with_stored_notes) > max;
+
+    ends_at_limit && is_too_long && is_beginning(&stored_body, &full_body)
 }
 
 /// The distinct values of a field in the series and its occurrences, in a form that servers do not change.
@@ -123,6 +134,7 @@ fn length(text: &str) -> usize {
     text.encode_utf16().count()
 }
 
+/// Shortens a text, so that it fits in `max` together with the `end` that is appended.
 fn cut(text: &str, max: usize, end: &str) -> String {
     let mut used = length(end);
     let kept = text.chars().take_while(|letter| {
@@ -136,9 +148,10 @@ fn without_notes(text: &str) -> String {
     text.split_inclusive('\n').filter(|line| !line.starts_with(NOTE)).collect()
 }
 
-/// Outlook ends a subject that it cut with three periods.
+/// Whether `stored` is only the beginning of `full`. Outlook ends a subject that it cut with three periods.
 fn is_beginning(stored: &str, full: &str) -> bool {
-    let [stored, full] = [stored, full].map(squeezed);
+    let stored = squeezed(stored);
+    let full = squeezed(full);
     let kept = stored.strip_suffix("...").or(stored.strip_suffix(ELLIPSIS)).unwrap_or(&stored);
     stored != full && full.starts_with(kept)
 }
@@ -155,6 +168,7 @@ fn values(event: &Object, member: &str) -> BTreeMap<String, String> {
     each_part(&mut event.clone(), |id, part| {
         let own =
             texts(part, member).first().map(|text| text.as_str().unwrap_or_default().to_owned());
+        // An occurrence without its own text has that of the series.
         let text = own.or_else(|| all.get("").cloned()).unwrap_or_default();
         all.insert(id.to_owned(), text);
     });

@@ -1,4 +1,7 @@
 //! Remembers writes that failed but may still take effect, so that their result is not imported as a user's edit.
+//!
+//! For example, a request times out, and the server applies it a minute later. An event's *heads* are the log entries behind
+//! one of its versions.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,9 +38,13 @@ impl FailedWrite {
         self.at.is_some_and(|at| at.elapsed() < COMMIT_DELAY_MAX)
     }
 
-    /// Outlook ignores the precondition of a deletion.
+    /// Whether the write can still explain a change of the item.
     fn is_possible(&self) -> bool {
-        !self.is_outdated || self.is_deletion && self.is_recent()
+        if !self.is_outdated {
+            return true;
+        }
+        // Outlook ignores the precondition of a deletion.
+        self.is_deletion && self.is_recent()
     }
 }
 

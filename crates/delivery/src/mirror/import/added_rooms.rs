@@ -1,7 +1,9 @@
 //! Reports rooms that a guest added to an invitation that Fasti does not keep current.
 //!
-//! Only the organizer's copy invites rooms. The receipt records when an invitation gained one that its meeting lacked.
-//! A copy does not say who changed it, so the note and the warning end as soon as the two agree.
+//! Only the organizer's copy of a meeting invites rooms, so a guest who adds one books nothing. Fasti says so in a *note* on
+//! the invitation, and in a *warning* on the subscription. The invitation's receipt (the record of its last sync) has the time
+//! when the room appeared. A copy does not say who changed it, so the note and the warning end as soon as the invitation and
+//! its meeting agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -46,8 +48,8 @@ pub(super) fn is_added(
     before: Option<&Object>,
     after: &Object,
 ) -> bool {
-    extra_room(after, before.unwrap_or(&Object::new())).is_some()
-        && uninvited_room(mirror, uid, after, before.is_some()).is_some()
+    let has_gained_room = extra_room(after, before.unwrap_or(&Object::new())).is_some();
+    has_gained_room && uninvited_room(mirror, uid, after, before.is_some()).is_some()
 }
 
 impl AddedRooms {
@@ -106,20 +108,27 @@ impl Watch {
         subscription: &Subscription,
         uid: &str,
     ) -> Result<(), DeliveryError> {
-        let agreed = mirror.agreed(subscription.id, uid)?;
-        let Some((receipt, _)) = agreed.filter(|(receipt, _)| receipt.etag.is_some()) else {
-            (self.room, self.has_note) = (None, Some(false));
-            return Ok(());
+        let receipt = match mirror.last_receipt(subscription.id, uid)? {
+            Some(receipt) if receipt.etag.is_some() => receipt,
+            // The invitation is gone, and its note with it.
+            _ => {
+                self.room = None;
+                self.has_note = Some(false);
+                return Ok(());
+            }
         };
         let copy = event_in(&receipt.text).ok();
         self.room = copy.and_then(|copy| uninvited_room(mirror, uid, &copy, self.is_recent()));
-        let (needs_note, now) = (self.room.is_some(), guard::now());
+
+        let needs_note = self.room.is_some();
+        let now = guard::now();
         // If the organizer added the room, their copy is usually read within two polls.
         let delay = 2 * mirror.options.interval_or(LISTING_INTERVAL).as_millis() as i64;
         let is_early = needs_note && now < self.added_at + delay;
         if self.has_note == Some(needs_note) || is_early || now < self.retry_at {
             return Ok(());
         }
+
         let is_guest =
             matches!(receipt.owner, CopyOwner::Attendee(_)) && subscription.filter.room.is_none();
         if is_guest && mirror.options.direction == Direction::Both {
@@ -147,12 +156,16 @@ fn uninvited_room(mirror: &Mirror, uid: &str, copy: &Object, has_new_room: bool)
 
 /// A room that the series or an occurrence has in `copy`, and not in `other`.
 fn extra_room(copy: &Object, other: &Object) -> Option<String> {
-    let (own, others) = (rooms(copy), rooms(other));
+    let copy_rooms = rooms(copy);
+    let other_rooms = rooms(other);
     let overrides = copy.get("recurrenceOverrides").unwrap_or(&Value::Null);
-    let ids = own.keys().chain(others.keys()).copied();
+
+    let ids = copy_rooms.keys().chain(other_rooms.keys()).copied();
     ids.filter(|id| overrides[*id]["excluded"] != true).find_map(|id| {
-        let [own, others] = [&own, &others].map(|all| all.get(id).or_else(|| all.get("")));
-        own?.difference(others?).next().cloned()
+        // An occurrence without its own participants has those of the series.
+        let in_copy = copy_rooms.get(id).or_else(|| copy_rooms.get(""))?;
+        let in_other = other_rooms.get(id).or_else(|| other_rooms.get(""))?;
+        in_copy.difference(in_other).next().cloned()
     })
 }
 

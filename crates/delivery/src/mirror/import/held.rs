@@ -1,4 +1,7 @@
-//! Reports the remote changes that the guard holds, and applies the decision on them.
+//! Reports held changes and other import problems, and applies an operator's decision on the held ones.
+//!
+//! A remote change is *held* if it looks like an accident, such as a restored backup or an emptied calendar. The hold is
+//! recorded in the event's *receipt*, which describes the remote item as it was at its last sync.
 
 use std::sync::Arc;
 
@@ -11,14 +14,15 @@ use crate::error::{DeliveryError, ImportError};
 use crate::import::Refusal;
 use crate::mirror::guard;
 use crate::mirror::identity::Claim;
-use crate::mirror::{Receipt, lock};
+use crate::mirror::{LastSync, Receipt, lock};
 use crate::remote::{Resource, is_same};
 
 /// How many events a warning names.
 const EXAMPLES_MAX: usize = 5;
 
 impl Importer {
-    /// See [`crate::Deliverer::resolve_held`].
+    /// Accepts or rejects all held changes, or with `None` only lists them. Returns their UIDs. See
+    /// [`crate::Deliverer::resolve_held`].
     pub(crate) async fn resolve_held(
         mut self,
         accept: Option<bool>,
@@ -28,6 +32,7 @@ impl Importer {
         let _turn = mirror.turn.write().await;
         self.load_known()?;
         self.is_resolving = true;
+
         let mut failure = None;
         if let Some(accept) = accept {
             for uid in &self.held {
@@ -50,15 +55,20 @@ impl Importer {
 
     /// Ends the hold on a copy that Fasti does not write back. Other holds end with their delivery.
     async fn reject(&self, uid: &str) -> Result<CopyOutcome, Refusal> {
-        let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
-        let Some((receipt, heads)) = agreed else { return Ok(CopyOutcome::Decided) };
+        let last_sync =
+            self.mirror.last_sync(self.subscription.id, uid).map_err(Refusal::Temporary)?;
+        let Some(LastSync { receipt, heads }) = last_sync else { return Ok(CopyOutcome::Decided) };
         let here = Reader::office(&*self.mirror.disk)
             .event(uid)
             .map_err(|error| Refusal::Temporary(error.into()))?;
         let is_withheld = receipt.owner != CopyOwner::Organizer
             && here.is_some_and(|here| !self.mirror.may_write(&receipt, uid, &here.event));
         let event = self.last_version(&receipt).map_err(Refusal::Permanent)?;
-        match receipt.released().filter(|_| is_withheld) {
+
+        if !is_withheld {
+            return Ok(CopyOutcome::Decided);
+        }
+        match receipt.released() {
             Some(receipt) => self.keep(uid, (event, heads), receipt, false).await,
             None => Ok(CopyOutcome::Decided),
         }
@@ -66,18 +76,20 @@ impl Importer {
 
     /// Imports the server's current state of a held event.
     async fn accept(&self, uid: &str) -> Result<CopyOutcome, Refusal> {
-        let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
-        let Some((Receipt { href, .. }, _)) = agreed else { return Ok(CopyOutcome::Decided) };
+        let receipt =
+            self.mirror.last_receipt(self.subscription.id, uid).map_err(Refusal::Temporary)?;
+        let Some(Receipt { href, .. }) = receipt else { return Ok(CopyOutcome::Decided) };
         let fetched = self.mirror.remote.fetch(std::slice::from_ref(&href)).await;
         let fetched = fetched.map_err(Refusal::Temporary)?.pop();
         let Some((_, found)) = fetched else { return Ok(CopyOutcome::Deferred) };
         if let Some(found) = found.map_err(Refusal::Permanent)? {
             let event = self.identified(&href, &found).map_err(Refusal::Permanent)?;
             if uid_of(&event) == uid {
-                return self.take(href, found, event, Claim::Original).await;
+                return self.import_item(href, found, event, Claim::Original).await;
             }
         }
-        // Another event may have taken its href.
+
+        // The event's item is gone. Another event may have taken its href, and must stay known there.
         let other = self.mirror.known().get(&href).filter(|known| known.uid != uid).cloned();
         let removed = self.remove(&href, uid, None).await;
         self.mirror.known().extend(other.map(|known| (href, known)));
@@ -87,12 +99,13 @@ impl Importer {
     /// Forgets holds that have ended, and returns the receipts of the others.
     pub(super) fn refresh_held(&mut self) -> Vec<Receipt> {
         let mut receipts = Vec::new();
-        self.held.retain(|uid| match self.mirror.agreed(self.subscription.id, uid) {
-            Ok(Some((receipt, _))) if receipt.is_held() => {
+        self.held.retain(|uid| match self.mirror.last_receipt(self.subscription.id, uid) {
+            Ok(Some(receipt)) if receipt.is_held() => {
                 receipts.push(receipt);
                 true
             }
-            other => other.is_err(),
+            Ok(_) => false,
+            Err(_) => true,
         });
         receipts
     }
@@ -103,69 +116,84 @@ impl Importer {
         uid: &str,
         found: &Resource,
     ) -> Result<Option<Receipt>, DeliveryError> {
-        let receipt = self.mirror.agreed(self.subscription.id, uid)?.map(|(receipt, _)| receipt);
+        let receipt = self.mirror.last_receipt(self.subscription.id, uid)?;
         Ok(receipt.filter(|receipt| {
-            (receipt.trail.reverted || receipt.trail.contains(found))
+            let is_earlier = receipt.trail.reverted || receipt.trail.contains(found);
+            is_earlier
                 && !is_same(&receipt.text, &found.text)
                 && guard::differs_beyond_attendees(&receipt.text, &found.text)
         }))
     }
 
-    pub(super) fn refusals(&mut self) -> Option<String> {
+    /// The subscription's most important problem: held changes, or else refused items, or else minor warnings.
+    pub(super) fn warning(&mut self) -> Option<String> {
         let held = self.refresh_held();
         if !held.is_empty() {
-            let (alone, rest): (Vec<_>, Vec<_>) =
-                held.iter().partition(|receipt| receipt.trail.is_held_alone);
-            let gone = rest.iter().filter(|receipt| receipt.etag.is_none()).count();
-            let counts = [
-                (alone.len(), "policies were deleted or canceled in the remote calendar"),
-                (
-                    gone,
-                    "events were deleted from the remote calendar within a short time or by a restore",
-                ),
-                (
-                    rest.len() - gone,
-                    "events were reverted to an older version in the remote calendar",
-                ),
-            ];
-            let counts = counts.iter().filter(|(count, _)| *count > 0);
-            let counts: Vec<_> = counts.map(|(count, what)| format!("{count} {what}")).collect();
-            let examples: Vec<_> = self.held.iter().take(EXAMPLES_MAX).cloned().collect();
-            let name = &self.subscription.name;
-            let mut warning = format!(
-                "held for a decision: {} (such as {}). Run `fasti subscription resolve {name:?}` with `--keep fasti` or `--keep remote`",
-                counts.join(", and "),
-                examples.join(", ")
-            );
-            if !self.deletions.is_empty() {
-                warning += &format!(
-                    ". {} recent deletions were already applied; see `fasti undo --person \"system:{name}\"`",
-                    self.deletions.len()
-                );
-            }
-            return Some(warning);
+            return Some(self.held_warning(&held));
         }
-        let Some((href, (_, reason))) = self.refused.first_key_value() else {
-            let unsent = lock(&self.mirror.unsent);
-            let unsent = unsent.first_key_value().map(|(uid, reason)| format!("{uid} {reason}"));
-            let warnings = [unsent.or_else(|| self.undone_edits()), self.added_rooms.warning()];
-            return warnings.into_iter().flatten().reduce(|first, next| format!("{first}; {next}"));
-        };
-        let more = match self.refused.len() - 1 {
-            0 => String::new(),
-            more => format!(" (and {more} more)"),
-        };
-        Some(format!("cannot import {href}: {reason}{more}"))
+
+        if let Some((href, (_, reason))) = self.refused.first_key_value() {
+            let more = match self.refused.len() - 1 {
+                0 => String::new(),
+                more => format!(" (and {more} more)"),
+            };
+            return Some(format!("cannot import {href}: {reason}{more}"));
+        }
+
+        let unsent = lock(&self.mirror.unsent);
+        let unsent = unsent.first_key_value().map(|(uid, reason)| format!("{uid} {reason}"));
+        let warnings = [unsent.or_else(|| self.undone_edits()), self.added_rooms.warning()];
+        warnings.into_iter().flatten().reduce(|first, next| format!("{first}; {next}"))
+    }
+
+    /// Counts the held changes by kind, and says how to decide on them.
+    fn held_warning(&self, held: &[Receipt]) -> String {
+        let (policies, events): (Vec<_>, Vec<_>) =
+            held.iter().partition(|receipt| receipt.trail.is_held_alone);
+        let deleted = events.iter().filter(|receipt| receipt.etag.is_none()).count();
+        let reverted = events.len() - deleted;
+        let counts = [
+            (policies.len(), "policies were deleted or canceled in the remote calendar"),
+            (
+                deleted,
+                "events were deleted from the remote calendar within a short time or by a restore",
+            ),
+            (reverted, "events were reverted to an older version in the remote calendar"),
+        ];
+        let counts = counts.iter().filter(|(count, _)| *count > 0);
+        let counts: Vec<_> = counts.map(|(count, kind)| format!("{count} {kind}")).collect();
+
+        let examples: Vec<_> = self.held.iter().take(EXAMPLES_MAX).cloned().collect();
+        let name = &self.subscription.name;
+        let mut warning = format!(
+            "held for a decision: {} (such as {}). Run `fasti subscription resolve {name:?}` with `--keep fasti` or `--keep remote`",
+            counts.join(", and "),
+            examples.join(", ")
+        );
+        if !self.deletions.is_empty() {
+            warning += &format!(
+                ". {} recent deletions were already applied; see `fasti undo --person \"system:{name}\"`",
+                self.deletions.len()
+            );
+        }
+        warning
     }
 
     /// Lists the edits that were undone in the last day.
     fn undone_edits(&self) -> Option<String> {
         let mut notes = edit_notes(&*self.mirror.disk, &self.subscription.name).ok()?;
         notes.retain(|note| note.is_undone && guard::now() - note.time < guard::DAY_MS);
-        let lines = notes.iter().map(|note| format!("an edit of {} {}", note.uid, note.text));
-        let more = notes.len().checked_sub(EXAMPLES_MAX).filter(|more| *more > 0);
-        let lines = lines.take(EXAMPLES_MAX).chain(more.map(|more| format!("And {more} more")));
-        let is_written = self.mirror.options.direction == Direction::Both;
-        (is_written && !notes.is_empty()).then(|| Vec::from_iter(lines).join(". "))
+        if notes.is_empty() || self.mirror.options.direction != Direction::Both {
+            return None;
+        }
+
+        let examples = notes.iter().take(EXAMPLES_MAX);
+        let mut lines: Vec<_> =
+            examples.map(|note| format!("an edit of {} {}", note.uid, note.text)).collect();
+        if notes.len() > EXAMPLES_MAX {
+            let more = notes.len() - EXAMPLES_MAX;
+            lines.push(format!("And {more} more"));
+        }
+        Some(lines.join(". "))
     }
 }

@@ -1,4 +1,7 @@
 //! Fetches changed items, and decides which event each one is.
+//!
+//! An *item* is an event as the remote server stores it, and its *href* is the server's name for it. A *receipt* records an
+//! item as it was at its last sync.
 
 use std::collections::BTreeMap;
 
@@ -10,92 +13,133 @@ use fasti_core::query::Reader;
 use futures::future::join_all;
 use serde_json::json;
 
-use super::{FoundCopy, Importer, Suspects, uid_of};
+use super::{FoundCopy, Importer, Missing, Suspects, uid_of};
 use crate::error::{DeliveryError, ImportError};
 use crate::import::Refusal;
 use crate::mirror::identity::Claim;
 use crate::mirror::{KnownResource, check, lock};
 use crate::remote::{Fetched, Resource};
 
+/// A fetched item, with the event to import from it.
+struct Candidate {
+    found: Resource,
+    event: Object,
+    claim: Claim,
+}
+
 impl Importer {
-    /// Takes over what is there of these; gives those that are gone, and what they were.
-    /// With `suspects`, older versions are only listed there.
-    pub(super) async fn take_changed(
+    /// Imports the items at these hrefs, and returns those that no longer exist.
+    ///
+    /// With `suspects`, an item that is back at an earlier version is added there and not imported.
+    pub(super) async fn import_batch(
         &mut self,
         hrefs: &[String],
         mut suspects: Option<&mut Suspects>,
-    ) -> Result<Vec<(String, KnownResource)>, DeliveryError> {
-        let (mut read, mut gone) = (BTreeMap::new(), Vec::new());
+    ) -> Result<Vec<Missing>, DeliveryError> {
+        let mut by_uid = BTreeMap::new();
+        let mut missing = Vec::new();
         for (href, found) in self.fetch(hrefs).await? {
-            let known = self.mirror.known().get(&href).filter(|it| it.etag.is_some()).cloned();
-            let event = match (found, known) {
+            let known = self.mirror.known().get(&href).filter(|item| item.etag.is_some()).cloned();
+            let candidate = match (found, known) {
                 (Ok(None), Some(known)) => {
                     self.pending.insert(href.clone(), None);
-                    gone.push((href, known));
+                    missing.push(Missing { href, known });
                     continue;
                 }
-                // It came and went unseen.
+                // The item was deleted before it was ever imported.
                 (Ok(None), None) => Ok(None),
-                (Ok(Some(it)), Some(known))
-                    if self.is_unchanged(&known, &it)? && !self.rereads.contains(&href) =>
+                (Ok(Some(found)), Some(known))
+                    if self.is_unchanged(&known, &found)? && !self.rereads.contains(&href) =>
                 {
                     Ok(None)
                 }
                 (Ok(Some(found)), _) => self.resolve_item(&href, found).await,
                 (Err(reason), _) => Err(reason),
             };
-            // An event that is not understood stays so until it changes.
-            if !matches!(event, Ok(_) | Err(DeliveryError::Event(_) | DeliveryError::Import(_))) {
-                self.unread.push(href.clone());
-            }
-            match event {
-                // A second one with the same UID stays pending, until the first is known.
-                Ok(Some((found, event, claim))) if !uid_of(&event).starts_with(check::UIDS) => {
-                    self.note_mark(&href, uid_of(&event), &found)?;
-                    match (self.reverted_by(uid_of(&event), &found)?, suspects.as_deref_mut()) {
-                        (Some(receipt), Some(suspects)) => {
-                            match receipt.is_canceled() {
-                                true => suspects.revived.push(href),
-                                false => suspects.reverted.push(href),
-                            }
-                            continue;
-                        }
-                        (Some(_), None) if self.holding.contains(&href) => {}
-                        _ => {
-                            self.holding.remove(&href);
-                        }
+
+            match candidate {
+                Ok(Some(candidate)) if !uid_of(&candidate.event).starts_with(check::UID_PREFIX) => {
+                    let uid = uid_of(&candidate.event);
+                    self.note_mark(&href, uid, &candidate.found)?;
+                    if !self.postpone_if_reverted(&href, &candidate, suspects.as_deref_mut())? {
+                        // A second item with the same UID stays pending, until the first is known.
+                        by_uid.entry(uid.to_owned()).or_insert((href, candidate));
                     }
-                    read.entry(uid_of(&event).to_owned()).or_insert((href, found, event, claim));
                 }
                 Ok(_) => self.settle(href, Ok(CopyOutcome::Decided))?,
-                Err(reason) => self.settle(href, Err(Refusal::Permanent(reason)))?,
+                Err(reason) => {
+                    // An invalid item stays invalid until it changes. Other failures are retried by the next poll.
+                    if !matches!(reason, DeliveryError::Event(_) | DeliveryError::Import(_)) {
+                        self.unread.push(href.clone());
+                    }
+                    self.settle(href, Err(Refusal::Permanent(reason)))?;
+                }
             }
         }
-        let mut read = Vec::from_iter(read.into_values());
-        read.sort_by_key(|(href, ..)| hrefs.iter().position(|other| other == href));
-        let hrefs: Vec<String> = read.iter().map(|it| it.0.clone()).collect();
-        let taken: Vec<_> = read
-            .into_iter()
-            .map(|(href, found, event, claim)| self.take(href, found, event, claim))
-            .collect();
-        for (href, outcome) in hrefs.into_iter().zip(join_all(taken).await) {
-            self.settle(href, outcome)?;
-        }
-        Ok(gone)
+
+        let mut candidates = Vec::from_iter(by_uid.into_values());
+        candidates.sort_by_key(|(href, _)| hrefs.iter().position(|other| other == href));
+        self.import_together(candidates).await?;
+        Ok(missing)
     }
 
-    /// Earlier releases missed the rooms of occurrences and of hidden guest lists. Those wait for the item's next change,
-    /// because booking them at the upgrade could rewrite the item, and so mail its guests.
+    /// Adds an item to `suspects` if it is back at an earlier version, and returns whether it did.
+    /// An item that is not at an earlier version no longer needs a hold.
+    fn postpone_if_reverted(
+        &mut self,
+        href: &str,
+        candidate: &Candidate,
+        suspects: Option<&mut Suspects>,
+    ) -> Result<bool, DeliveryError> {
+        let Some(receipt) = self.reverted_by(uid_of(&candidate.event), &candidate.found)? else {
+            self.holding.remove(href);
+            return Ok(false);
+        };
+        let Some(suspects) = suspects else { return Ok(false) };
+
+        if receipt.is_canceled() {
+            suspects.revived.push(href.to_owned());
+        } else {
+            suspects.reverted.push(href.to_owned());
+        }
+        Ok(true)
+    }
+
+    /// Imports candidates, by href, concurrently, so that the core can take them in one step.
+    async fn import_together(
+        &mut self,
+        candidates: Vec<(String, Candidate)>,
+    ) -> Result<(), DeliveryError> {
+        let mut hrefs = Vec::new();
+        let mut imports = Vec::new();
+        for (href, Candidate { found, event, claim }) in candidates {
+            hrefs.push(href.clone());
+            imports.push(self.import_item(href, found, event, claim));
+        }
+
+        for (href, outcome) in hrefs.into_iter().zip(join_all(imports).await) {
+            self.settle(href, outcome)?;
+        }
+        Ok(())
+    }
+
+    /// Whether the item is as it was at its last sync.
+    ///
+    /// Earlier releases missed the rooms of occurrences and of hidden guest lists, so such an item now gets another ETag without
+    /// an edit. Those rooms wait for the item's next change, because booking them at the upgrade could rewrite the item, and so
+    /// mail its guests.
     fn is_unchanged(&self, known: &KnownResource, found: &Resource) -> Result<bool, DeliveryError> {
         let has_same_etag = known.etag.as_ref() == Some(&found.etag);
         if has_same_etag || !found.identity.has_rooms {
             return Ok(has_same_etag);
         }
-        Ok(self.mirror.agreed(self.subscription.id, &known.uid)?.is_some_and(|(last, _)| {
+        let last = self.mirror.last_receipt(self.subscription.id, &known.uid)?;
+        Ok(last.is_some_and(|last| {
             !last.has_rooms && !last.is_held() && last.revision == found.identity.revision
         }))
     }
 
+    /// Remembers which office marked the item as its copy, if any.
     fn note_mark(&mut self, href: &str, uid: &str, found: &Resource) -> Result<(), DeliveryError> {
         if let Some(writer) = found.identity.writer(uid) {
             let is_early = Reader::office(&*self.mirror.disk).event(uid)?.is_none();
@@ -105,14 +149,16 @@ impl Importer {
         Ok(())
     }
 
-    /// Fetches what the list did not have. A listed event is current unless Fasti has ever written it.
+    /// Fetches the items that the list of changes did not have in full. A listed item is used only if it is new to Fasti,
+    /// because a delivery may have changed any other since the listing.
     async fn fetch(&mut self, hrefs: &[String]) -> Result<Vec<Fetched>, DeliveryError> {
-        let (mut fetched, mut rest) = (Vec::new(), Vec::new());
+        let mut fetched = Vec::new();
+        let mut rest = Vec::new();
         for href in hrefs {
             if let Some(found) = self.listed.remove(href)
                 && !self.mirror.known().contains_key(href)
                 && let Ok(event) = self.identified(href, &found)
-                && self.mirror.agreed(self.subscription.id, uid_of(&event))?.is_none()
+                && self.mirror.last_sync(self.subscription.id, uid_of(&event))?.is_none()
             {
                 fetched.push((href.clone(), Ok(Some(found))));
             } else {
@@ -139,15 +185,17 @@ impl Importer {
         &self,
         href: &str,
         found: Resource,
-    ) -> Result<Option<(Resource, Object, Claim)>, DeliveryError> {
+    ) -> Result<Option<Candidate>, DeliveryError> {
         if found.identity.is_ignored {
             return Ok(None);
         }
         let mut event = self.identified(href, &found)?;
         let uid = uid_of(&event).to_owned();
-        // A room's invitation must stay an event, so that it books the room.
-        if let Some(series) =
-            found.identity.series.as_ref().filter(|_| self.subscription.filter.room.is_none())
+
+        // An invitation to one occurrence is a duplicate once Fasti has the series: it is skipped, or canceled if it was
+        // already imported. A room's invitation must stay an event, so that it books the room.
+        if let Some(series) = &found.identity.series
+            && self.subscription.filter.room.is_none()
         {
             lock(&self.mirror.occurrences).insert((series.clone(), href.to_owned()));
             if !self.is_canceled_here(series)? {
@@ -157,6 +205,7 @@ impl Importer {
                 Status::cancel(&mut event);
             }
         }
+
         let claim = self.mirror.claim(&uid, href, &found).await?;
         match &claim {
             Claim::Original | Claim::Supersedes => {}
@@ -166,9 +215,10 @@ impl Importer {
                 return Err(ImportError::DuplicateUid { href: other.clone(), uid }.into());
             }
         }
-        Ok(Some((found, event, claim)))
+        Ok(Some(Candidate { found, event, claim }))
     }
 
+    /// Deletes a redundant item, unless the calendar is receive-only.
     pub(super) async fn delete_duplicate(&self, href: &str) -> Result<(), DeliveryError> {
         if self.mirror.options.direction == Direction::Both {
             self.mirror.remote.delete(href).await?;

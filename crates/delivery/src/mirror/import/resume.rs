@@ -1,4 +1,7 @@
 //! Stores a CalDAV server's sync token, which shows at the next start whether the server was restored in between.
+//!
+//! A server that was restored from a backup rejects a newer token, or lacks items without reporting their deletion. Such
+//! changes are *held*: they wait for an operator's decision.
 
 use fasti_core::command::SaveSyncToken;
 use fasti_core::outbox::{TargetKind, sync_token};
@@ -17,32 +20,37 @@ impl Importer {
         if token.is_empty() {
             return Ok(());
         }
-        let since = self.mirror.remote.changes(Some(&token)).await;
-        let deleted = since.ok().filter(|since| !since.whole).map(|since| since.deleted);
-        let unexplained = self.pending.iter().filter(|(href, etag)| {
-            deleted.as_ref().is_none_or(|deleted| etag.is_none() && !deleted.contains(*href))
+
+        // `None` if the server no longer accepts the token. Every pending change is then suspect.
+        let reported = match self.mirror.remote.changes(Some(&token)).await {
+            Ok(changes) if !changes.whole => Some(changes.deleted),
+            _ => None,
+        };
+        let unexplained = self.pending.iter().filter(|(href, etag)| match &reported {
+            Some(deleted) => etag.is_none() && !deleted.contains(*href),
+            None => true,
         });
         self.holding.extend(unexplained.map(|(href, _)| href.clone()));
         Ok(())
     }
 
-    /// Google and Microsoft expire their tokens routinely, so those show nothing.
+    /// Stores the current token. Google and Microsoft expire their tokens routinely, so those show nothing and are not stored.
     pub(super) async fn save_token(&mut self) {
         let token = self.token.clone().unwrap_or_default();
+        let is_caldav = self.subscription.target.kind() == Some(TargetKind::CalDav);
+        if !is_caldav || self.saved_token.as_ref() == Some(&token) {
+            return;
+        }
         // Only the older token explains the deletions and holds that are still pending.
-        if self.subscription.target.kind() == Some(TargetKind::CalDav)
-            && self.holding.is_empty()
-            && self.pending.values().all(Option::is_some)
-            && self.saved_token.as_ref() != Some(&token)
-        {
-            let request =
-                SaveSyncToken { subscription: self.subscription.id, token: token.clone() };
-            if ask::<SaveSyncToken>(&self.reports, |reply| Report::Synced(request, reply))
-                .await
-                .is_ok()
-            {
-                self.saved_token = Some(token);
-            }
+        if !self.holding.is_empty() || self.pending.values().any(Option::is_none) {
+            return;
+        }
+
+        let request = SaveSyncToken { subscription: self.subscription.id, token: token.clone() };
+        let saved =
+            ask::<SaveSyncToken>(&self.reports, |reply| Report::Synced(request, reply)).await;
+        if saved.is_ok() {
+            self.saved_token = Some(token);
         }
     }
 }

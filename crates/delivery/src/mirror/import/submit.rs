@@ -1,4 +1,7 @@
-//! Sends an import to the core, with the facts that only the connector knows.
+//! Sends an import to the core, with the facts that only the connector knows (an [`Observation`]).
+//!
+//! The core compares a remote item's two versions, decides what the difference may change, and stores the item's new
+//! *receipt*: the record of its last sync.
 
 use fasti_calendar::Object;
 use fasti_core::EntryHash;
@@ -9,10 +12,12 @@ use super::{Importer, added_rooms};
 use crate::Report;
 use crate::import::{Refusal, ask};
 use crate::mirror::loops::Subject;
-use crate::mirror::{Receipt, guard, lock, roles};
+use crate::mirror::{LastSync, Receipt, guard, lock, roles};
 
 impl Importer {
-    /// Completes the observation, and acts on the outcome.
+    /// Imports an item's current `event`, or with `None` its disappearance.
+    ///
+    /// `before` is the version to compare it with, and the log entries behind that version. It is `None` for a new item.
     pub(super) async fn import(
         &self,
         uid: &str,
@@ -21,8 +26,10 @@ impl Importer {
         mut receipt: Receipt,
         mut observed: Observation,
     ) -> Result<CopyOutcome, Refusal> {
-        let (mirror, subscription) = (&self.mirror, self.subscription.id);
+        let mirror = &self.mirror;
+        let subscription = self.subscription.id;
         lock(&mirror.loops).note_import(&Subject::of(uid, event.as_ref(), before.is_some()));
+
         observed.is_confirmed = self.is_resolving;
         observed.is_first_sync = self.is_first_sync;
         if before.is_some() {
@@ -34,28 +41,23 @@ impl Importer {
         if before.is_some() || event.as_ref().is_some_and(Status::has_cancellation) {
             observed.has_rival = mirror.has_rival(subscription, uid).map_err(Refusal::Temporary)?;
         }
+
         if let Some(event) = &event {
             let before = before.as_ref().map(|(before, _)| before);
-            receipt.local.add_changed(before.unwrap_or(&Object::new()), event);
-            if receipt.owner.invitee().is_some()
-                && (before.is_some() || !self.is_first_sync)
-                && added_rooms::is_added(mirror, uid, before, event)
-            {
-                receipt.room_added_at = Some(guard::now());
-            }
+            self.note_edits(uid, before, event, &mut receipt);
         }
+        let is_room_calendar = self.subscription.filter.room.is_some();
         let owner = match receipt.owner.clone() {
             // A room's calendar needs the event again if it books the room again.
-            owner if owner.is_former() && self.subscription.filter.room.is_some() => {
+            owner if is_room_calendar && owner.is_former() => {
                 receipt = Receipt { owner: CopyOwner::Shared, ..receipt.deleted() };
                 owner
             }
             // A room can be invited like a person.
-            CopyOwner::Attendee(address) if self.subscription.filter.room.is_some() => {
-                CopyOwner::Room(address)
-            }
+            CopyOwner::Attendee(address) if is_room_calendar => CopyOwner::Room(address),
             owner => owner,
         };
+
         let edit = ImportEdit {
             owner,
             subscription,
@@ -68,6 +70,7 @@ impl Importer {
         let request = Box::new(ImportCopy { edit, observed });
         let outcome =
             ask::<ImportCopy>(&self.reports, |reply| Report::Observed(request, reply)).await?;
+
         match outcome {
             CopyOutcome::Deferred => {}
             CopyOutcome::Held => {
@@ -76,18 +79,40 @@ impl Importer {
             CopyOutcome::Absorbed => {
                 self.delete_duplicate(&receipt.href).await.map_err(Refusal::Blocked)?;
             }
-            _ => {
-                mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
-                mirror.note_change(uid, receipt.etag.is_some());
-                self.added_rooms.watch(uid, &receipt);
-                let mut unsent = lock(&mirror.unsent);
-                unsent.remove(uid);
-                if outcome == CopyOutcome::Ignored {
-                    unsent.insert(uid.to_owned(), roles::MAY_BE_A_COPY);
-                }
-            }
+            _ => self.record_import(uid, &receipt, outcome),
         }
         Ok(outcome)
+    }
+
+    /// Records in the receipt which local fields a user changed, and whether a guest added a room.
+    fn note_edits(
+        &self,
+        uid: &str,
+        before: Option<&Object>,
+        event: &Object,
+        receipt: &mut Receipt,
+    ) {
+        receipt.local.add_changed(before.unwrap_or(&Object::new()), event);
+
+        let is_invitation = receipt.owner.invitee().is_some();
+        // An item that a first sync finds may be old.
+        let is_recent = before.is_some() || !self.is_first_sync;
+        if is_invitation && is_recent && added_rooms::is_added(&self.mirror, uid, before, event) {
+            receipt.room_added_at = Some(guard::now());
+        }
+    }
+
+    /// Updates the state in memory once the core has stored the receipt.
+    fn record_import(&self, uid: &str, receipt: &Receipt, outcome: CopyOutcome) {
+        self.mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
+        self.mirror.note_change(uid, receipt.etag.is_some());
+        self.added_rooms.watch(uid, receipt);
+
+        let mut unsent = lock(&self.mirror.unsent);
+        unsent.remove(uid);
+        if outcome == CopyOutcome::Ignored {
+            unsent.insert(uid.to_owned(), roles::MAY_BE_A_COPY);
+        }
     }
 
     /// Stores a receipt without a change to its event.
@@ -103,7 +128,8 @@ impl Importer {
         self.import(uid, Some(version.clone()), Some((version, heads)), receipt, observed).await
     }
 
-    /// Holds an item's change, or without an ETag its deletion. Only the ETag advances, so that a delivery can overwrite the item.
+    /// Holds an item's change for an operator's decision, or without an ETag its deletion. Only the ETag advances, so that a
+    /// delivery can overwrite the item. A hold that `is_alone` causes no other change to be held.
     pub(super) async fn hold(
         &self,
         uid: &str,
@@ -111,9 +137,13 @@ impl Importer {
         etag: Option<String>,
         is_alone: bool,
     ) -> Result<CopyOutcome, Refusal> {
-        let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
-        let Some((mut last, heads)) = agreed else { return Ok(CopyOutcome::Deferred) };
+        let last_sync =
+            self.mirror.last_sync(self.subscription.id, uid).map_err(Refusal::Temporary)?;
+        let Some(LastSync { receipt: mut last, heads }) = last_sync else {
+            return Ok(CopyOutcome::Deferred);
+        };
         let version = self.last_version(&last).map_err(Refusal::Permanent)?;
+
         last.trail.reverted |= etag.is_some();
         last.trail.is_held_alone = is_alone;
         let outcome =

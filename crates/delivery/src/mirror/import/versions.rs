@@ -1,10 +1,20 @@
-//! Chooses the earlier version that an item is compared with, so that only users' edits are imported.
+//! Chooses the earlier version that a remote item is compared with, so that only users' edits are imported.
+//!
+//! That *baseline* is usually the item at its last sync, which its *receipt* records. Fasti's own writes are the exceptions:
+//!
+//! - An *echo* is the result of a write that seemed to fail, but took effect.
+//! - A *seal* in the item identifies the values that this or another office wrote.
+//! - A *placeholder* is the "Busy" that Fasti writes in place of a private event's details.
+//!
+//! An event's *heads* are the log entries behind one of its versions.
 
 use std::collections::BTreeSet;
 
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
-use fasti_core::command::{CopyField, CopyOutcome, CopyOwner, Provenance, Scheduling, Version};
+use fasti_core::command::{
+    CopyField, CopyOutcome, CopyOwner, Observation, Provenance, Scheduling, Version,
+};
 use fasti_core::domain::Status;
 use fasti_core::outbox::Direction;
 use fasti_core::query::Reader;
@@ -15,183 +25,286 @@ use crate::error::ImportError;
 use crate::import::Refusal;
 use crate::mirror::identity::Claim;
 use crate::mirror::legacy_seal::{self, Source};
-use crate::mirror::{Receipt, lock, shorten};
+use crate::mirror::{LastSync, Receipt, lock, shorten};
 use crate::remote::{Limits, Resource, is_same, occurrence_people};
 
 impl Importer {
     /// Imports an item's current version.
-    pub(super) async fn take(
+    pub(super) async fn import_item(
         &self,
         href: String,
         found: Resource,
         event: Object,
         claim: Claim,
     ) -> Result<CopyOutcome, Refusal> {
-        let (mirror, uid) = (&self.mirror, uid_of(&event).to_owned());
-        let uid_at = |href: &str| {
-            mirror.known().get(href).filter(|it| it.etag.is_some()).map(|it| it.uid.clone())
-        };
-        let agreed = mirror.agreed(self.subscription.id, &uid).map_err(Refusal::Temporary)?;
-        let old = agreed.as_ref().map(|it| it.0.href.clone());
-        let moved_from = old.filter(|old| *old != href && uid_at(old).as_ref() == Some(&uid));
-        let duplicate = moved_from.as_ref().filter(|old| self.pending.get(*old) != Some(&None));
-        // An invitation has arrived beside the copy that Fasti created, and takes its place.
-        let supersedes = found.owner.invitee().is_some()
-            && mirror.options.direction == Direction::Both
-            && agreed.as_ref().is_some_and(|(last, _)| last.owner == CopyOwner::Shared);
-        if let Some(old) = duplicate.filter(|_| !supersedes && claim != Claim::Supersedes) {
-            return Err(Refusal::Permanent(
-                ImportError::DuplicateUid { href: old.clone(), uid }.into(),
-            ));
+        let mirror = &self.mirror;
+        let uid = uid_of(&event).to_owned();
+        let mut last_sync =
+            mirror.last_sync(self.subscription.id, &uid).map_err(Refusal::Temporary)?;
+        let last = last_sync.as_ref().map(|sync| &sync.receipt);
+
+        // The event may have had another href. Unless that item is listed as deleted, the event now has two.
+        let last_href = last.map(|last| last.href.clone());
+        let moved_from = last_href.filter(|old| *old != href && mirror.holds(old, &uid));
+        let duplicate = moved_from.clone().filter(|old| self.pending.get(old) != Some(&None));
+        if let Some(old) = &duplicate
+            && claim != Claim::Supersedes
+            && !self.invitation_replaces_copy(&found, last)
+        {
+            let error = ImportError::DuplicateUid { href: old.clone(), uid };
+            return Err(Refusal::Permanent(error.into()));
         }
-        let superseded = duplicate.cloned();
-        // It came in the place of another one.
-        if let Some(other) = uid_at(&href).filter(|it| *it != uid)
+
+        // The item may have taken the href of another event, which is then deleted.
+        if let Some(other) = self.uid_at(&href)
+            && other != uid
             && self.remove(&href, &other, None).await? == CopyOutcome::Deferred
         {
             return Ok(CopyOutcome::Deferred);
         }
-        let is_service = mirror.remote.scheduling() == Scheduling::Service;
-        let has_arrived = is_service
+
+        // Microsoft 365 or Google has put an item that Fasti did not create in place of the event's earlier one.
+        let has_arrived = mirror.remote.scheduling() == Scheduling::Service
             && found.identity.if_copied.is_none()
-            && agreed.as_ref().is_some_and(|(last, _)| last.href != href);
-        let echo = lock(&mirror.unconfirmed)
-            .of(&uid)
-            .find(|write| mirror.remote.differs(&write.text, Some(&found)) == Ok(false))
-            .map(|write| write.heads.clone());
-        let echo = echo.filter(|_| match &agreed {
-            Some((last, _)) => {
-                (last.href == href || last.etag.is_none())
-                    && (!is_service || last.owner == found.owner)
-            }
-            None => found.owner == CopyOwner::Shared,
-        });
+            && last.is_some_and(|last| last.href != href);
+        let echo = self.echoed_heads(&uid, &href, &found, last);
         let is_marked = self.writer_of(&href, &uid).is_some();
-        let origin = match &agreed {
-            _ if is_marked && (has_arrived || agreed.is_none()) => Some(Provenance::Copy),
-            _ if has_arrived && echo.is_none() => Some(Provenance::Moved),
-            Some((last, _)) => last.origin,
-            // Only Outlook's items tell whether Fasti created them.
-            None if found.identity.if_copied.as_ref().is_some_and(|own| *own != uid) => {
-                found.identity.replaces.is_none().then_some(Provenance::Copy)
-            }
-            None => found.identity.is_original.then_some(Provenance::Original),
+        let origin = match last {
+            None if is_marked => Some(Provenance::Copy),
+            None => origin_of_new_item(&uid, &found),
+            Some(_) if has_arrived && is_marked => Some(Provenance::Copy),
+            Some(_) if has_arrived && echo.is_none() => Some(Provenance::Moved),
+            Some(last) => last.origin,
         };
-        // Duplicates have no common version: the remaining one may be outdated rather than edited.
-        let agreed = agreed.filter(|(last, _)| {
+
+        if let Some(last) = last {
+            // Duplicates have no common version: the remaining one may be outdated rather than edited.
             let is_duplicate = moved_from.is_some()
                 && found.identity.creation.is_some()
                 && found.identity.creation != last.creation
                 && found.identity.replaces != moved_from;
             // Nor does a private event that moved here have one with its placeholder.
-            let replaces_placeholder =
-                (has_arrived || moved_from.is_some()) && mirror.is_placeholder(&uid, last);
-            !(is_duplicate || replaces_placeholder) || is_same(&last.text, &found.text)
-        });
-        let outcome = if self.holding.contains(&href) && agreed.is_some() {
+            let is_other_item = has_arrived || moved_from.is_some();
+            let replaces_placeholder = is_other_item && mirror.is_placeholder(&uid, last);
+            let is_unrelated = is_duplicate || replaces_placeholder;
+            if is_unrelated && !is_same(&last.text, &found.text) {
+                last_sync = None;
+            }
+        }
+
+        let outcome = if self.holding.contains(&href) && last_sync.is_some() {
             self.hold(&uid, href, Some(found.etag), false).await?
         } else {
             let invited = found.identity.invited();
             let receipt = Receipt { origin, ..mirror.new_receipt(&uid, &href, found) };
-            self.compare(event, receipt, agreed, echo, invited).await?
+            self.compare(event, receipt, last_sync, echo, invited).await?
         };
+
         if outcome != CopyOutcome::Deferred {
             if let Some(old) = moved_from {
                 mirror.known().remove(&old);
             }
-            if let Some(old) = superseded {
+            if let Some(old) = duplicate {
                 self.delete_duplicate(&old).await.map_err(Refusal::Temporary)?;
             }
         }
         Ok(outcome)
     }
 
-    /// `echo` has the heads of a failed write of Fasti's that the item repeats.
+    /// The UID of the event that an href had when it was last read or written.
+    fn uid_at(&self, href: &str) -> Option<String> {
+        let known = self.mirror.known();
+        known.get(href).filter(|item| item.etag.is_some()).map(|item| item.uid.clone())
+    }
+
+    /// Whether an invitation has arrived beside the copy that Fasti created, and takes its place.
+    fn invitation_replaces_copy(&self, found: &Resource, last: Option<&Receipt>) -> bool {
+        found.owner.invitee().is_some()
+            && self.mirror.options.direction == Direction::Both
+            && last.is_some_and(|last| last.owner == CopyOwner::Shared)
+    }
+
+    /// The heads of the failed write that the item repeats, if it is an echo.
+    fn echoed_heads(
+        &self,
+        uid: &str,
+        href: &str,
+        found: &Resource,
+        last: Option<&Receipt>,
+    ) -> Option<Vec<EntryHash>> {
+        let remote = &self.mirror.remote;
+        let could_be_written = match last {
+            Some(last) => {
+                let is_expected_href = last.href == href || last.etag.is_none();
+                let is_expected_owner =
+                    remote.scheduling() != Scheduling::Service || last.owner == found.owner;
+                is_expected_href && is_expected_owner
+            }
+            None => found.owner == CopyOwner::Shared,
+        };
+        if !could_be_written {
+            return None;
+        }
+
+        lock(&self.mirror.unconfirmed)
+            .of(uid)
+            .find(|write| remote.differs(&write.text, Some(found)) == Ok(false))
+            .map(|write| write.heads.clone())
+    }
+
+    /// Chooses the baseline, and submits both versions. `echo` has the heads of a failed write that the item repeats.
     async fn compare(
         &self,
         mut event: Object,
         mut receipt: Receipt,
-        agreed: Option<(Receipt, Vec<EntryHash>)>,
-        echo: Option<Vec<EntryHash>>,
+        last_sync: Option<LastSync>,
+        mut echo: Option<Vec<EntryHash>>,
         invited: BTreeSet<String>,
     ) -> Result<CopyOutcome, Refusal> {
-        let (mirror, uid) = (&self.mirror, uid_of(&event).to_owned());
-        if let Some((last, _)) = &agreed {
-            (receipt.trail, receipt.local) = (last.next_trail(), last.local.clone());
+        let mirror = &self.mirror;
+        let uid = uid_of(&event).to_owned();
+        let last = last_sync.as_ref().map(|sync| &sync.receipt);
+        if let Some(last) = last {
+            receipt.trail = last.next_trail();
+            receipt.local = last.local.clone();
             receipt.room_added_at = last.room_added_at;
         }
-        let became_organizer = receipt.owner == CopyOwner::Organizer
-            && agreed
-                .as_ref()
-                .is_some_and(|(last, _)| last.owner.is_former() || last.owner.invitee().is_some());
+
         let mut observed = mirror.observe(&receipt, &uid);
         observed.invited = invited;
         observed.needs_delivery =
             self.rereads.contains(&receipt.href) && receipt.is_busy_policy(&uid);
-        let last = agreed.as_ref().map(|(last, _)| last);
         mirror.observe_partial(&uid, &mut receipt, last, &mut observed);
-        let (id, mut source) = (self.subscription.id, Source::User);
-        // A rollback that an operator accepts returns to older seals.
-        if let Some(last) = last.filter(|_| !self.is_resolving)
-            && mirror.observe_seal(id, &mut receipt, last, &mut observed).is_none()
-        {
-            source = legacy_seal::source(id, &receipt, last);
-        }
+        let source = self.read_seals(&mut receipt, last, &mut observed);
         observed.is_sealed = source == Source::Writer;
+
+        let is_service = observed.scheduling == Scheduling::Service;
+        let had_other_role =
+            last.is_some_and(|last| last.owner.is_former() || last.owner.invitee().is_some());
+        let became_organizer = receipt.owner == CopyOwner::Organizer && had_other_role;
         let became_placeholder = observed.partial.contains(&CopyField::Details)
             && last.is_some_and(|last| !mirror.is_placeholder(&uid, last));
-        let mut before = agreed.and_then(|(last, heads)| {
-            // An erased event's item is unchanged while it is canceled, even if another event now has the UID.
-            let is_remnant = last.text.is_empty() && Status::has_cancellation(&event);
-            Some((if is_remnant { event.clone() } else { self.last_version(&last).ok()? }, heads))
-        });
+
+        let mut before = last_sync.and_then(|sync| self.baseline(sync, &event));
         if let Some((before, _)) = &before
-            && observed.scheduling == Scheduling::Service
+            && is_service
         {
             // A seal does not cover an occurrence's rooms.
             let edited = occurrence_people::changed(before, &event);
             observed.sealed.retain(|path| !edited.contains(path));
         }
+
         // Another office that shares the calendar has written its placeholder over this office's details.
-        let echo = echo.or_else(|| {
-            let (_, heads) = before
-                .as_ref()
-                .filter(|_| receipt.owner == CopyOwner::Shared && became_placeholder)?;
-            Reader::office(&*mirror.disk).has_private_details(&uid).ok()?.then(|| heads.clone())
-        });
-        if let Some(heads) = echo {
-            let mut written = event.clone();
-            // Fasti does not write these services' attendees, so their changes still count.
-            if let Some((last, _)) = before.filter(|_| observed.scheduling == Scheduling::Service) {
-                occurrence_people::replace(&mut written, &last);
-                written.extend(last.into_iter().filter(|(name, _)| name == "participants"));
+        if echo.is_none()
+            && became_placeholder
+            && receipt.owner == CopyOwner::Shared
+            && let Some((_, heads)) = &before
+            && Reader::office(&*mirror.disk).has_private_details(&uid).unwrap_or_default()
+        {
+            echo = Some(heads.clone());
+        }
+
+        match (echo, &mut before) {
+            // The item is its own baseline, so it has no edits.
+            (Some(heads), _) => {
+                let mut written = event.clone();
+                // Fasti does not write these services' attendees, so their changes still count.
+                if let Some((last, _)) = before
+                    && is_service
+                {
+                    occurrence_people::replace(&mut written, &last);
+                    written.extend(last.into_iter().filter(|(name, _)| name == "participants"));
+                }
+                observed.needs_delivery = true;
+                before = Some((written, heads));
             }
-            observed.needs_delivery = true;
-            before = Some((written, heads));
-        } else if let Some((before, _)) = before.as_mut().filter(|_| source == Source::Unconfirmed)
-        {
-            observed.needs_delivery = true;
-            *before = legacy_seal::as_written(&event, before);
-        } else if let Some((before, _)) = before.as_mut().filter(|_| became_organizer) {
+            (None, Some((before, _))) if source == Source::Unconfirmed => {
+                observed.needs_delivery = true;
+                *before = legacy_seal::as_written(&event, before);
+            }
             // Another calendar has organized the meeting since that version, so this copy replaces it as a whole.
-            observed.became_organizer = true;
-            before.shift_remove("replyTo");
-        } else if receipt.owner.invitee().is_none()
-            && let Ok(Some(mut here)) = Reader::office(&*mirror.disk).event_in(&uid, Version::Effective)
-            // The organizer's copy replaces such a meeting as a whole.
-            && (receipt.owner != CopyOwner::Organizer || observed.may_write(&receipt.owner, &here.event))
-        {
-            remove_room_labels(&mut here.event);
-            shorten::shorten(&mut here.event, Limits { days: None, ..mirror.limits }, Some(&event));
-            if let Some((before, _)) = &mut before {
-                mirror.remote.align(&here.event, before, &mut event);
-            } else if receipt.owner == CopyOwner::Shared
-                && mirror.remote.is_unfinished(&here.event, &event)
-            {
-                // An interrupted write is not a user's edit. The next delivery completes it.
-                event = ical::as_read(&here.event);
+            (None, Some((before, _))) if became_organizer => {
+                observed.became_organizer = true;
+                before.shift_remove("replyTo");
+            }
+            (None, before) => {
+                let before = before.as_mut().map(|(before, _)| before);
+                self.align(&uid, &receipt.owner, &observed, before, &mut event);
             }
         }
         self.import(&uid, Some(event), before, receipt, observed).await
+    }
+
+    /// Adds the findings of the item's seal to `observed`. If it has none, returns the source that the legacy seal shows.
+    fn read_seals(
+        &self,
+        receipt: &mut Receipt,
+        last: Option<&Receipt>,
+        observed: &mut Observation,
+    ) -> Source {
+        let Some(last) = last else { return Source::User };
+        // A rollback that an operator accepts returns to older seals.
+        if self.is_resolving {
+            return Source::User;
+        }
+
+        let id = self.subscription.id;
+        match self.mirror.observe_seal(id, receipt, last, observed) {
+            Some(()) => Source::User,
+            None => legacy_seal::source(id, receipt, last),
+        }
+    }
+
+    /// The item's version at its last sync, with its heads. `None` if that text is unreadable.
+    fn baseline(&self, last_sync: LastSync, event: &Object) -> Option<(Object, Vec<EntryHash>)> {
+        let LastSync { receipt, heads } = last_sync;
+        // An erased event's item is unchanged while it is canceled, even if another event now has the UID.
+        let is_remnant = receipt.text.is_empty() && Status::has_cancellation(event);
+        let version = if is_remnant { event.clone() } else { self.last_version(&receipt).ok()? };
+        Some((version, heads))
+    }
+
+    /// Adjusts the two versions to Fasti's event, so that the server's own form and unfinished writes are not taken for edits.
+    fn align(
+        &self,
+        uid: &str,
+        owner: &CopyOwner,
+        observed: &Observation,
+        before: Option<&mut Object>,
+        event: &mut Object,
+    ) {
+        let mirror = &self.mirror;
+        if owner.invitee().is_some() {
+            return;
+        }
+        let Ok(Some(mut here)) = Reader::office(&*mirror.disk).event_in(uid, Version::Effective)
+        else {
+            return;
+        };
+        // The organizer's copy replaces such a meeting as a whole.
+        if *owner == CopyOwner::Organizer && !observed.may_write(owner, &here.event) {
+            return;
+        }
+
+        remove_room_labels(&mut here.event);
+        shorten::shorten(&mut here.event, Limits { days: None, ..mirror.limits }, Some(event));
+        if let Some(before) = before {
+            mirror.remote.align(&here.event, before, event);
+        } else if *owner == CopyOwner::Shared && mirror.remote.is_unfinished(&here.event, event) {
+            // An interrupted write is not a user's edit. The next delivery completes it.
+            *event = ical::as_read(&here.event);
+        }
+    }
+}
+
+/// How an unmarked item without a receipt came into the calendar. Only Outlook's items tell whether Fasti created them.
+fn origin_of_new_item(uid: &str, found: &Resource) -> Option<Provenance> {
+    let identity = &found.identity;
+    let is_created_by_fasti = identity.if_copied.as_ref().is_some_and(|own| own != uid);
+    if is_created_by_fasti {
+        // A series that Fasti created as a replacement may stand for an original.
+        identity.replaces.is_none().then_some(Provenance::Copy)
+    } else {
+        identity.is_original.then_some(Provenance::Original)
     }
 }
