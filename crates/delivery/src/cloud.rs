@@ -1,8 +1,12 @@
-//! The shared connector for Microsoft 365 and Google calendars. A [`Service`] supplies each one's fields and requests.
+//! The shared connector for Microsoft 365 and Google calendars. A [`Service`] supplies each one's fields and requests, and
+//! [`Cloud`] builds a [`Remote`] from them.
 //!
-//! Both store an event in their own fields, and each changed occurrence as a separate item. A write therefore reads the
-//! items, and patches the differing fields with `If-Match`. It never writes attendees or reminders. An invitee's copy
-//! gets only a note, which is never read as part of the event.
+//! Both store an event in their own fields, and each changed occurrence as a separate *item*. A write ([`Cloud::put`])
+//! therefore reads the items, and patches the differing fields with `If-Match`. It never writes attendees or reminders. An
+//! invitee's copy gets only a note, which is never read as part of the event.
+//!
+//! Fasti adds a *mark* to the items that it writes ([`CopyMark`]). The mark's *seal* identifies the write, so that no office
+//! imports it as a user's edit. In this file, `there` is the service's version of an event, and `wanted` is Fasti's.
 
 mod api;
 mod event;
@@ -36,7 +40,7 @@ use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, CheckError, DeliveryError, EventError, Retry};
 use crate::remote::parts::Parts;
 use crate::remote::{
-    Asked, Changes, CreationId, Fetched, Identity, Limits, Options, Remote, Resource, Write,
+    Changes, CreationId, Fetched, Identity, Limits, Options, Pending, Remote, Resource, Write,
     Written, event_in, hashed,
 };
 
@@ -44,7 +48,7 @@ use crate::remote::{
 const ROOM_NOTE: &str =
     "[Fasti] An edit in this calendar books no room: only the organizer can add one.";
 
-/// In what the two differ.
+/// The operations in which Microsoft 365 and Google differ.
 pub(crate) trait Service: Send + Sync {
     fn api(&self) -> &Api;
 
@@ -63,13 +67,13 @@ pub(crate) trait Service: Send + Sync {
         token: Option<&str>,
     ) -> impl Future<Output = Result<Changes, DeliveryError>> + Send;
 
-    /// An event with its changed occurrences. The inner error: it is there, and can't be understood.
+    /// Reads an event with its changed occurrences. The inner error means that it exists, but cannot be understood.
     fn get(
         &self,
         id: &str,
     ) -> impl Future<Output = Result<Result<Option<Stored>, EventError>, DeliveryError>> + Send;
 
-    /// The ids of events with this uid, the original first.
+    /// The IDs of the events with this UID, the original first.
     fn find(&self, uid: &str) -> impl Future<Output = Result<Vec<String>, DeliveryError>> + Send;
 
     /// An occurrence of a series, as it is now.
@@ -79,10 +83,10 @@ pub(crate) trait Service: Send + Sync {
         id: DateTime,
     ) -> impl Future<Output = Result<Option<Value>, DeliveryError>> + Send;
 
-    /// Reads an answer; an occurrence on the clock of its series.
-    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError>;
+    /// Parses an item from a response. An occurrence is read in the time zone of its `series`.
+    fn item(&self, json: &Value, series: Option<&Fields>) -> Result<Item, EventError>;
 
-    /// All that we write of an item. An error for what the service has no words for.
+    /// The request body with all fields that Fasti writes. Fails if the service cannot express them.
     fn body(&self, fields: &Fields) -> Result<Object, EventError>;
 
     /// Adds to a patch what the item would otherwise lose.
@@ -116,7 +120,7 @@ pub(crate) trait Service: Send + Sync {
         async { Ok(false) }
     }
 
-    /// Whether what was deleted can be patched back to life.
+    /// Whether a patch can restore a deleted item.
     const REVIVES: bool;
 
     /// See [`Remote::limits`].
@@ -149,7 +153,7 @@ pub(crate) struct Stored {
     owner: CopyOwner,
     /// None if it was deleted.
     event: Option<Event>,
-    /// The ids of changed occurrences.
+    /// The item IDs of the changed occurrences, by recurrence ID.
     exceptions: BTreeMap<DateTime, String>,
 }
 
@@ -167,6 +171,7 @@ impl Stored {
         }
     }
 
+    /// The event in the form that all servers share. `None` if it was deleted.
     fn resource(&self) -> Option<Resource> {
         let event = self.event.as_ref()?;
         let owner = self.owner.clone();
@@ -208,46 +213,53 @@ impl Stored {
     }
 }
 
+/// A calendar in Microsoft 365 or Google.
 pub(crate) struct Cloud<S> {
     service: S,
-    /// For events without one, which neither service knows of.
+    /// The time zone for floating events, which neither service supports.
     zone: Zone,
 }
 
 impl<S: Service> Remote for Cloud<S> {
-    fn open<'a>(&'a self, _: Option<&'a str>) -> Asked<'a, String> {
+    fn open<'a>(&'a self, _: Option<&'a str>) -> Pending<'a, String> {
         Box::pin(async { Ok(self.service.api().url("", &[])) })
     }
 
-    fn test(&self) -> Asked<'_, String> {
+    fn test(&self) -> Pending<'_, String> {
         Box::pin(self.service.test())
     }
 
-    fn changes<'a>(&'a self, token: Option<&'a str>) -> Asked<'a, Changes> {
+    fn changes<'a>(&'a self, token: Option<&'a str>) -> Pending<'a, Changes> {
         Box::pin(self.service.changes(token))
     }
 
-    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>> {
+    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Pending<'a, Vec<Fetched>> {
         Box::pin(async move {
-            let (mut fetched, mut limit) = (Vec::new(), None);
+            let mut fetched = Vec::new();
+            let mut rate_limit = None;
             let results = join_all(hrefs.iter().map(|id| self.service.get(id))).await;
             for (id, result) in hrefs.iter().zip(results) {
                 let found = match result {
                     Ok(found) => found.map_err(DeliveryError::from),
                     Err(error) if matches!(error.retry(), Retry::After(_)) => {
-                        limit = Some(error);
+                        rate_limit = Some(error);
                         continue;
                     }
-                    // One event keeps no other from being read.
+                    // One event's failure does not block the others.
                     Err(error) => Err(error),
                 };
                 fetched.push((id.clone(), found.map(|stored| stored?.resource())));
             }
-            limit.filter(|_| fetched.is_empty()).map_or(Ok(fetched), Err)
+
+            // A rate limit may leave out some events, but never all.
+            match rate_limit {
+                Some(error) if fetched.is_empty() => Err(error),
+                _ => Ok(fetched),
+            }
         })
     }
 
-    fn find<'a>(&'a self, uid: &'a str) -> Asked<'a, Option<(String, Resource)>> {
+    fn find<'a>(&'a self, uid: &'a str) -> Pending<'a, Option<(String, Resource)>> {
         Box::pin(async move {
             let stored = self.with_uid(uid, |_| true).await?;
             Ok(stored.and_then(|stored| Some((stored.id.clone(), stored.resource()?))))
@@ -258,7 +270,7 @@ impl<S: Service> Remote for Cloud<S> {
         &'a self,
         uid: &'a str,
         href: &'a str,
-    ) -> Asked<'a, Vec<(String, Resource)>> {
+    ) -> Pending<'a, Vec<(String, Resource)>> {
         Box::pin(async move {
             let mut others = Vec::new();
             for id in self.service.find(uid).await? {
@@ -273,25 +285,32 @@ impl<S: Service> Remote for Cloud<S> {
         })
     }
 
-    fn has_moved<'a>(&'a self, href: &'a str) -> Asked<'a, bool> {
+    fn has_moved<'a>(&'a self, href: &'a str) -> Pending<'a, bool> {
         Box::pin(self.service.has_moved(href))
     }
 
     fn differs(&self, text: &str, there: Option<&Resource>) -> Result<bool, EventError> {
-        let there = there.map(|there| self.wanted(&there.text)).transpose()?.flatten();
+        let there = match there {
+            Some(resource) => self.wanted(&resource.text)?,
+            None => None,
+        };
         let mut wanted = self.wanted(text)?;
-        wanted.as_ref().map(|wanted| self.service.body(&wanted.main)).transpose()?;
+        if let Some(wanted) = &wanted {
+            // Fails if the service cannot store the event.
+            self.service.body(&wanted.main)?;
+        }
         Ok(!self.is_done(wanted.as_mut(), there.as_ref())?)
     }
 
-    fn write_stale<'a>(&'a self, href: &'a str) -> Option<Asked<'a, ()>> {
+    fn write_stale<'a>(&'a self, href: &'a str) -> Option<Pending<'a, ()>> {
         Some(Box::pin(async move {
-            let stored = self.service.get(href).await??.ok_or(CalendarError::MissingAfterWrite)?;
+            let stored = self.read(href).await?.ok_or(CalendarError::MissingAfterWrite)?;
             let there = stored.event.ok_or(CalendarError::MissingAfterWrite)?.main;
             let rename = |place: &str| {
                 let wanted = Fields { location: place.to_owned(), ..there.clone() };
                 self.difference(Some(&there), &wanted)
             };
+
             // The first write outdates the ETag. Its failure must not pass for the second one's.
             let first = self.service.api().patch(href, &stored.etag, rename("Current")?).await;
             first.map_err(|error| match error {
@@ -310,7 +329,7 @@ impl<S: Service> Remote for Cloud<S> {
         S::LIMITS
     }
 
-    fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written> {
+    fn write<'a>(&'a self, write: Write<'a>) -> Pending<'a, Written> {
         Box::pin(async move {
             match self.put(write).await {
                 // Another office may have just created the same event.
@@ -320,7 +339,7 @@ impl<S: Service> Remote for Cloud<S> {
         })
     }
 
-    fn set_room_note<'a>(&'a self, href: &'a str, is_shown: bool) -> Asked<'a, ()> {
+    fn set_room_note<'a>(&'a self, href: &'a str, is_shown: bool) -> Pending<'a, ()> {
         Box::pin(async move {
             let api = self.service.api();
             let url = api.url(&path_of(href), &[]);
@@ -336,11 +355,11 @@ impl<S: Service> Remote for Cloud<S> {
         })
     }
 
-    fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
+    fn delete<'a>(&'a self, href: &'a str) -> Pending<'a, ()> {
         Box::pin(self.service.api().delete(href, None))
     }
 
-    /// Without how it is written: nobody wrote these lines.
+    /// Drops the preserved iCalendar lines, because Fasti itself generated the text.
     fn event_in(&self, text: &str) -> Result<Object, EventError> {
         let mut event = event_in(text)?;
         event.shift_remove(ical::KEPT);
@@ -352,15 +371,16 @@ impl<S: Service> Remote for Cloud<S> {
     }
 
     fn parts(&self, text: &str) -> Option<Parts> {
-        sealed_parts::of(&Event::of(&event_in(text).ok()?, &self.zone).ok()?, &self.service)
+        let event = event_in(text).ok()?;
+        let event = Event::of(&event, &self.zone).ok()?;
+        sealed_parts::of(&event, &self.service)
     }
 
     fn is_unfinished(&self, here: &Object, there: &Object) -> bool {
-        let [Ok(mut ours), Ok(theirs)] = [here, there].map(|event| Event::of(event, &self.zone))
-        else {
-            return false;
-        };
+        let Ok(mut ours) = Event::of(here, &self.zone) else { return false };
+        let Ok(theirs) = Event::of(there, &self.zone) else { return false };
         ours.spell_as(&theirs);
+
         let unwritten = self.occurrences_to_write(&theirs, &ours);
         !Status::has_cancellation(here)
             && !ours.changed.is_empty()
@@ -369,30 +389,28 @@ impl<S: Service> Remote for Cloud<S> {
     }
 
     fn align(&self, here: &Object, before: &mut Object, after: &mut Object) {
-        let read = [here, &*before, &*after].map(|it| Event::of(it, &self.zone));
-        if let [Ok(mut ours), Ok(old), Ok(new)] = read {
+        if let Ok(mut ours) = Event::of(here, &self.zone)
+            && let Ok(old) = Event::of(before, &self.zone)
+            && let Ok(new) = Event::of(after, &self.zone)
+        {
             ours.spell_as(&new);
-            // A start means nothing without its zone, which may be another one there.
+            // A start means nothing without its zone, which may be another one in the service.
             if old.main.start != new.main.start && ours.main.zone != new.main.zone {
                 before.insert("timeZone".into(), json!(here.get("timeZone")));
             }
-            // A write of ours that broke off has changed the series and not yet its occurrences: that is nobody's edit of them.
-            let body = |it: &Event| self.service.body(&it.main).ok();
-            if body(&old) != body(&new) && body(&ours) == body(&new) {
-                let is_left = |id: &&DateTime| {
-                    new.changed.get(*id).is_none_or(|it| Some(it) == old.changed.get(*id))
-                };
-                for id in old.changed.keys().filter(is_left) {
-                    for it in [&mut *before, &mut *after] {
-                        event::forget_override(it, *id);
-                    }
-                }
+            for id in self.left_by_interrupted_write(&ours, &old, &new) {
+                event::forget_override(before, id);
+                event::forget_override(after, id);
             }
         }
-        // The one place that they know of is the first one here.
-        if let Some(id) = here.get("locations").and_then(|it| it.as_object()?.keys().next()) {
-            for places in [before, after].into_iter().filter_map(|it| it.get_mut("locations")) {
-                *places = json!({ id: places[event::LOCATION].take() });
+
+        // A service has only one location, which stands for the first one in Fasti.
+        let locations = here.get("locations").and_then(Value::as_object);
+        if let Some(id) = locations.and_then(|locations| locations.keys().next()) {
+            for version in [before, after] {
+                if let Some(places) = version.get_mut("locations") {
+                    *places = json!({ id: places[event::LOCATION].take() });
+                }
             }
         }
     }
@@ -403,12 +421,35 @@ impl<S: Service> Cloud<S> {
         Self { service, zone: options.zone() }
     }
 
-    /// None if the service has no place for it.
+    /// Reads an event with its changed occurrences, and fails if it cannot be understood.
+    async fn read(&self, id: &str) -> Result<Option<Stored>, DeliveryError> {
+        let parsed = self.service.get(id).await?;
+        Ok(parsed?)
+    }
+
+    /// Converts iCalendar to the service's fields. `None` for a canceled event or a task, which the service does not store.
     fn wanted(&self, text: &str) -> Result<Option<Event>, EventError> {
         let event = event_in(text)?;
-        let has_place =
-            !Status::has_cancellation(&event) && event.get("@type") == Some(&json!("Event"));
-        has_place.then(|| Event::of(&event, &self.zone)).transpose()
+        if Status::has_cancellation(&event) || event.get("@type") != Some(&json!("Event")) {
+            return Ok(None);
+        }
+        Event::of(&event, &self.zone).map(Some)
+    }
+
+    /// The occurrences that a write of Fasti's had yet to update when it stopped after changing the series from `old` to
+    /// `new`. Their state is not a user's edit.
+    fn left_by_interrupted_write(&self, ours: &Event, old: &Event, new: &Event) -> Vec<DateTime> {
+        let body = |event: &Event| self.service.body(&event.main).ok();
+        let became_ours = body(old) != body(new) && body(ours) == body(new);
+        if !became_ours {
+            return Vec::new();
+        }
+
+        let dropped_or_unchanged = old
+            .changed
+            .iter()
+            .filter(|(id, earlier)| new.changed.get(*id).is_none_or(|later| later == *earlier));
+        dropped_or_unchanged.map(|(id, _)| *id).collect()
     }
 
     /// Whether nothing needs to be written. Also applies [`Event::spell_as`].
@@ -427,66 +468,53 @@ impl<S: Service> Cloud<S> {
         })
     }
 
+    /// Creates, updates or deletes an event, unless the service's version is not the expected one.
     async fn put(&self, write: Write<'_>) -> Result<Written, DeliveryError> {
         let mut wanted = self.wanted(write.text)?;
         let stored = match (write.href, write.etag) {
-            (Some(id), Some(_)) => self.service.get(id).await??,
+            (Some(id), Some(_)) => self.read(id).await?,
+            // No item is expected, but an earlier attempt or another office may have created one.
             _ => {
                 let is_taken = |stored: &Stored| (write.is_taken)(&stored.id);
                 let is_source =
                     |stored: &Stored| stored.identity.if_copied.as_deref() == Some(write.uid);
-                match self
+                let found = self
                     .with_uid(write.uid, |stored| !is_taken(stored) || is_source(stored))
-                    .await?
-                {
-                    // Another office imported this item as a user's copy. It would import a new one too, without end.
-                    Some(stored) if is_taken(&stored) => return Ok(Written::Absent),
-                    stored => stored,
+                    .await?;
+                // Another office imported this item as a user's copy. It would import a new one too, without end.
+                if found.as_ref().is_some_and(is_taken) {
+                    return Ok(Written::Absent);
                 }
+                found
             }
         };
-        let there = stored.as_ref().and_then(|it| it.event.as_ref());
+
+        // The caller decided that it may write by the owner's role that it knows.
+        let there = stored.as_ref().and_then(|stored| stored.event.as_ref());
         let owner = stored.as_ref().map(|stored| stored.owner.clone()).unwrap_or_default();
-        let expected = write.expected.filter(|_| write.etag.is_some());
-        // The caller decided that it may write by the role that it knows.
-        let is_known =
+        let expected = if write.etag.is_some() { write.expected } else { None };
+        let is_known_role =
             owner == CopyOwner::Shared || expected.is_some_and(|(_, known)| *known == owner);
+        let is_invitation = owner.invitee().is_some();
         match there {
-            None if owner.invitee().is_some() => return Ok(Written::Absent),
-            Some(_) if owner.invitee().is_some() || !is_known => return Err(changed_there()),
+            None if is_invitation => return Ok(Written::Absent),
+            Some(_) if is_invitation || !is_known_role => return Err(changed_there()),
             _ => {}
         }
+
         let is_done = self.is_done(wanted.as_mut(), there)?;
         if !is_done
             && there.map(Event::written_tag).as_deref() != write.etag.map(event::written_part)
         {
             return Err(changed_there());
         }
+
         let mark = stored
             .as_ref()
             .and_then(|old| write.mark.over(&old.identity.mark, write.uid, !is_done));
         let stored = match (wanted, stored) {
-            (Some(wanted), Some(mut stored)) if !is_done || mark.is_some() => {
-                let mut patch = Object::new();
-                if let Some(mark) = mark {
-                    if self.marks_series(&stored, &wanted, &mark)? {
-                        self.service.mark(&mut patch, &mark);
-                    }
-                    stored.identity.mark = mark;
-                }
-                // Reviving a deleted copy must not renew the invitations that its owner canceled.
-                if S::REVIVES
-                    && stored.event.is_none()
-                    && write.mark.copy.is_some()
-                    && !event_in(write.text)?.contains_key("participants")
-                {
-                    patch.insert("attendees".into(), json!([]));
-                }
-                // A replacement must carry the UID that Fasti uses, which may be an older one.
-                Some(
-                    self.update(Stored { uid: write.uid.to_owned(), ..stored }, &wanted, patch)
-                        .await?,
-                )
+            (Some(wanted), Some(stored)) if !is_done || mark.is_some() => {
+                Some(self.overwrite(write, stored, &wanted, mark).await?)
             }
             (Some(wanted), None) => {
                 Some(self.create(write.uid, write.href, None, write.mark, &wanted).await?)
@@ -497,19 +525,34 @@ impl<S: Service> Cloud<S> {
             }
             (_, stored) => stored,
         };
-        let Some(Stored { id, event: Some(event), owner, mut identity, revision, .. }) = stored
-        else {
-            return Ok(Written::Absent);
-        };
-        identity.revision = Some(revision);
-        identity.has_rooms = event.has_rooms();
-        let imported = expected
-            .filter(|(text, _)| !text.is_empty())
-            .map(|(text, _)| event_in(text))
-            .transpose()?
-            .unwrap_or_default();
-        let (etag, text) = event.as_written(write.uid, write.etag.unwrap_or_default(), &imported);
-        Ok(Written::There(id, Resource { etag, text, owner, identity }))
+        written(write, stored, expected.map(|(text, _)| text))
+    }
+
+    /// Updates an existing or deleted event, and gives it a new `mark` if there is one.
+    async fn overwrite(
+        &self,
+        write: Write<'_>,
+        mut stored: Stored,
+        wanted: &Event,
+        mark: Option<CopyMark>,
+    ) -> Result<Stored, DeliveryError> {
+        let mut patch = Object::new();
+        if let Some(mark) = mark {
+            if self.marks_series(&stored, wanted, &mark)? {
+                self.service.mark(&mut patch, &mark);
+            }
+            stored.identity.mark = mark;
+        }
+
+        // Reviving a deleted copy must not renew the invitations that its owner canceled.
+        let revives_copy = S::REVIVES && stored.event.is_none() && write.mark.copy.is_some();
+        if revives_copy && !event_in(write.text)?.contains_key("participants") {
+            patch.insert("attendees".into(), json!([]));
+        }
+
+        // A replacement must carry the UID that Fasti uses, which may be an older one.
+        stored.uid = write.uid.to_owned();
+        self.update(stored, wanted, patch).await
     }
 
     /// Whether the mark goes on the event itself, and not only on changed occurrences. An update of a series can mail its
@@ -528,17 +571,18 @@ impl<S: Service> Cloud<S> {
             .occurrences_to_write(there, wanted)
             .into_iter()
             .any(|id| wanted.occurrence(id).is_none());
-        Ok(changes_series || deletes && stored.owner == CopyOwner::Shared)
+        let carries_deletion_seal = deletes && stored.owner == CopyOwner::Shared;
+        Ok(changes_series || carries_deletion_seal)
     }
 
-    /// The first acceptable event with this uid. It may be ours, of an attempt whose answer was lost.
+    /// The first acceptable event with this UID. It may come from an attempt whose response was lost.
     async fn with_uid(
         &self,
         uid: &str,
         is_acceptable: impl Fn(&Stored) -> bool,
     ) -> Result<Option<Stored>, DeliveryError> {
         for id in self.service.find(uid).await? {
-            if let Some(stored) = self.service.get(&id).await??
+            if let Some(stored) = self.read(&id).await?
                 && stored.has_uid(uid)
                 && is_acceptable(&stored)
             {
@@ -548,6 +592,7 @@ impl<S: Service> Cloud<S> {
         Ok(None)
     }
 
+    /// Creates an event with its changed occurrences. See [`Service::identify`] for `previous` and `replaces`.
     async fn create(
         &self,
         uid: &str,
@@ -556,17 +601,20 @@ impl<S: Service> Cloud<S> {
         mark: &CopyMark,
         wanted: &Event,
     ) -> Result<Stored, DeliveryError> {
-        let (api, mut body) = (self.service.api(), self.service.body(&wanted.main)?);
+        let api = self.service.api();
+        let mut body = self.service.body(&wanted.main)?;
         let creation = self.service.identify(&mut body, uid, previous, replaces);
         self.service.mark(&mut body, mark);
-        let made = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
-        let mut stored = Stored::new(self.service.item(&made, None)?, uid);
-        (stored.identity.creation, stored.identity.is_new) = (creation, true);
+        let created = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
+
+        let mut stored = Stored::new(self.service.item(&created, None)?, uid);
+        stored.identity.creation = creation;
+        stored.identity.is_new = true;
         stored.identity.mark.seal.clone_from(&mark.seal);
         self.write_occurrences(stored, wanted).await
     }
 
-    /// A change of only the note keeps the formatting, and requests no mail.
+    /// Patches one item. A change of only Fasti's note in the description keeps the formatting, and requests no mail.
     async fn patch(
         &self,
         (id, etag): (&str, &str),
@@ -583,52 +631,62 @@ impl<S: Service> Cloud<S> {
         self.service.api().patch(id, etag, body).await
     }
 
-    /// `body` has any further fields to patch.
+    /// Patches the series, and then its occurrences. `body` has any further fields to patch.
     async fn update(
         &self,
         mut stored: Stored,
         wanted: &Event,
         mut body: Object,
     ) -> Result<Stored, DeliveryError> {
-        let before = stored.event.clone();
-        body.extend(self.difference(before.as_ref().map(|it| &it.main), &wanted.main)?);
+        let there = stored.event.as_ref().map(|event| &event.main);
+        body.extend(self.difference(there, &wanted.main)?);
         if !body.is_empty() {
-            let there = before.as_ref().map(|event| &event.main);
             let patched = self.patch((&stored.id, &stored.etag), there, &wanted.main, body).await?;
             let item = self.service.item(&patched, None)?;
-            stored = match before {
-                Some(before) if before.changed.is_empty() => {
-                    Stored { identity: stored.identity, ..Stored::new(item, &stored.uid) }
-                }
-                // Changed occurrences may have followed the series, or have been dropped.
-                _ => {
-                    let now = self.service.get(&stored.id).await??;
-                    let is_ours = |it: &Event| {
-                        Some(&it.main) == item.fields.as_ref()
-                            && before.as_ref().is_none_or(|old| it.follows_from(old))
-                    };
-                    now.filter(|it| it.event.as_ref().is_some_and(is_ours))
-                        .map(|now| Stored { uid: stored.uid.clone(), ..now })
-                        .ok_or_else(changed_there)?
-                }
-            };
+            stored = self.after_series_patch(stored, item).await?;
         }
-        let is_back = |(id, it): (&DateTime, &Option<Fields>)| {
-            it.is_none() && wanted.occurrence(*id).is_some()
+
+        // Outlook cannot restore a deleted occurrence.
+        let is_restored = |(id, fields): (&DateTime, &Option<Fields>)| {
+            fields.is_none() && wanted.occurrence(*id).is_some()
         };
-        if !S::REVIVES && stored.event.as_ref().is_some_and(|it| it.changed.iter().any(is_back)) {
+        if !S::REVIVES
+            && stored.event.as_ref().is_some_and(|event| event.changed.iter().any(is_restored))
+        {
             return self.replace(stored, wanted).await;
         }
         self.write_occurrences(stored, wanted).await
     }
 
-    /// Makes a series anew. The new one first: if that breaks off, nothing looks deleted.
+    /// The whole event, once its series has been `patched`. Fails if a user has changed it meanwhile.
+    async fn after_series_patch(
+        &self,
+        before: Stored,
+        patched: Item,
+    ) -> Result<Stored, DeliveryError> {
+        if before.event.as_ref().is_some_and(|event| event.changed.is_empty()) {
+            return Ok(Stored { identity: before.identity, ..Stored::new(patched, &before.uid) });
+        }
+
+        // Changed occurrences may have followed the series, or have been dropped.
+        let now = self.read(&before.id).await?.ok_or_else(changed_there)?;
+        let event = now.event.as_ref().ok_or_else(changed_there)?;
+        let is_explained = Some(&event.main) == patched.fields.as_ref()
+            && before.event.as_ref().is_none_or(|old| event.follows_from(old));
+        if !is_explained {
+            return Err(changed_there());
+        }
+        Ok(Stored { uid: before.uid, ..now })
+    }
+
+    /// Replaces a series with a new one. The old one is deleted last, so that an interruption does not look like a deletion.
     async fn replace(&self, old: Stored, wanted: &Event) -> Result<Stored, DeliveryError> {
         let has_attendees =
             old.owner != CopyOwner::Shared || old.event.as_ref().is_some_and(Event::has_rooms);
         if has_attendees || wanted.main.is_online {
             return Err(CalendarError::DeletedOccurrence.into());
         }
+
         let api = self.service.api();
         let is_unfinished = |other: &Stored| other.identity.replaces.as_ref() == Some(&old.id);
         let new = match self.with_uid(&old.uid, is_unfinished).await? {
@@ -644,15 +702,17 @@ impl<S: Service> Cloud<S> {
                     .await?
             }
         };
+
         // Graph ignores `If-Match` on DELETE, and the last read was several requests ago.
-        if self.service.get(&old.id).await??.is_some_and(|now| now.etag != old.etag) {
+        if self.read(&old.id).await?.is_some_and(|now| now.etag != old.etag) {
             return Err(changed_there());
         }
         api.delete(&old.id, Some(&old.etag)).await?;
         Ok(new)
     }
 
-    /// Gives what is there in the end by the answers alone: another reading might have an edit of somebody else's in it.
+    /// Writes the occurrences that differ. The result comes from the responses alone, because another read could include a
+    /// user's edit.
     async fn write_occurrences(
         &self,
         mut stored: Stored,
@@ -663,6 +723,7 @@ impl<S: Service> Cloud<S> {
         // for as long as others succeed.
         let mut queue = VecDeque::from_iter(self.occurrences_to_write(&there, wanted));
         queue.make_contiguous().sort_by_key(|id| wanted.occurrence(*id).is_some());
+
         let mut refusals = 0;
         while let Some(id) = queue.pop_front() {
             match self.write_occurrence(&stored, &mut there, wanted, id).await {
@@ -680,6 +741,7 @@ impl<S: Service> Cloud<S> {
         Ok(stored)
     }
 
+    /// Patches or deletes one occurrence, and records the result in `there`.
     async fn write_occurrence(
         &self,
         stored: &Stored,
@@ -694,6 +756,7 @@ impl<S: Service> Cloud<S> {
         if item.fields != there.occurrence(id) {
             return Err(changed_there());
         }
+
         let now = match wanted.occurrence(id) {
             Some(wanted) => {
                 let mut body = self.difference(item.fields.as_ref(), &wanted)?;
@@ -709,29 +772,56 @@ impl<S: Service> Cloud<S> {
         Ok(())
     }
 
+    /// The recurrence IDs of the occurrences that differ between the two versions.
     fn occurrences_to_write(&self, there: &Event, wanted: &Event) -> BTreeSet<DateTime> {
-        let body = |it: &Event, id| it.occurrence(id).map(|it| self.service.body(&it));
+        let body =
+            |event: &Event, id| event.occurrence(id).map(|fields| self.service.body(&fields));
         let ids = there.changed.keys().chain(wanted.changed.keys()).copied();
         ids.filter(|id| body(there, *id) != body(wanted, *id)).collect()
     }
 
-    /// The patch that makes one of the other.
+    /// The patch that turns `there` into `wanted`.
     fn difference(&self, there: Option<&Fields>, wanted: &Fields) -> Result<Object, EventError> {
-        /// They are checked against each other.
+        /// The services validate these against each other, so a patch has all of them or none.
         const TOGETHER: [&str; 3] = ["start", "end", "isAllDay"];
-        let there = there.and_then(|it| self.service.body(it).ok()).unwrap_or_default();
+
+        let there = there.and_then(|fields| self.service.body(fields).ok()).unwrap_or_default();
         let mut body = self.service.body(wanted)?;
+        // Null removes a field.
         for name in there.keys() {
             body.entry(name).or_insert(Value::Null);
         }
-        let moves = TOGETHER.iter().any(|it| there.get(*it) != body.get(*it));
-        body.retain(|name, it| {
-            there.get(name) != Some(it) || moves && TOGETHER.contains(&name.as_str())
+
+        let moves = TOGETHER.iter().any(|name| there.get(*name) != body.get(*name));
+        body.retain(|name, value| {
+            let is_part_of_move = moves && TOGETHER.contains(&name.as_str());
+            there.get(name) != Some(value) || is_part_of_move
         });
         Ok(body)
     }
 }
 
+/// The result of a write that left the event as `stored`. `last_text` is the event at its last sync.
+fn written(
+    write: Write<'_>,
+    stored: Option<Stored>,
+    last_text: Option<&str>,
+) -> Result<Written, DeliveryError> {
+    let Some(Stored { id, event: Some(event), owner, mut identity, revision, .. }) = stored else {
+        return Ok(Written::Absent);
+    };
+    identity.revision = Some(revision);
+    identity.has_rooms = event.has_rooms();
+
+    let imported = match last_text {
+        None | Some("") => Object::new(),
+        Some(text) => event_in(text)?,
+    };
+    let (etag, text) = event.as_written(write.uid, write.etag.unwrap_or_default(), &imported);
+    Ok(Written::There(id, Resource { etag, text, owner, identity }))
+}
+
+/// The error for an event that has changed in the service since it was read.
 fn changed_there() -> DeliveryError {
     DeliveryError::Conflict(StatusCode::PRECONDITION_FAILED)
 }

@@ -1,4 +1,4 @@
-//! Requests to one calendar of a service, in JSON.
+//! JSON requests to one calendar in Microsoft 365 or Google, within the service's concurrency and rate limits.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -16,8 +16,8 @@ use crate::reach::Reach;
 use crate::remote::{ANSWER_BYTES_MAX, Client, Options};
 use crate::target::TargetError;
 
-/// Microsoft takes no more for one mailbox.
-const AT_ONCE: usize = 4;
+/// Microsoft allows no more concurrent requests for one mailbox.
+const CONCURRENCY_MAX: usize = 4;
 const PAGE_SIZE_MAX: usize = 500;
 const PAGE_SIZE_MIN: usize = 20;
 
@@ -27,11 +27,12 @@ pub(crate) struct Api {
     origin: String,
     /// The calendar's path, after that.
     calendar: String,
+    /// The default `Prefer` header.
     prefer: Option<&'static str>,
     /// The query of a change to an existing event that its guests should hear of.
     pub(super) write_query: &'static [(&'static str, &'static str)],
     page_size: AtomicUsize,
-    places: Semaphore,
+    permits: Semaphore,
     throttle: Mutex<Throttle>,
 }
 
@@ -50,7 +51,7 @@ impl Api {
             ));
         }
         let origin = format!("{}/", options.api.as_deref().unwrap_or(origin).trim_end_matches('/'));
-        http::parse(&origin).map_err(|it| TargetError::new("api", it.problem))?;
+        http::parse(&origin).map_err(|error| TargetError::new("api", error.problem))?;
         let client = Client::new(options, None, reach)?;
         Ok(Self {
             client,
@@ -59,18 +60,18 @@ impl Api {
             prefer,
             write_query: &[],
             page_size: AtomicUsize::new(PAGE_SIZE_MAX),
-            places: Semaphore::new(AT_ONCE),
+            permits: Semaphore::new(CONCURRENCY_MAX),
             throttle: Mutex::default(),
         })
     }
 
-    /// Of something in the calendar.
+    /// The URL of a path below the calendar.
     pub(super) fn url(&self, path: &str, query: &[(&str, &str)]) -> String {
         let mark = if query.is_empty() { "" } else { "?" };
         format!("{}{}{path}{mark}{}", self.origin, self.calendar, http::query(query))
     }
 
-    /// None if it is not there, or no more.
+    /// `None` if the resource does not exist, or no longer does.
     pub(super) async fn get(&self, url: String) -> Result<Option<Value>, DeliveryError> {
         self.get_as(url, self.prefer).await
     }
@@ -132,6 +133,7 @@ impl Api {
         self.write(Method::PATCH, self.url(&path_of(id), &[]), Some(etag), body).await
     }
 
+    /// Sends a body, and returns the stored item.
     pub(super) async fn write(
         &self,
         method: Method,
@@ -139,22 +141,15 @@ impl Api {
         etag: Option<&str>,
         body: Object,
     ) -> Result<Value, DeliveryError> {
-        let item = read(
-            &self.send(method, url, etag, self.prefer, Value::Object(body).to_string()).await?,
-        )?;
+        let body = Value::Object(body).to_string();
+        let answer = self.send(method, url, etag, self.prefer, body).await?;
+        let item = read(&answer)?;
         if item["id"].is_string() { Ok(item) } else { Err(CalendarError::NotStored.into()) }
     }
 
     pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), DeliveryError> {
-        let answer = self
-            .send(
-                Method::DELETE,
-                self.url(&path_of(id), self.write_query),
-                etag,
-                self.prefer,
-                String::new(),
-            )
-            .await?;
+        let url = self.url(&path_of(id), self.write_query);
+        let answer = self.send(Method::DELETE, url, etag, self.prefer, String::new()).await?;
         match answer.status {
             StatusCode::NO_CONTENT | StatusCode::NOT_FOUND | StatusCode::GONE => Ok(()),
             // Both services confirm with 204. The retry finds out whether the event is gone.
@@ -171,10 +166,11 @@ impl Api {
         prefer: Option<&str>,
         body: String,
     ) -> Result<Answer, DeliveryError> {
-        // Links come in answers, and our token would go with them.
+        // URLs also come from responses, and the access token must not go to another host.
         if !url.starts_with(&self.origin) {
             return Err(CalendarError::ForeignLink { origin: self.origin.clone() }.into());
         }
+
         let mut request = Request::builder().method(method).uri(url);
         let kind = (!body.is_empty()).then_some("application/json");
         for (name, value) in [("content-type", kind), ("if-match", etag), ("prefer", prefer)] {
@@ -182,7 +178,8 @@ impl Api {
                 request = request.header(name, value);
             }
         }
-        let _place = self.places.acquire().await;
+
+        let _permit = self.permits.acquire().await;
         self.throttle().check(Instant::now())?;
         let request = request.body(body).map_err(DeliveryError::request)?;
         let answer = self.client.send(request, ANSWER_BYTES_MAX).await?;
@@ -195,7 +192,7 @@ impl Api {
     }
 }
 
-/// Of an event, in its calendar.
+/// An event's path below its calendar.
 pub(super) fn path_of(id: &str) -> String {
     format!("/events/{}", http::escaped(id))
 }
@@ -204,32 +201,32 @@ pub(super) fn no_calendar() -> DeliveryError {
     CalendarError::NotShared.into()
 }
 
-/// A text of an answer; empty if there is none.
+/// A JSON string, or else the empty one.
 pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
+/// A JSON array, or else the empty one.
 pub(super) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
+/// A successful response's JSON object, or else the service's error.
 fn read(answer: &Answer) -> Result<Value, DeliveryError> {
     let body = serde_json::from_slice(&answer.body).ok().filter(Value::is_object);
-    match answer.status {
-        status if status.is_success() => Ok(body.ok_or(CalendarError::IncompleteJson)?),
-        status @ (StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT) => {
-            Err(DeliveryError::Conflict(status))
-        }
-        _ if body
-            .as_ref()
-            .is_some_and(|body| body["error"]["code"] == "ErrorDuplicateTransactionId") =>
-        {
-            Err(DeliveryError::Conflict(StatusCode::CONFLICT))
-        }
-        _ => {
-            let message = body.as_ref().and_then(|it| it["error"]["message"].as_str());
-            Err(message
-                .map_or_else(|| answer.error(), |text| answer.error_with(format!("{text:.300}"))))
-        }
+    if answer.status.is_success() {
+        return Ok(body.ok_or(CalendarError::IncompleteJson)?);
     }
+    if matches!(answer.status, StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT) {
+        return Err(DeliveryError::Conflict(answer.status));
+    }
+
+    let body = body.unwrap_or_default();
+    if body["error"]["code"] == "ErrorDuplicateTransactionId" {
+        return Err(DeliveryError::Conflict(StatusCode::CONFLICT));
+    }
+    Err(match body["error"]["message"].as_str() {
+        Some(text) => answer.error_with(format!("{text:.300}")),
+        None => answer.error(),
+    })
 }

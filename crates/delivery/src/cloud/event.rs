@@ -1,4 +1,7 @@
-//! Converts between JSCalendar and the event fields that both services store.
+//! Converts between JSCalendar and the event fields that Microsoft 365 and Google both store.
+//!
+//! [`Fields`] describes one item, and [`Event`] a series with its changed occurrences. An occurrence's *recurrence ID* is
+//! the local time at which the rule would start it. A *tag* is a hash of an event's content, and serves as its ETag.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +18,7 @@ use super::meeting::{self, Meeting};
 use crate::error::EventError;
 use crate::remote::{hashed, occurrence_people};
 
-/// The id that the one place of an event is read with.
+/// The ID that an event's only location gets when it is read.
 pub(super) const LOCATION: &str = "1";
 const OVERRIDES: &str = "recurrenceOverrides";
 /// Separates the two parts of a meeting's tag.
@@ -36,7 +39,7 @@ pub(crate) struct Fields {
     pub(super) location: String,
     pub(super) start: DateTime,
     pub(super) end: DateTime,
-    /// Of the IANA; none for whole days.
+    /// An IANA name. `None` for an all-day event.
     pub(super) zone: Option<String>,
     pub(super) is_free: bool,
     pub(super) is_tentative: bool,
@@ -52,8 +55,9 @@ pub(crate) struct Fields {
 pub(super) struct Recurrence {
     /// As in JSCalendar.
     pub(super) rules: Vec<Value>,
-    /// Dates beside them, and those that are taken from them: RDATE and EXDATE.
+    /// Occurrences beyond the rules (`RDATE`).
     pub(super) added: BTreeSet<DateTime>,
+    /// Occurrences that are removed from the rules (`EXDATE`).
     pub(super) excluded: BTreeSet<DateTime>,
 }
 
@@ -61,7 +65,7 @@ pub(super) struct Recurrence {
 #[derive(Clone, Debug)]
 pub(super) struct Event {
     pub(super) main: Fields,
-    /// By recurrence id; none if it was deleted.
+    /// By recurrence ID. `None` is a deleted occurrence.
     pub(super) changed: BTreeMap<DateTime, Option<Fields>>,
     pub(super) meeting: Option<Meeting>,
     /// Each [`Meeting::room_patch`] that is not empty, by recurrence ID.
@@ -73,34 +77,38 @@ impl Event {
         Self { main, changed: BTreeMap::new(), meeting: None, rooms: BTreeMap::new() }
     }
 
-    /// From JSCalendar; in the office's zone if it has none that others know.
+    /// Converts from JSCalendar. An event without a well-known time zone gets the `office`'s.
     pub(super) fn of(event: &Object, office: &Zone) -> Result<Self, EventError> {
         let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
-        if event.contains_key("excludedRecurrenceRules")
-            || overrides.clone().any(|it| it.1.get("fasti:range").is_some())
-        {
+        let has_range = overrides.clone().any(|(_, patch)| patch.get("fasti:range").is_some());
+        if has_range || event.contains_key("excludedRecurrenceRules") {
             return Err(EventError::ExceptionRule);
         }
-        let named = event.get("timeZone").and_then(|it| zone(text(it).trim_start_matches('/')));
+
+        let named = event.get("timeZone").and_then(|name| zone(text(name).trim_start_matches('/')));
         let clock = named.unwrap_or_else(|| office.clone());
         let mut main = Fields::of(event.clone(), &clock)?;
         main.recurrence.rules =
-            event.get("recurrenceRules").map(|it| list(it).to_vec()).unwrap_or_default();
+            event.get("recurrenceRules").map(|rules| list(rules).to_vec()).unwrap_or_default();
+
         let series = Series::new(Arc::new(event.clone())).map_err(EventError::invalid)?;
-        let mut all = Self::new(main);
+        let mut converted = Self::new(main);
         for (id, patch) in overrides {
             let Ok(id) = id.parse::<DateTime>() else { continue };
-            let one = Some(series.instance(id))
-                .filter(|it| patch["excluded"] != true && !Status::has_cancellation(it));
-            if one.is_some() && !all.main.occurs(id) {
-                all.main.recurrence.added.insert(id);
+            let occurrence = series.instance(id);
+            if patch["excluded"] == true || Status::has_cancellation(&occurrence) {
+                converted.set(id, None);
+                continue;
             }
-            all.set(id, one.map(|it| Fields::of(it, &clock)).transpose()?);
+            if !converted.main.occurs(id) {
+                converted.main.recurrence.added.insert(id);
+            }
+            converted.set(id, Some(Fields::of(occurrence, &clock)?));
         }
-        Ok(all)
+        Ok(converted)
     }
 
-    /// Takes what is said of an occurrence, if the series has it and it differs.
+    /// Records an occurrence, or with `None` its deletion, if the series has it and it differs from the regular one.
     pub(super) fn set(&mut self, id: DateTime, fields: Option<Fields>) {
         self.changed.remove(&id);
         if self.occurrence(id).is_some_and(|plain| Some(plain) != fields) {
@@ -108,13 +116,14 @@ impl Event {
         }
     }
 
-    /// None if it doesn't take place.
+    /// `None` if it does not take place.
     pub(super) fn occurrence(&self, id: DateTime) -> Option<Fields> {
         let plain = || self.main.occurs(id).then(|| self.main.at(id));
         self.changed.get(&id).cloned().unwrap_or_else(plain)
     }
 
-    /// Says in another one's words what means the same: a service drops changed occurrences when a series is given another time.
+    /// Adopts the other event's form wherever the meaning is the same. A needless patch would do harm, because a service drops
+    /// the changed occurrences of a series that gets another time.
     pub(super) fn spell_as(&mut self, other: &Self) {
         self.main.is_online = other.main.is_online;
         for (id, fields) in &mut self.changed {
@@ -122,33 +131,42 @@ impl Event {
             fields.is_online =
                 other.occurrence(*id).map_or(other.main.is_online, |one| one.is_online);
         }
+
+        // A missing occurrence can be an `EXDATE` or a deleted item.
         let excluded = other.main.recurrence.excluded.iter().copied();
         self.main.recurrence.excluded =
-            excluded.filter(|it| self.occurrence(*it).is_none()).collect();
-        let year = |it: &Fields| {
+            excluded.filter(|id| self.occurrence(*id).is_none()).collect();
+
+        // Two zones count as the same if they agree in each week of the event's first year.
+        let first_year = |fields: &Fields| {
             let weeks = (0..53).map(|week| self.main.start.saturating_add(week.weeks()));
-            weeks.map(|at| it.clock()?.to_timestamp(at)).collect::<Vec<_>>()
+            weeks.map(|at| fields.clock()?.to_timestamp(at)).collect::<Vec<_>>()
         };
-        if self.main.zone != other.main.zone && year(&self.main) == year(&other.main) {
-            let all = self.changed.values_mut().flatten().chain([&mut self.main]);
-            all.filter(|it| it.zone.is_some()).for_each(|it| it.zone.clone_from(&other.main.zone));
+        if self.main.zone != other.main.zone && first_year(&self.main) == first_year(&other.main) {
+            for fields in self.changed.values_mut().flatten().chain([&mut self.main]) {
+                if fields.zone.is_some() {
+                    fields.zone.clone_from(&other.main.zone);
+                }
+            }
         }
     }
 
-    /// Whether a change of the series alone explains what the occurrences say, from an earlier state.
+    /// Whether a change of the series alone explains the occurrences: each value is as `before`, or that of the new series.
     pub(super) fn follows_from(&self, before: &Self) -> bool {
         self.changed.iter().all(|(id, now)| match (now, before.occurrence(*id)) {
             (Some(now), Some(old)) => {
-                let (now, old, plain) = (now.members(), old.members(), self.main.at(*id).members());
-                now.iter()
-                    .all(|(name, it)| old.get(name) == Some(it) || plain.get(name) == Some(it))
+                let old = old.members();
+                let regular = self.main.at(*id).members();
+                now.members().iter().all(|(name, value)| {
+                    old.get(name) == Some(value) || regular.get(name) == Some(value)
+                })
             }
             (None, Some(_)) => false,
             (_, None) => true,
         })
     }
 
-    /// Changes with what we read of it, and with nothing else. The services' own tags are of single items.
+    /// Changes exactly when a field that Fasti reads does. The services' own ETags cover only single items.
     pub(super) fn tag(&self) -> String {
         let mut people = Object::new();
         self.add_people(&mut people);
@@ -204,100 +222,127 @@ impl Event {
         }
     }
 
+    /// The fields that Fasti writes, in JSCalendar.
     fn object(&self) -> Object {
-        let Recurrence { rules, added, excluded } = &self.main.recurrence;
-        let mut overrides: Object = added.iter().map(|id| (id.to_string(), json!({}))).collect();
-        let deleted = self.changed.iter().filter(|it| it.1.is_none()).map(|it| it.0);
-        overrides.extend(
-            deleted.chain(excluded).map(|id| (id.to_string(), json!({ "excluded": true }))),
-        );
-        for (id, one) in self.changed.iter().filter_map(|(id, it)| Some((id, it.as_ref()?))) {
-            let (mut patch, plain) = (one.members(), self.main.at(*id).members());
-            patch.retain(|name, it| name != "privacy" && plain.get(name) != Some(it));
-            patch.extend(added.contains(id).then(|| (ADDED.to_owned(), json!(true))));
-            overrides.insert(id.to_string(), Value::Object(patch));
-        }
-        let mut event = self.main.members();
-        // An occurrence can't be more private than its series (RFC 8984, 4.3.5): so the series is as private as it.
+        let rules = &self.main.recurrence.rules;
+        let overrides = self.overrides();
+        // An occurrence cannot be more private than its series (RFC 8984, 4.3.5), so the series takes the strictest value.
         let all = self.changed.values().flatten().chain([&self.main]);
-        event.insert("privacy".into(), json!(all.filter_map(|it| it.privacy).max()));
+        let privacy = all.filter_map(|fields| fields.privacy).max();
+
+        let mut event = self.main.members();
+        event.insert("privacy".into(), json!(privacy));
         event.insert("recurrenceRules".into(), json!((!rules.is_empty()).then_some(rules)));
         event.insert(OVERRIDES.into(), json!((!overrides.is_empty()).then_some(overrides)));
-        event.retain(|_, it| !it.is_null());
+        event.retain(|_, value| !value.is_null());
         event
+    }
+
+    /// The patches of the added, deleted and changed occurrences.
+    fn overrides(&self) -> Object {
+        let Recurrence { added, excluded, .. } = &self.main.recurrence;
+        let mut overrides: Object = added.iter().map(|id| (id.to_string(), json!({}))).collect();
+
+        let deleted = self.changed.iter().filter(|(_, fields)| fields.is_none()).map(|(id, _)| id);
+        for id in deleted.chain(excluded) {
+            overrides.insert(id.to_string(), json!({ "excluded": true }));
+        }
+
+        for (id, fields) in &self.changed {
+            let Some(fields) = fields else { continue };
+            let regular = self.main.at(*id).members();
+            let mut patch = fields.members();
+            patch.retain(|name, value| name != "privacy" && regular.get(name) != Some(value));
+            if added.contains(id) {
+                patch.insert(ADDED.to_owned(), json!(true));
+            }
+            overrides.insert(id.to_string(), Value::Object(patch));
+        }
+        overrides
     }
 }
 
 impl Fields {
+    /// Converts a JSCalendar event without its recurrence, with its times in the zone `clock`.
     fn of(mut event: Object, clock: &Zone) -> Result<Self, EventError> {
         event.retain(|name, _| !name.starts_with("recurrence"));
         let series = Series::new(Arc::new(event.clone())).map_err(EventError::invalid)?;
         let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, clock, 1).occurrences.pop();
-        let (it, event) = (found.ok_or(EventError::NoTime)?, Value::Object(event));
-        let (start, end, zone) = match event["showWithoutTime"] == true {
-            true => {
-                let last = it.end.saturating_sub(1.second()).date().max(it.start.date());
-                (it.start.date().into(), last.saturating_add(1.day()).into(), None)
-            }
-            false => (
-                clock.to_local(it.starts_at),
-                clock.to_local(it.ends_at),
+        let times = found.ok_or(EventError::NoTime)?;
+        let event = Value::Object(event);
+
+        let (start, end, zone) = if event["showWithoutTime"] == true {
+            // Whole days, and at least one.
+            let last = times.end.saturating_sub(1.second()).date().max(times.start.date());
+            (times.start.date().into(), last.saturating_add(1.day()).into(), None)
+        } else {
+            (
+                clock.to_local(times.starts_at),
+                clock.to_local(times.ends_at),
                 Some(clock.name().to_owned()),
-            ),
+            )
         };
-        let place = event["locations"].as_object().and_then(|it| it.values().next());
+
+        let place = event["locations"].as_object().and_then(|all| all.values().next());
         Ok(Self {
             title: tidy(&event["title"]),
             description: tidy(&event["description"]),
-            location: place.map(|it| tidy(&it["name"])).unwrap_or_default(),
+            location: place.map(|place| tidy(&place["name"])).unwrap_or_default(),
             start,
             end,
             zone,
             is_free: event["freeBusyStatus"] == "free",
             is_tentative: event["status"] == "tentative",
-            privacy: ["private", "secret"].into_iter().find(|it| event["privacy"] == *it),
+            privacy: ["private", "secret"].into_iter().find(|level| event["privacy"] == *level),
             recurrence: Recurrence::default(),
             is_online: false,
         })
     }
 
+    /// The time zone. `None` for an all-day event.
     pub(super) fn clock(&self) -> Option<Zone> {
         Zone::iana(self.zone.as_deref()?)
     }
 
+    /// Whether the series has an occurrence with this recurrence ID.
     pub(super) fn occurs(&self, id: DateTime) -> bool {
         let Recurrence { rules, added, excluded } = &self.recurrence;
-        let mut rules = rules.iter().filter_map(|it| Rule::from_json(it, "").ok());
-        let gives = |it: Rule| {
-            it.occurrences_between(self.start, id, id.saturating_add(1.second())).next().is_some()
+        if excluded.contains(&id) {
+            return false;
+        }
+
+        let mut rules = rules.iter().filter_map(|rule| Rule::from_json(rule, "").ok());
+        let yields_id = |rule: Rule| {
+            rule.occurrences_between(self.start, id, id.saturating_add(1.second())).next().is_some()
         };
-        !excluded.contains(&id) && (id == self.start || added.contains(&id) || rules.any(gives))
+        id == self.start || added.contains(&id) || rules.any(yields_id)
     }
 
-    /// An occurrence that nobody changed.
+    /// The regular occurrence with this start.
     pub(super) fn at(&self, start: DateTime) -> Self {
         let end = start.saturating_add(self.end.duration_since(self.start));
         Self { start, end, recurrence: Recurrence::default(), ..self.clone() }
     }
 
-    /// As in JSCalendar, with null for what goes without saying.
+    /// The JSCalendar properties, with null for each default.
     fn members(&self) -> Object {
         let clock = self.clock().unwrap_or_else(Zone::utc);
         let moments = clock.to_timestamp(self.start).zip(clock.to_timestamp(self.end));
         let length = moments
             .map(|(start, end)| end.duration_since(start))
             .filter(SignedDuration::is_positive);
-        let duration = length.map(|it| match self.zone {
-            Some(_) => it.to_string(),
-            None => format!("P{}D", it.as_hours() / 24),
+        let duration = length.map(|length| match self.zone {
+            Some(_) => length.to_string(),
+            None => format!("P{}D", length.as_hours() / 24),
         });
-        let said = |text: &String| (!text.is_empty()).then(|| text.clone());
+
+        let non_empty = |text: &String| (!text.is_empty()).then(|| text.clone());
         let place = |name| json!({ LOCATION: { "@type": "Location", "name": name } });
         object(json!({
             "@type": "Event",
-            "title": said(&self.title),
-            "description": said(&self.description),
-            "locations": said(&self.location).map(place),
+            "title": non_empty(&self.title),
+            "description": non_empty(&self.description),
+            "locations": non_empty(&self.location).map(place),
             "start": self.start.to_string(),
             "timeZone": self.zone,
             "showWithoutTime": self.zone.is_none().then_some(true),
@@ -314,13 +359,13 @@ pub(super) fn written_part(tag: &str) -> &str {
     tag.split_once(TAG_SEPARATOR).map_or(tag, |(written, _)| written)
 }
 
-/// By the IANA's name for it, or by that of Windows.
+/// Finds a time zone by its IANA or Windows name.
 pub(super) fn zone(name: &str) -> Option<Zone> {
     let name = MORE_ZONES.iter().find(|(other, _)| *other == name).map_or(name, |(_, iana)| iana);
-    Zone::iana(name.parse::<WindowsTimezone>().map_or(name, |it| it.tzdb_id()))
+    Zone::iana(name.parse::<WindowsTimezone>().map_or(name, |windows| windows.tzdb_id()))
 }
 
-/// A text without what services add to it or take from it.
+/// A text without the outer whitespace and line endings that the services change.
 pub(super) fn tidy(value: &Value) -> String {
     text(value).trim().replace("\r\n", "\n")
 }
@@ -333,7 +378,7 @@ pub(super) fn is_midnight(at: DateTime) -> bool {
     at.time() == Time::midnight()
 }
 
-/// Takes from an event of JSCalendar what it says of an occurrence.
+/// Removes an occurrence's override from a JSCalendar event.
 pub(super) fn forget_override(event: &mut Object, id: DateTime) {
     let Some(all) = event.get_mut(OVERRIDES).and_then(Value::as_object_mut) else { return };
     all.shift_remove(&id.to_string());

@@ -32,9 +32,9 @@ const MARK: &str = "fastiCopy";
 const PARTIAL: &str = "fastiPartial";
 /// This one is private, so that guests' copies do not inherit it.
 const SEAL: &str = "fastiSeal";
-/// The lines of iCalendar that a series is said in.
+/// The iCalendar properties in which Google describes a series.
 const LINES: [&str; 3] = ["RRULE", "RDATE", "EXDATE"];
-/// Changed occurrences of one series that are read: no entry holds more.
+/// The most changed occurrences that are read for one series. No log entry can hold more.
 const EXCEPTIONS_MAX: usize = 5000;
 
 /// Google allows an account 600 requests a minute, and one account may serve all calendars. Polls use at most half.
@@ -48,7 +48,7 @@ pub(crate) struct Google {
     /// The calendar's ID, which is its address in invitations.
     address: String,
     direction: Direction,
-    /// For events that name none.
+    /// The time zone for events that name none.
     zone: Zone,
 }
 
@@ -106,20 +106,23 @@ impl Service for Google {
         if main["recurrence"].is_null() || main["status"] == "cancelled" {
             return Ok(self.stored(&main, &[]).map(Some));
         }
-        // The series once more, as it is at the moment of its occurrences.
+
+        // The list has the series too. That version is preferred, because it was read together with the occurrences.
         let all = self.with_uid(text(&main["iCalUID"])).await?;
-        let main = all.iter().find(|it| it["id"] == id).unwrap_or(&main);
+        let main = all.iter().find(|item| item["id"] == id).unwrap_or(&main);
         Ok(self.stored(main, &all).map(Some))
     }
 
     async fn find(&self, uid: &str) -> Result<Vec<String>, DeliveryError> {
         let mut all = self.with_uid(uid).await?;
+        // Fasti 0.1 gave Outlook's events a UID with a suffix, which Google's copy does not have.
         let global_id = outlook_uid::global_id(uid);
         if all.is_empty() && outlook_uid::legacy(&global_id) == uid {
             all = self.with_uid(&global_id).await?;
         }
-        let all = all.into_iter().filter(|it| it["recurringEventId"].is_null());
-        Ok(all.map(|it| text(&it["id"]).to_owned()).collect())
+
+        let events = all.into_iter().filter(|item| item["recurringEventId"].is_null());
+        Ok(events.map(|event| text(&event["id"]).to_owned()).collect())
     }
 
     async fn occurrence(
@@ -127,46 +130,50 @@ impl Service for Google {
         series: &Stored,
         id: DateTime,
     ) -> Result<Option<Value>, DeliveryError> {
-        let moment = series.event.as_ref().and_then(|it| it.main.clock()?.to_timestamp(id));
-        let start = moment.map_or_else(|| id.date().to_string(), |it| it.to_string());
+        let moment = series.event.as_ref().and_then(|event| event.main.clock()?.to_timestamp(id));
+        let start = match moment {
+            Some(moment) => moment.to_string(),
+            None => id.date().to_string(),
+        };
+
         let path = format!("{}/instances", path_of(&series.id));
-        let page = self
-            .api
-            .get(self.api.url(&path, &[("originalStart", &start), ("showDeleted", "true")]))
-            .await?;
-        Ok(page.and_then(|it| list(&it["items"]).first().cloned()))
+        let url = self.api.url(&path, &[("originalStart", &start), ("showDeleted", "true")]);
+        let page = self.api.get(url).await?;
+        Ok(page.and_then(|page| list(&page["items"]).first().cloned()))
     }
 
-    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
-        let (id, etag) = (text(&said["id"]).to_owned(), text(&said["etag"]).to_owned());
+    fn item(&self, event: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
+        let id = text(&event["id"]).to_owned();
+        let etag = text(&event["etag"]).to_owned();
         let meeting = self
-            .meeting(said)
-            .map(|meeting| meeting.hiding_guests(said["guestsCanSeeOtherGuests"] == false));
-        if said["status"] == "cancelled" {
+            .meeting(event)
+            .map(|meeting| meeting.hiding_guests(event["guestsCanSeeOtherGuests"] == false));
+        if event["status"] == "cancelled" {
             return Ok(Item { id, etag, fields: None, meeting });
         }
-        let named = text(&said["start"]["timeZone"]);
+
+        let is_all_day = !event["start"]["date"].is_null();
+        let named = text(&event["start"]["timeZone"]);
         let clock = series.and_then(Fields::clock).or_else(|| zone(named));
-        if clock.is_none()
-            && !named.is_empty()
-            && !said["recurrence"].is_null()
-            && said["start"]["date"].is_null()
-        {
+        // A single event's time is right in any zone, but a series repeats by its own zone's clock.
+        let is_unknown_zone = clock.is_none() && !named.is_empty();
+        if is_unknown_zone && !event["recurrence"].is_null() && !is_all_day {
             return Err(EventError::UnknownZone(named.to_owned()));
         }
+        let clock = clock.unwrap_or_else(|| self.zone.clone());
+
         let is_invitation =
             meeting.as_ref().is_some_and(|meeting| meeting.owner.invitee().is_some());
-        let clock = clock.unwrap_or_else(|| self.zone.clone());
         let mut fields = Fields {
-            title: tidy(&said["summary"]),
-            description: without_note(&tidy(&said["description"])),
-            location: tidy(&said["location"]),
-            start: local(&said["start"], &clock)?,
-            end: local(&said["end"], &clock)?,
-            zone: said["start"]["date"].is_null().then(|| clock.name().to_owned()),
-            is_free: said["transparency"] == "transparent" && !is_invitation,
-            is_tentative: said["status"] == "tentative",
-            privacy: match text(&said["visibility"]) {
+            title: tidy(&event["summary"]),
+            description: without_note(&tidy(&event["description"])),
+            location: tidy(&event["location"]),
+            start: local(&event["start"], &clock)?,
+            end: local(&event["end"], &clock)?,
+            zone: (!is_all_day).then(|| clock.name().to_owned()),
+            is_free: event["transparency"] == "transparent" && !is_invitation,
+            is_tentative: event["status"] == "tentative",
+            privacy: match text(&event["visibility"]) {
                 "" | "default" | "public" => None,
                 "confidential" => Some("secret"),
                 _ => Some("private"),
@@ -174,34 +181,36 @@ impl Service for Google {
             recurrence: Recurrence::default(),
             is_online: false,
         };
-        if let lines @ [_, ..] = list(&said["recurrence"]) {
+        if let lines @ [_, ..] = list(&event["recurrence"]) {
             fields.recurrence = recurrence(&fields, lines)?;
         }
         Ok(Item { id, etag, fields: Some(fields), meeting })
     }
 
-    fn body(&self, it: &Fields) -> Result<Object, EventError> {
-        // A patch is merged into what is there: what doesn't apply has to be null.
-        let time = |at: DateTime| match &it.zone {
+    fn body(&self, fields: &Fields) -> Result<Object, EventError> {
+        // Google merges a patch into the item, so the members that do not apply must be null.
+        let time = |at: DateTime| match &fields.zone {
             Some(zone) => json!({ "date": null, "dateTime": at.to_string(), "timeZone": zone }),
             None => json!({ "date": at.date().to_string(), "dateTime": null, "timeZone": null }),
         };
+        let visibility = match fields.privacy {
+            None => "default",
+            Some("secret") => "confidential",
+            Some(other) => other,
+        };
+
         let mut body = json!({
-            "summary": it.title,
-            "description": it.description,
-            "location": it.location,
-            "start": time(it.start),
-            "end": time(it.end),
-            "transparency": if it.is_free { "transparent" } else { "opaque" },
-            "status": if it.is_tentative { "tentative" } else { "confirmed" },
-            "visibility": it.privacy.map_or("default", |it| if it == "secret" { "confidential" } else { it }),
+            "summary": fields.title,
+            "description": fields.description,
+            "location": fields.location,
+            "start": time(fields.start),
+            "end": time(fields.end),
+            "transparency": if fields.is_free { "transparent" } else { "opaque" },
+            "status": if fields.is_tentative { "tentative" } else { "confirmed" },
+            "visibility": visibility,
         });
-        if it.recurrence != Recurrence::default() {
-            let file = ical::components_of(Event::new(it.clone()).text("-").as_bytes());
-            let event = file.iter().flat_map(|it| &it.components).filter(|it| it.name == "VEVENT");
-            let lines =
-                event.flat_map(|it| &it.lines).filter(|it| LINES.contains(&it.name.as_str()));
-            body["recurrence"] = lines.map(|it| it.text.as_str()).collect();
+        if fields.recurrence != Recurrence::default() {
+            body["recurrence"] = recurrence_lines(fields);
         }
         Ok(object(body))
     }
@@ -254,10 +263,11 @@ impl Service for Google {
 impl Google {
     pub(crate) fn new(url: &str, options: &Options, reach: Reach) -> Result<Self, TargetError> {
         let id =
-            url.strip_prefix("google://").filter(|it| !it.is_empty() && !it.contains(['/', ':']));
+            url.strip_prefix("google://").filter(|id| !id.is_empty() && !id.contains(['/', ':']));
         let id =
             id.ok_or_else(|| TargetError::url(format!("expected a calendar ID, as in {EXAMPLE}")))?;
         let id = percent_decode_str(id).decode_utf8_lossy();
+
         let path = format!("calendar/v3/calendars/{}", escaped(&id));
         let mut api = Api::new("https://www.googleapis.com", path, None, options, reach)?;
         let address = options.address.clone().unwrap_or_else(|| id.to_lowercase());
@@ -268,7 +278,8 @@ impl Google {
 
     /// `self` marks the calendar that holds this copy, and is omitted when false.
     fn meeting(&self, event: &Value) -> Option<Meeting> {
-        let (organizer, attendees) = (&event["organizer"], list(&event["attendees"]));
+        let organizer = &event["organizer"];
+        let attendees = list(&event["attendees"]);
         let people = attendees.iter().map(person).collect();
         if organizer.is_null() || organizer["self"] == true {
             return Meeting::organized(person(organizer), people);
@@ -281,16 +292,18 @@ impl Google {
         Some(meeting)
     }
 
-    /// None if the calendar or the token is not known.
+    /// Lists events. `None` if the calendar or the sync token is unknown.
     async fn listed(&self, query: &[(&str, &str)]) -> Result<Option<Changes>, DeliveryError> {
-        let (mut changes, mut bytes) = (Changes::default(), 0);
+        let mut changes = Changes::default();
+        let mut bytes = 0;
         let note = |item: &Value| {
             let id = item["recurringEventId"].as_str().unwrap_or(text(&item["id"])).to_owned();
             let is_single = item["recurringEventId"].is_null() && item["recurrence"].is_null();
-            let Some(Ok(stored)) = is_single.then(|| self.stored(item, &[])) else {
-                return changes.note(id, Some(String::new()));
-            };
+            let stored = if is_single { self.stored(item, &[]).ok() } else { None };
+            // A series or an unreadable event gets an empty ETag, so that it is fetched.
+            let Some(stored) = stored else { return changes.note(id, Some(String::new())) };
             let Some(resource) = stored.resource() else { return changes.note(id, None) };
+
             changes.note(id.clone(), Some(resource.etag.clone()))?;
             bytes += resource.text.len();
             if bytes <= ANSWER_BYTES_MAX {
@@ -298,17 +311,17 @@ impl Google {
             }
             Ok(())
         };
-        let last = self.each(query, note).await?;
-        Ok(last.map(|it| Changes {
-            token: it["nextSyncToken"].as_str().map(str::to_owned),
-            ..changes
-        }))
+
+        let Some(last_page) = self.each(query, note).await? else { return Ok(None) };
+        changes.token = last_page["nextSyncToken"].as_str().map(str::to_owned);
+        Ok(Some(changes))
     }
 
+    /// All items with this UID: the event and its changed occurrences, including deleted ones.
     async fn with_uid(&self, uid: &str) -> Result<Vec<Value>, DeliveryError> {
         let mut all = Vec::new();
-        let keep = |it: &Value| {
-            all.push(it.clone());
+        let keep = |item: &Value| {
+            all.push(item.clone());
             if all.len() > EXCEPTIONS_MAX { Err(CalendarError::EndlessList.into()) } else { Ok(()) }
         };
         self.each(&[("iCalUID", uid), ("showDeleted", "true")], keep)
@@ -317,7 +330,7 @@ impl Google {
         Ok(all)
     }
 
-    /// Goes through a list of events; gives its last page.
+    /// Visits each item of a list of events, and returns the last page.
     async fn each(
         &self,
         query: &[(&str, &str)],
@@ -335,24 +348,30 @@ impl Google {
         Err(CalendarError::EndlessList.into())
     }
 
+    /// Combines an event with those of the `others` that are its changed occurrences.
     fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, EventError> {
         let uid = text(&main["iCalUID"]);
         let mut stored = Stored::new(self.item(main, None)?, uid);
-        let [copy, partial, seal] =
-            [("shared", MARK), ("shared", PARTIAL), ("private", SEAL)].map(|(scope, name)| {
-                main["extendedProperties"][scope][name].as_str().map(str::to_owned)
-            });
-        stored.identity.mark = CopyMark { copy, partial, seal, legacy_seal: None };
+        let property = |scope: &str, name: &str| {
+            main["extendedProperties"][scope][name].as_str().map(str::to_owned)
+        };
+        stored.identity.mark = CopyMark {
+            copy: property("shared", MARK),
+            partial: property("shared", PARTIAL),
+            seal: property("private", SEAL),
+            legacy_seal: None,
+        };
         stored.identity.is_ignored =
             matches!(text(&main["eventType"]), "birthday" | "workingLocation");
         if outlook_uid::is_global_id(uid) {
             stored.identity.uids = vec![uid.to_owned(), outlook_uid::legacy(uid)];
         }
+
         if let Some(series) = stored.event.as_ref().map(|event| event.main.clone()) {
             let clock = series.clock().unwrap_or_else(Zone::utc);
-            for one in others.iter().filter(|it| it["recurringEventId"] == main["id"]) {
-                stored
-                    .set(local(&one["originalStartTime"], &clock)?, self.item(one, Some(&series))?);
+            for one in others.iter().filter(|item| item["recurringEventId"] == main["id"]) {
+                let id = local(&one["originalStartTime"], &clock)?;
+                stored.set(id, self.item(one, Some(&series))?);
                 stored.note_seal(one["extendedProperties"]["private"][SEAL].as_str());
             }
         }
@@ -374,29 +393,45 @@ fn person(entry: &Value) -> Person {
     }
 }
 
+/// Google's `dateTime` in the zone `clock`, or else the start of its `date`.
 fn local(time: &Value, clock: &Zone) -> Result<DateTime, EventError> {
-    let moment = text(&time["dateTime"]).parse::<Timestamp>().map(|it| clock.to_local(it));
-    moment.or_else(|_| text(&time["date"]).parse()).map_err(|_| EventError::NoStartOrEnd)
+    match text(&time["dateTime"]).parse::<Timestamp>() {
+        Ok(moment) => Ok(clock.to_local(moment)),
+        Err(_) => text(&time["date"]).parse().map_err(|_| EventError::NoStartOrEnd),
+    }
 }
 
+/// Google's `recurrence` for a series: the [`LINES`] of its iCalendar form.
+fn recurrence_lines(series: &Fields) -> Value {
+    let calendars = ical::components_of(Event::new(series.clone()).text("-").as_bytes());
+    let components = calendars.iter().flat_map(|calendar| &calendar.components);
+    let events = components.filter(|component| component.name == "VEVENT");
+    let lines =
+        events.flat_map(|event| &event.lines).filter(|line| LINES.contains(&line.name.as_str()));
+    lines.map(|line| line.text.as_str()).collect()
+}
+
+/// Parses Google's `recurrence`, by adding its lines to the iCalendar form of the `first` occurrence.
 fn recurrence(first: &Fields, lines: &[Value]) -> Result<Recurrence, EventError> {
     let lines: Vec<&str> = lines.iter().map(text).collect();
-    if let Some(other) = lines.iter().find(|line| !LINES.iter().any(|it| line.starts_with(it))) {
+    if let Some(other) = lines.iter().find(|line| !LINES.iter().any(|name| line.starts_with(name)))
+    {
         return Err(EventError::UnknownRecurrenceLine((*other).to_owned()));
     }
+
     let end = format!("\r\n{}\r\nEND:VEVENT", lines.join("\r\n"));
-    let event = Value::Object(event_in(
-        &Event::new(first.clone()).text("-").replace("\r\nEND:VEVENT", &end),
-    )?);
-    let dates = |excluded: bool| {
-        let all = event["recurrenceOverrides"].as_object().into_iter().flatten();
-        all.filter(|it| (it.1["excluded"] == true) == excluded)
-            .filter_map(|it| it.0.parse().ok())
-            .collect()
-    };
-    Ok(Recurrence {
-        rules: list(&event["recurrenceRules"]).to_vec(),
-        added: dates(false),
-        excluded: dates(true),
-    })
+    let series = Event::new(first.clone()).text("-").replace("\r\nEND:VEVENT", &end);
+    let event = Value::Object(event_in(&series)?);
+
+    let mut recurrence =
+        Recurrence { rules: list(&event["recurrenceRules"]).to_vec(), ..Recurrence::default() };
+    for (id, patch) in event["recurrenceOverrides"].as_object().into_iter().flatten() {
+        let Ok(id) = id.parse() else { continue };
+        if patch["excluded"] == true {
+            recurrence.excluded.insert(id);
+        } else {
+            recurrence.added.insert(id);
+        }
+    }
+    Ok(recurrence)
 }

@@ -1,4 +1,7 @@
-//! A meeting's organizer and attendees, which are read from a service and never written to it.
+//! A meeting's organizer and attendees, which are read from Microsoft 365 or Google and never written there.
+//!
+//! Each participant's calendar has its own *copy* of the meeting, and the copy's *owner* is that participant. Fasti's
+//! *resources* are the rooms and equipment that it books. They are invited by address, like people.
 
 use std::collections::BTreeMap;
 
@@ -83,11 +86,13 @@ impl Meeting {
 
     /// The patch that gives an occurrence its own choice of Fasti's resources. Either part may lack attendees.
     pub(super) fn room_patch(series: Option<&Self>, occurrence: Option<&Self>) -> Object {
-        let [usual, own] =
-            [series, occurrence].map(|part| part.map(Self::rooms).unwrap_or_default());
+        let usual = series.map(Self::rooms).unwrap_or_default();
+        let own = occurrence.map(Self::rooms).unwrap_or_default();
         if series.is_none() && !own.is_empty() {
             return Object::from_iter([("participants".to_owned(), Value::Object(own))]);
         }
+
+        // A room that only the series has becomes null, which removes it.
         let ids = usual.keys().chain(own.keys());
         ids.filter(|id| usual.contains_key(*id) != own.contains_key(*id))
             .map(|id| (format!("participants/{id}"), own.get(id).cloned().unwrap_or_default()))
@@ -108,6 +113,7 @@ impl Meeting {
         participants.sort_keys();
         event.insert("participants".into(), Value::Object(participants));
         event.extend(self.sequence.map(|number| ("sequence".to_owned(), json!(number))));
+
         let Some(own) = self.own() else { return };
         let path = format!("participants/{}/participationStatus", own.id());
         for (id, response) in &self.responses {
@@ -130,8 +136,9 @@ impl Meeting {
         rooms
     }
 
+    /// The calendar's owner in an invitee's copy. [`Self::received`] puts them last.
     fn own(&self) -> Option<&Person> {
-        self.attendees.last().filter(|_| self.owner.invitee().is_some())
+        if self.owner.invitee().is_some() { self.attendees.last() } else { None }
     }
 }
 

@@ -36,7 +36,7 @@ use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "microsoft://room1@example.org";
 
-/// Ours. It stands in people's calendars, and can never be another.
+/// The extended property with Fasti's UID. Users' calendars store this name, so it can never change.
 const UID: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiUid";
 /// The ID of the series that this one was created to replace. It tells an interrupted replacement from a user's copy.
 const REPLACES: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiReplaces";
@@ -49,13 +49,13 @@ const SEAL: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiSeal
 const PROPERTIES: &str = "singleValueExtendedProperties";
 /// Exchange cuts a longer property in a list, but not when the item is read by its ID.
 const LISTED_PROPERTY_CHARS_MAX: usize = 255;
-/// Times come in UTC, as no zone is asked for.
+/// It requests no time zone, so times come in UTC.
 const PREFER: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"text\"";
 const PREFER_HTML: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"html\"";
 const FIELDS: &str = "subject,body,location,start,end,isAllDay,isCancelled,showAs,sensitivity,recurrence,type,\
                       originalStartTimeZone,occurrenceId,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting,\
                       isDraft,hideAttendees";
-/// Days before and after today in which changes are heard of at once. Each occurrence in them is a line of the day's first list.
+/// The days before and after today that the delta query covers. Its first response lists every occurrence in them.
 const WINDOW: (i32, i32) = (31, 731);
 /// Stands for the link in a token while the delta query is unusable. The hash of the last list follows.
 const LISTING: &str = "list:";
@@ -68,7 +68,7 @@ pub(crate) struct Microsoft {
     address: String,
     /// While the delta query is unusable: the hash of the last list, and each event's ETag in it.
     last_list: Mutex<(String, BTreeMap<String, String>)>,
-    /// For events whose own is not known.
+    /// The time zone for events whose own is unknown.
     zone: Zone,
     /// Whether this cloud has failed to name the changed occurrences of a series.
     lacks_occurrence_lists: AtomicBool,
@@ -102,41 +102,41 @@ impl Service for Microsoft {
         Ok(format!("{} is a calendar", calendar["name"]))
     }
 
-    /// A token is the day of its window, and a link.
+    /// A token is the day of its window, followed by a delta link or by [`LISTING`]. It expires at the end of that day.
     async fn changes(&self, token: Option<&str>) -> Result<Changes, DeliveryError> {
         let today = Zone::utc().to_local(Timestamp::now()).date();
-        let token_of = |last: Value| Some(format!("{today}{}", last["@odata.deltaLink"].as_str()?));
         let link = token.and_then(|token| token.strip_prefix(&today.to_string()));
         if let Some(previous) = link.and_then(|link| link.strip_prefix(LISTING)) {
             return self.changes_by_list(today, previous).await;
         }
-        let is_loop = |error: &DeliveryError| {
-            matches!(
-                error,
-                DeliveryError::Calendar(CalendarError::RepeatedPage | CalendarError::EndlessList)
-            )
-        };
+
         if let Some(link) = link {
             let mut changes = Changes::default();
             match self.each(link.to_owned(), |item| self.note(&mut changes, item)).await {
-                Ok(Some(last)) => return Ok(Changes { token: token_of(last), ..changes }),
+                Ok(Some(last)) => {
+                    return Ok(Changes { token: delta_token(today, &last), ..changes });
+                }
+                // The link has expired.
                 Ok(None) => {}
                 Err(error) if is_loop(&error) => return self.changes_by_list(today, "").await,
                 Err(error) => return Err(error),
             }
         }
-        // The token first, so that nothing falls between it and the list.
-        let last =
-            match self.each(self.around("/calendarView/delta", today, WINDOW), |_| Ok(())).await {
-                Err(error) if is_loop(&error) => return self.changes_by_list(today, "").await,
-                last => last?.ok_or_else(no_calendar)?,
-            };
-        Ok(Changes { token: token_of(last), ..self.list_all().await?.0 })
+
+        // Start over. The token comes first, so that no change falls between it and the list.
+        let delta = self.around("/calendarView/delta", today, WINDOW);
+        let last = match self.each(delta, |_| Ok(())).await {
+            Err(error) if is_loop(&error) => return self.changes_by_list(today, "").await,
+            last => last?.ok_or_else(no_calendar)?,
+        };
+        let (changes, _) = self.list_all().await?;
+        Ok(Changes { token: delta_token(today, &last), ..changes })
     }
 
     async fn get(&self, id: &str) -> Result<Result<Option<Stored>, EventError>, DeliveryError> {
-        // A meeting that its organizer has called off can't be made to take place.
-        let Some(mut found) = self.read_event(id).await?.filter(|it| it["isCancelled"] != true)
+        // A meeting that its organizer has canceled cannot be restored, so it counts as deleted.
+        let Some(mut found) =
+            self.read_event(id).await?.filter(|event| event["isCancelled"] != true)
         else {
             return Ok(Ok(None));
         };
@@ -153,8 +153,11 @@ impl Service for Microsoft {
     }
 
     async fn find(&self, uid: &str) -> Result<Vec<String>, DeliveryError> {
-        let [uid, global_id] = [uid, &outlook_uid::global_id(uid)].map(|id| id.replace('\'', "''"));
+        // OData doubles a quote in a string.
+        let global_id = outlook_uid::global_id(uid).replace('\'', "''");
+        let uid = uid.replace('\'', "''");
         let ours = format!("{PROPERTIES}/Any(ep: ep/id eq '{UID}' and ep/value eq '{uid}')");
+
         let mut items = BTreeSet::new();
         for filter in [ours, format!("iCalUId eq '{global_id}'")] {
             let url =
@@ -178,11 +181,12 @@ impl Service for Microsoft {
         if let Some(id) = series.exceptions.get(&id) {
             return self.api.get(self.api.url(&path_of(id), &[("$select", FIELDS)])).await;
         }
+
         let url = self.around(&format!("{}/instances", path_of(&series.id)), id.date(), (1, 2));
         let mut found = None;
-        let look = |it: &Value| {
-            if day_of(&it["occurrenceId"]) == Ok(id.date()) {
-                found = Some(it.clone());
+        let look = |instance: &Value| {
+            if day_of(&instance["occurrenceId"]) == Ok(id.date()) {
+                found = Some(instance.clone());
             }
             Ok(())
         };
@@ -190,79 +194,89 @@ impl Service for Microsoft {
         Ok(found)
     }
 
-    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
-        let (id, etag) = (text(&said["id"]).to_owned(), text(&said["@odata.etag"]).to_owned());
-        let meeting =
-            self.meeting(said).map(|meeting| meeting.hiding_guests(said["hideAttendees"] == true));
-        if said["isCancelled"] == true {
+    fn item(&self, event: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
+        let id = text(&event["id"]).to_owned();
+        let etag = text(&event["@odata.etag"]).to_owned();
+        let meeting = self
+            .meeting(event)
+            .map(|meeting| meeting.hiding_guests(event["hideAttendees"] == true));
+        if event["isCancelled"] == true {
             return Ok(Item { id, etag, fields: None, meeting });
         }
+
         // In an invitee's copy this is personal: Outlook shows unanswered invitations as tentative.
-        let show_as = if said["isOrganizer"] == false { "" } else { text(&said["showAs"]) };
-        let named =
-            [&said["recurrence"]["range"]["recurrenceTimeZone"], &said["originalStartTimeZone"]];
+        let show_as = if event["isOrganizer"] == false { "" } else { text(&event["showAs"]) };
+        let named = || zone_names(event).into_iter().find_map(zone);
         let clock =
-            series.and_then(Fields::clock).or_else(|| named.iter().find_map(|it| zone(text(it))));
-        let (clock, is_days) =
-            (clock.unwrap_or_else(|| self.zone.clone()), said["isAllDay"] == true);
-        let local = |time: &Value| {
-            let at: DateTime = text(&time["dateTime"]).parse().ok()?;
-            if is_days && is_midnight(at) {
-                return Some(at);
-            }
-            Some(clock.to_local(zone(text(&time["timeZone"]))?.to_timestamp(at)?))
-        };
+            series.and_then(Fields::clock).or_else(named).unwrap_or_else(|| self.zone.clone());
+        let is_all_day = event["isAllDay"] == true;
+
         let mut fields = Fields {
-            title: tidy(&said["subject"]),
-            description: note::spaced(&tidy(&said["body"]["content"])),
-            location: tidy(&said["location"]["displayName"]),
-            start: local(&said["start"]).ok_or(EventError::NoStartOrEnd)?,
-            end: local(&said["end"]).ok_or(EventError::NoStartOrEnd)?,
-            zone: (!is_days).then(|| clock.name().to_owned()),
+            title: tidy(&event["subject"]),
+            description: note::spaced(&tidy(&event["body"]["content"])),
+            location: tidy(&event["location"]["displayName"]),
+            start: local(&event["start"], &clock, is_all_day).ok_or(EventError::NoStartOrEnd)?,
+            end: local(&event["end"], &clock, is_all_day).ok_or(EventError::NoStartOrEnd)?,
+            zone: (!is_all_day).then(|| clock.name().to_owned()),
             is_free: show_as == "free",
             is_tentative: show_as == "tentative",
-            privacy: match text(&said["sensitivity"]) {
+            privacy: match text(&event["sensitivity"]) {
                 "" | "normal" => None,
                 "confidential" => Some("secret"),
                 _ => Some("private"),
             },
             recurrence: Recurrence::default(),
-            is_online: said["isOnlineMeeting"] == true,
+            is_online: event["isOnlineMeeting"] == true,
         };
-        if !said["recurrence"].is_null() {
-            let rule = pattern::rule(&said["recurrence"], fields.start);
+        if !event["recurrence"].is_null() {
+            let rule = pattern::rule(&event["recurrence"], fields.start);
             fields.recurrence.rules.push(rule.ok_or(EventError::UnknownPattern)?);
         }
         Ok(Item { id, etag, fields: Some(fields), meeting })
     }
 
-    fn body(&self, it: &Fields) -> Result<Object, EventError> {
-        let zone = match it.zone.as_deref().unwrap_or(self.zone.name()) {
+    fn body(&self, fields: &Fields) -> Result<Object, EventError> {
+        let zone = match fields.zone.as_deref().unwrap_or(self.zone.name()) {
             "Etc/UTC" => "UTC",
             other => other,
         };
-        let mut body = json!({
-            "subject": it.title,
-            "body": { "contentType": "text", "content": body_text(it) },
-            "location": { "displayName": it.location },
-            "start": { "dateTime": it.start.to_string(), "timeZone": zone },
-            "end": { "dateTime": it.end.to_string(), "timeZone": zone },
-            "isAllDay": it.zone.is_none(),
-            "showAs": if it.is_free { "free" } else if it.is_tentative { "tentative" } else { "busy" },
-            "sensitivity": it.privacy.map_or("normal", |it| if it == "secret" { "confidential" } else { it }),
-        });
-        let recurrence = match (&it.recurrence.rules[..], it.recurrence.added.is_empty()) {
-            ([], true) => return Ok(object(body)),
-            ([rule], true) => pattern::of(rule, it.start, zone),
-            _ => None,
+        let show_as = match (fields.is_free, fields.is_tentative) {
+            (true, _) => "free",
+            (false, true) => "tentative",
+            (false, false) => "busy",
         };
-        body["recurrence"] = recurrence.ok_or(EventError::NoOutlookPattern)?;
-        if !pattern::includes(&it.recurrence.rules[0], it.start) {
+        let sensitivity = match fields.privacy {
+            None => "normal",
+            Some("secret") => "confidential",
+            Some(other) => other,
+        };
+        let mut body = json!({
+            "subject": fields.title,
+            "body": { "contentType": "text", "content": body_text(fields) },
+            "location": { "displayName": fields.location },
+            "start": { "dateTime": fields.start.to_string(), "timeZone": zone },
+            "end": { "dateTime": fields.end.to_string(), "timeZone": zone },
+            "isAllDay": fields.zone.is_none(),
+            "showAs": show_as,
+            "sensitivity": sensitivity,
+        });
+
+        // Outlook has at most one rule, and no added dates.
+        let rule = match (&fields.recurrence.rules[..], fields.recurrence.added.is_empty()) {
+            ([], true) => return Ok(object(body)),
+            ([rule], true) => rule,
+            _ => return Err(EventError::NoOutlookPattern),
+        };
+        body["recurrence"] =
+            pattern::of(rule, fields.start, zone).ok_or(EventError::NoOutlookPattern)?;
+        if !pattern::includes(rule, fields.start) {
             return Err(EventError::StartOffRule);
         }
         Ok(object(body))
     }
 
+    /// Turns a new description into HTML where plain text would lose something: the formatting when only Fasti's note changes,
+    /// or an online meeting's joining instructions.
     async fn complete(
         &self,
         id: &str,
@@ -270,11 +284,13 @@ impl Service for Microsoft {
         patch: &mut Object,
     ) -> Result<(), DeliveryError> {
         let Some(body) = patch.get_mut("body") else { return Ok(()) };
-        let (old, new) = (body_text(there), text(&body["content"]).to_owned());
+        let old = body_text(there);
+        let new = text(&body["content"]).to_owned();
         let change = NoteChange::between(&old, &new);
         if change.is_none() && !there.is_online {
             return Ok(());
         }
+
         let url = self.api.url(&path_of(id), &[("$select", "body")]);
         let current =
             self.api.get_as(url, Some(PREFER_HTML)).await?.ok_or_else(super::changed_there)?;
@@ -325,17 +341,18 @@ impl Service for Microsoft {
 
 impl Microsoft {
     pub(crate) fn new(url: &str, options: &Options, reach: Reach) -> Result<Self, TargetError> {
-        let rest = url.strip_prefix("microsoft://").map(|it| it.trim_end_matches('/'));
-        let rest = rest.filter(|it| !it.is_empty() && !it.contains(':'));
+        let rest = url.strip_prefix("microsoft://").map(|rest| rest.trim_end_matches('/'));
+        let rest = rest.filter(|rest| !rest.is_empty() && !rest.contains(':'));
         let rest =
             rest.ok_or_else(|| TargetError::url(format!("expected a mailbox, as in {EXAMPLE}")))?;
-        let part = |it: &str| escaped(&percent_decode_str(it).decode_utf8_lossy());
+        let part = |text: &str| escaped(&percent_decode_str(text).decode_utf8_lossy());
         let path = match rest.split_once('/') {
             Some((user, calendar)) => {
                 format!("v1.0/users/{}/calendars/{}", part(user), part(calendar))
             }
             None => format!("v1.0/users/{}/calendar", part(rest)),
         };
+
         let cloud = options.oauth.as_ref().map(Credentials::cloud).unwrap_or_default();
         let api = Api::new(cloud.graph(), path, Some(PREFER), options, reach)?;
         let mailbox =
@@ -367,12 +384,13 @@ impl Microsoft {
 
     /// All events, and the service's ETag of each.
     async fn list_all(&self) -> Result<(Changes, BTreeMap<String, String>), DeliveryError> {
-        let (mut changes, mut etags) =
-            (Changes { whole: true, ..Changes::default() }, BTreeMap::new());
+        let mut changes = Changes { whole: true, ..Changes::default() };
+        let mut etags = BTreeMap::new();
         let mut bytes = 0;
         let note = |item: &Value| {
             etags.insert(text(&item["id"]).to_owned(), text(&item["@odata.etag"]).to_owned());
             self.note(&mut changes, item)?;
+            // The list has a single event in full, which saves fetching it.
             if item["type"] == "singleInstance"
                 && bytes < ANSWER_BYTES_MAX
                 && !may_have_cut_property(item)
@@ -383,8 +401,9 @@ impl Microsoft {
             }
             Ok(())
         };
-        let (select, size) =
-            (format!("{FIELDS},createdDateTime"), self.api.page_size().to_string());
+
+        let select = format!("{FIELDS},createdDateTime");
+        let size = self.api.page_size().to_string();
         let all = self.api.url(
             "/events",
             &[("$select", &select), ("$expand", &own_properties()), ("$top", &size)],
@@ -397,42 +416,60 @@ impl Microsoft {
     async fn changes_by_list(&self, today: Date, previous: &str) -> Result<Changes, DeliveryError> {
         let last_list = || self.last_list.lock().unwrap_or_else(PoisonError::into_inner);
         let (last_hash, before) = last_list().clone();
-        let (mut changes, mut etags) = (Changes::default(), BTreeMap::new());
-        if previous.is_empty() || last_hash != previous {
+        let (mut changes, etags) = if previous.is_empty() || last_hash != previous {
             tracing::warn!(
                 "Outlook's list of changes repeats its pages, so each poll lists all event IDs today"
             );
-            (changes, etags) = self.list_all().await?;
+            self.list_all().await?
         } else {
-            let note = |item: &Value| {
-                let [id, etag] = ["id", "@odata.etag"].map(|name| text(&item[name]).to_owned());
-                if before.get(&id) != Some(&etag) {
-                    changes.note(id.clone(), Some(String::new()))?;
-                }
-                etags.insert(id, etag);
-                Ok(())
-            };
-            let size = (2 * self.api.page_size()).to_string();
-            let ids = self.api.url("/events", &[("$select", "id"), ("$top", &size)]);
-            self.each(ids, note).await?.ok_or_else(no_calendar)?;
-            changes.deleted.extend(before.into_keys().filter(|id| !etags.contains_key(id)));
-        }
+            self.list_changed_ids(before).await?
+        };
+
         let hash = hashed(&json!(etags).to_string());
         changes.token = Some(format!("{today}{LISTING}{hash}"));
         *last_list() = (hash, etags);
         Ok(changes)
     }
 
+    /// The events whose ETags differ from those `before`, and the service's current ETag of each event.
+    async fn list_changed_ids(
+        &self,
+        before: BTreeMap<String, String>,
+    ) -> Result<(Changes, BTreeMap<String, String>), DeliveryError> {
+        let mut changes = Changes::default();
+        let mut etags = BTreeMap::new();
+        let note = |item: &Value| {
+            let id = text(&item["id"]).to_owned();
+            let etag = text(&item["@odata.etag"]).to_owned();
+            if before.get(&id) != Some(&etag) {
+                changes.note(id.clone(), Some(String::new()))?;
+            }
+            etags.insert(id, etag);
+            Ok(())
+        };
+
+        let size = (2 * self.api.page_size()).to_string();
+        let ids = self.api.url("/events", &[("$select", "id"), ("$top", &size)]);
+        self.each(ids, note).await?.ok_or_else(no_calendar)?;
+        changes.deleted.extend(before.into_keys().filter(|id| !etags.contains_key(id)));
+        Ok((changes, etags))
+    }
+
     /// Whether the service expands a series to the times that it has in the assumed zone.
     async fn has_same_instances(&self, id: &str, series: &Fields) -> Result<bool, DeliveryError> {
         let url =
             self.around(&format!("{}/instances", path_of(id)), series.start.date(), ZONE_SAMPLE);
-        let (mut same, mut different) = (0, 0);
+        let mut same = 0;
+        let mut different = 0;
         let compare = |instance: &Value| {
             if instance["type"] == "occurrence" {
                 let expected = day_of(&instance["occurrenceId"])?.to_datetime(series.start.time());
                 let found = self.item(instance, Some(series))?.fields.map(|fields| fields.start);
-                *(if found == Some(expected) { &mut same } else { &mut different }) += 1;
+                if found == Some(expected) {
+                    same += 1;
+                } else {
+                    different += 1;
+                }
             }
             Ok(())
         };
@@ -442,12 +479,12 @@ impl Microsoft {
 
     /// The URL of a list that goes from some days before a day to some after it.
     fn around(&self, path: &str, day: Date, (before, after): (i32, i32)) -> String {
-        let [from, to] =
-            [-before, after].map(|it| format!("{}T00:00:00Z", day.saturating_add(it.days())));
+        let from = format!("{}T00:00:00Z", day.saturating_sub(before.days()));
+        let to = format!("{}T00:00:00Z", day.saturating_add(after.days()));
         self.api.url(path, &[("startDateTime", &from), ("endDateTime", &to)])
     }
 
-    /// Goes through a list; gives its last page, or none if the calendar or the link is not known.
+    /// Visits each item of a list, and returns the last page. `None` if the calendar or the link is unknown.
     async fn each(
         &self,
         mut url: String,
@@ -468,62 +505,112 @@ impl Microsoft {
         Err(CalendarError::EndlessList.into())
     }
 
-    /// What is `@removed` may only have left the window, or never have been in it: like a series, it is fetched to see.
-    fn note(&self, changes: &mut Changes, it: &Value) -> Result<(), DeliveryError> {
-        let id = it["seriesMasterId"].as_str().unwrap_or(text(&it["id"]));
-        let alone = (it["type"] == "singleInstance")
-            .then(|| self.item(it, None).ok()?.into_event())
-            .flatten();
-        changes.note(id.to_owned(), Some(alone.map(|event| event.tag()).unwrap_or_default()))
+    /// Records a listed item as changed. Anything but a single event gets an empty ETag, so that it is fetched. That includes
+    /// a `@removed` item, which may only have left the window, or never have been in it.
+    fn note(&self, changes: &mut Changes, item: &Value) -> Result<(), DeliveryError> {
+        let id = item["seriesMasterId"].as_str().unwrap_or(text(&item["id"]));
+        let single = if item["type"] == "singleInstance" {
+            self.item(item, None).ok().and_then(Item::into_event)
+        } else {
+            None
+        };
+        changes.note(id.to_owned(), Some(single.map(|event| event.tag()).unwrap_or_default()))
     }
 
-    fn stored(&self, said: &Value) -> Result<Stored, EventError> {
-        let property = |id: &str| property(said, id);
-        let global_id = said["iCalUId"].as_str().unwrap_or(text(&said["id"]));
-        let own = outlook_uid::of(global_id);
-        let mut stored = Stored::new(self.item(said, None)?, property(UID).unwrap_or(&own));
-        stored.identity = match property(UID) {
-            // Outlook's copies of an event keep its extended properties.
-            Some(uid) => Identity {
-                uids: vec![uid.to_owned()],
-                if_copied: Some(own),
-                replaces: property(REPLACES).map(str::to_owned),
-                created: created(said),
-                creation: property(CREATION).map(|id| CreationId(id.to_owned())),
-                ..Identity::default()
-            },
-            None => Identity {
-                uids: vec![outlook_uid::legacy(global_id), own],
-                is_original: true,
-                ..Identity::default()
-            },
-        };
-        let [copy, partial, seal] = [MARK, PARTIAL, SEAL].map(|id| property(id).map(str::to_owned));
-        stored.identity.mark = CopyMark { copy, partial, seal, legacy_seal: None };
-        // This also marks unsent changes to a meeting, so it is not a deletion.
-        stored.identity.is_ignored = said["isDraft"] == true;
-        stored.identity.series =
-            outlook_uid::series(global_id).filter(|_| said["isOrganizer"] == false);
+    /// Parses an event with its changed and deleted occurrences.
+    fn stored(&self, event: &Value) -> Result<Stored, EventError> {
+        let global_id = event["iCalUId"].as_str().unwrap_or(text(&event["id"]));
+        let own_uid = outlook_uid::of(global_id);
+        let mut stored =
+            Stored::new(self.item(event, None)?, property(event, UID).unwrap_or(&own_uid));
+        stored.identity = identity(event, global_id, own_uid);
         let Some(series) = stored.event.as_ref().map(|event| event.main.clone()) else {
             return Ok(stored);
         };
+
         let time = series.start.time();
-        for one in list(&said["exceptionOccurrences"]) {
-            let id = day_of(&one["occurrenceId"])?.to_datetime(time);
-            let item = self.item(one, Some(&series))?;
+        for exception in list(&event["exceptionOccurrences"]) {
+            let id = day_of(&exception["occurrenceId"])?.to_datetime(time);
+            let item = self.item(exception, Some(&series))?;
             stored.exceptions.insert(id, item.id.clone());
             stored.set(id, item);
             if stored.owner.invitee().is_none() {
-                stored.note_seal(self::property(one, SEAL));
+                stored.note_seal(property(exception, SEAL));
             }
         }
-        if let Some(event) = &mut stored.event {
-            for one in list(&said["cancelledOccurrences"]) {
-                event.set(day_of(one)?.to_datetime(time), None);
+        if let Some(parsed) = &mut stored.event {
+            for deleted in list(&event["cancelledOccurrences"]) {
+                parsed.set(day_of(deleted)?.to_datetime(time), None);
             }
         }
         Ok(stored)
     }
+}
+
+/// What shows which of Fasti's events an item is. `own_uid` is the UID that its `global_id` (`iCalUId`) stands for.
+fn identity(event: &Value, global_id: &str, own_uid: String) -> Identity {
+    let owned = |id: &str| property(event, id).map(str::to_owned);
+    let mut identity = match owned(UID) {
+        // Outlook's copies of an event keep its extended properties.
+        Some(uid) => Identity {
+            uids: vec![uid],
+            if_copied: Some(own_uid),
+            replaces: owned(REPLACES),
+            created: created(event),
+            creation: owned(CREATION).map(CreationId),
+            ..Identity::default()
+        },
+        None => Identity {
+            uids: vec![outlook_uid::legacy(global_id), own_uid],
+            is_original: true,
+            ..Identity::default()
+        },
+    };
+
+    identity.mark = CopyMark {
+        copy: owned(MARK),
+        partial: owned(PARTIAL),
+        seal: owned(SEAL),
+        legacy_seal: None,
+    };
+    // This also marks unsent changes to a meeting, so it is not a deletion.
+    identity.is_ignored = event["isDraft"] == true;
+    if event["isOrganizer"] == false {
+        identity.series = outlook_uid::series(global_id);
+    }
+    identity
+}
+
+/// The token that continues a delta query after its last page.
+fn delta_token(today: Date, last_page: &Value) -> Option<String> {
+    let link = last_page["@odata.deltaLink"].as_str()?;
+    Some(format!("{today}{link}"))
+}
+
+/// Whether a list failed because it never ends.
+fn is_loop(error: &DeliveryError) -> bool {
+    matches!(
+        error,
+        DeliveryError::Calendar(CalendarError::RepeatedPage | CalendarError::EndlessList)
+    )
+}
+
+/// Graph's start or end in the zone `clock`. An all-day event's midnight stays as it is.
+fn local(time: &Value, clock: &Zone, is_all_day: bool) -> Option<DateTime> {
+    let at: DateTime = text(&time["dateTime"]).parse().ok()?;
+    if is_all_day && is_midnight(at) {
+        return Some(at);
+    }
+    let moment = zone(text(&time["timeZone"]))?.to_timestamp(at)?;
+    Some(clock.to_local(moment))
+}
+
+/// The names that an event has for its own time zone, in order of preference. Each may be empty.
+fn zone_names(event: &Value) -> [&str; 2] {
+    [
+        text(&event["recurrence"]["range"]["recurrenceTimeZone"]),
+        text(&event["originalStartTimeZone"]),
+    ]
 }
 
 /// The part of a description that Fasti compares and writes.
@@ -539,9 +626,7 @@ fn unknown_zone(event: &Value) -> Option<&str> {
     if event["recurrence"].is_null() || event["isAllDay"] == true {
         return None;
     }
-    let names =
-        [&event["recurrence"]["range"]["recurrenceTimeZone"], &event["originalStartTimeZone"]];
-    let name = names.into_iter().map(text).find(|name| !name.is_empty()).unwrap_or_default();
+    let name = zone_names(event).into_iter().find(|name| !name.is_empty()).unwrap_or_default();
     zone(name).is_none().then_some(name)
 }
 
@@ -592,8 +677,8 @@ fn response(status: &Value) -> Option<&'static str> {
     }
 }
 
-/// Of an `occurrenceId`, which ends with the day that the pattern gives it.
+/// An occurrence's regular day, which ends its `occurrenceId`.
 fn day_of(id: &Value) -> Result<Date, EventError> {
-    let day = text(id).rsplit('.').next().and_then(|it| it.parse().ok());
+    let day = text(id).rsplit('.').next().and_then(|day| day.parse().ok());
     day.ok_or(EventError::NoOccurrenceId)
 }

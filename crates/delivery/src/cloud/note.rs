@@ -1,4 +1,6 @@
-//! Adds, changes or removes the note on an edit without touching the rest of a description.
+//! Adds, changes or removes Fasti's note in an Outlook description, without touching the rest of it.
+//!
+//! The note is one line that tells a calendar's users what became of their edit, such as that it was undone.
 
 use fasti_calendar::html;
 
@@ -16,7 +18,9 @@ pub(super) struct NoteChange<'a> {
 impl<'a> NoteChange<'a> {
     /// Ignores blank lines and indentation, which Outlook derives from the HTML.
     pub(super) fn between(there: &'a str, wanted: &'a str) -> Option<Self> {
-        let ([above, old, _], [wanted_above, new, _]) = (split(there), split(wanted));
+        let [above, old, _] = split(there);
+        let [wanted_above, new, _] = split(wanted);
+        // A note with text above it has to move to the top.
         let is_changed = old != new || !above.is_empty();
         let has_same_text = lines(&own_text(there)).eq(lines(&own_text(wanted)));
         (is_changed && has_same_text && wanted_above.is_empty()).then_some(Self { old, new })

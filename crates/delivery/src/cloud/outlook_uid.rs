@@ -40,21 +40,30 @@ pub(super) fn is_global_id(uid: &str) -> bool {
 
 /// The `iCalUId` of an event with this UID, unless Fasti created the event.
 pub(super) fn global_id(uid: &str) -> String {
-    if let Some(id) = uid.strip_suffix(LEGACY_SUFFIX).or(is_global_id(uid).then_some(uid)) {
+    if let Some(id) = uid.strip_suffix(LEGACY_SUFFIX) {
         return id.to_owned();
     }
+    if is_global_id(uid) {
+        return uid.to_owned();
+    }
+
+    // The occurrence's date, the creation time and the reserved bytes are all zero.
     let data = [WRAPPER, uid.as_bytes(), b"\0"].concat();
     let length = u32::try_from(data.len()).unwrap_or(u32::MAX).to_le_bytes();
     format!("{CLASS}{}{}{}", "0".repeat(40), HEXUPPER.encode(&length), HEXUPPER.encode(&data))
 }
 
+/// The other system's UID that the ID of a whole event wraps, if any.
 fn unwrapped(global_id: &str) -> Option<String> {
-    global_id.to_ascii_uppercase().strip_prefix(CLASS)?.strip_prefix(NO_DATE)?;
+    if !global_id.to_ascii_uppercase().strip_prefix(CLASS)?.starts_with(NO_DATE) {
+        return None;
+    }
     let data = HEXUPPER_PERMISSIVE.decode(global_id.get(HEADER_DIGITS..)?.as_bytes()).ok()?;
     let uid = std::str::from_utf8(data.strip_prefix(WRAPPER)?).ok()?.trim_end_matches('\0');
     is_uid(uid).then(|| uid.to_owned())
 }
 
+/// The ID, or its hash if it is too long.
 fn fitted(id: &str, bytes_max: usize) -> String {
     if id.len() <= bytes_max { id.to_owned() } else { hashed(id) }
 }

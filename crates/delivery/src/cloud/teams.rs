@@ -8,8 +8,9 @@ use fasti_calendar::html::escaped;
 
 use crate::error::EventError;
 
-/// The start of such a line, which has 80.
+/// The start of such a line, which has 80 underscores.
 const RULE: &str = "________________________________________________________________";
+/// The class of the `div` with the first line.
 const WRAPPER_CLASS: &str = "me-email-text";
 
 /// A plain-text body without the instructions.
@@ -31,6 +32,8 @@ fn instructions(html: &str) -> Option<&str> {
     let rules = between_rules(html)?;
     let first = html[..rules.start].rfind(WRAPPER_CLASS).unwrap_or(rules.start);
     let start = html[..first].rfind("<div")?;
+
+    // Find the end tag that closes every `div` from there, after the second line.
     let mut depth = 0_usize;
     for (offset, _) in html[start..].match_indices('<') {
         let at = start + offset;
@@ -49,7 +52,9 @@ fn instructions(html: &str) -> Option<&str> {
 
 /// From the start of the first line to the end of the last.
 fn between_rules(text: &str) -> Option<Range<usize>> {
-    let (start, end) = (text.find(RULE)?, text.rfind(RULE)? + RULE.len());
+    let start = text.find(RULE)?;
+    let end = text.rfind(RULE)? + RULE.len();
+    // With nothing but underscores in between, it is a single line.
     text[start..end].contains(|letter| letter != '_').then_some(start..end)
 }
 

@@ -64,9 +64,11 @@ fn is_limit(answer: &Answer) -> bool {
         let mut errors = body["error"]["errors"].as_array().into_iter().flatten();
         errors.any(|error| REASONS.iter().any(|reason| error["reason"] == *reason))
     };
-    answer.status == StatusCode::TOO_MANY_REQUESTS
-        || answer.status == StatusCode::FORBIDDEN
-            && serde_json::from_slice(&answer.body).is_ok_and(names_limit)
+    match answer.status {
+        StatusCode::TOO_MANY_REQUESTS => true,
+        StatusCode::FORBIDDEN => serde_json::from_slice(&answer.body).is_ok_and(names_limit),
+        _ => false,
+    }
 }
 
 /// Under a second, so that subscriptions with a common quota do not retry together.
