@@ -2,7 +2,11 @@
 //!
 //! [`audience`] finds the recipients, [`plan`] the messages that are due, and [`invitation`] writes
 //! them. [`replies`] polls a mailbox, and [`rsvp`] applies the replies in it. [`proposal`] passes on
-//! what only the organizer can answer.
+//! what only the organizer can answer. This file has the options and the SMTP client.
+//!
+//! A *delivery* asks for an event's current state to be sent. The event's [`Receipt`] records who has had which
+//! version, so that only changes are mailed. A *notice* is a plain message to this office's own people, about a
+//! decision or a duty that awaits them.
 
 mod audience;
 mod content;
@@ -64,10 +68,10 @@ pub(crate) const EXAMPLE: &str = "smtps://name:password@mail.example.org";
 
 /// The ports for submission (RFC 8314).
 const PORT: u16 = 587;
+const TLS_PORT: u16 = 465;
 /// A retry after the message was sent would duplicate it (RFC 5321, section 4.5.3.2.6).
 const DATA_TIMEOUT: Duration = Duration::from_secs(600);
-const TLS_PORT: u16 = 465;
-/// As many as servers take at once (RFC 5321, 4.5.3.1.8).
+/// Every server must accept this many recipients for one message (RFC 5321, 4.5.3.1.8).
 const RECIPIENTS_MAX: usize = 100;
 const LOOK_EVERY_S_MAX: u64 = 3600;
 /// Exchange Online accepts no more concurrent submissions than this.
@@ -75,31 +79,56 @@ const CONNECTIONS: usize = 3;
 /// The core starts no more concurrent attempts than this.
 const CONNECTIONS_MAX: usize = 32;
 
-/// Who is written to, as the subscription says it.
+/// A mail subscription's options.
 #[derive(Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
     timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
-    /// Whom invitations come from, and answers go to.
+    /// The sender of invitations, which also gets the replies.
     from: Option<String>,
-    /// Who is invited to every event; without it, those who take part in each.
+    /// The recipients of every event. Without it, each event goes to its own attendees.
     to: Option<String>,
-    /// Where answers are: an account (IMAP) or a folder (maildir).
+    /// The URL of the mailbox with the replies: an IMAP account or a Maildir.
     replies: Option<String>,
-    /// How often to look for them.
+    /// The time between polls for replies.
     look_every_s: u64,
-    /// Who is told what waits for a decision at this office.
+    /// The recipients of notices about decisions that await this office.
     notices: Option<String>,
     /// Whether each user with a mail address gets notices about their own duties.
     duties: bool,
-    /// Whether they are told once a day, and not at once.
+    /// Whether notices go out once a day, and not at once.
     daily: bool,
     /// The limit on concurrent connections to the server.
     connections: usize,
     /// For the accounts whose URL has no password.
     oauth: Option<Credentials>,
+}
+
+impl Options {
+    fn check_ranges(&self) -> Result<(), TargetError> {
+        if !(1..=LOOK_EVERY_S_MAX).contains(&self.look_every_s) {
+            let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
+            return Err(TargetError::new("look_every_s", problem));
+        }
+        if !(1..=CONNECTIONS_MAX).contains(&self.connections) {
+            let problem = format!("expected 1 to {CONNECTIONS_MAX}, found {}", self.connections);
+            return Err(TargetError::new("connections", problem));
+        }
+        Ok(())
+    }
+
+    /// The `from` option, or else the URL's user if that is a mail address.
+    fn sender(&self, address: &Address) -> Result<Mailbox, TargetError> {
+        let user = address.login.as_ref().map(|(user, _)| user).filter(|user| user.contains('@'));
+        let Some(from) = self.from.as_ref().or(user) else {
+            let problem = "expected the sender of invitations, such as \"Denver <calendar@denver.example.org>\"";
+            return Err(TargetError::new("from", problem));
+        };
+        from.parse()
+            .map_err(|_| TargetError::new("from", format!("{from:?} is not an email address")))
+    }
 }
 
 impl Default for Options {
@@ -120,10 +149,11 @@ impl Default for Options {
     }
 }
 
+/// One subscription's mail server and settings.
 pub(crate) struct Mail {
     host: String,
     port: u16,
-    /// From the first byte on; else it is asked for (STARTTLS).
+    /// Whether TLS starts with the first byte. Otherwise it is requested with STARTTLS.
     is_tls: bool,
     login: Option<Login>,
     from: Mailbox,
@@ -135,14 +165,14 @@ pub(crate) struct Mail {
     reach: Reach,
     timeout: Duration,
     disk: Arc<dyn Disk>,
-    /// Why answers can't be read.
+    /// Why replies cannot be read.
     obstacle: Obstacle,
     unmailed: Unmailed,
     unsent_notices: UnsentNotices,
     connections: Semaphore,
 }
 
-/// Addresses, and what the server says of each.
+/// Addresses, each with the server's reason.
 type Refused = BTreeMap<String, Cause>;
 
 /// The result of a message, by address. It is also valid after an error.
@@ -151,7 +181,9 @@ struct Submission {
     accepted: Vec<String>,
     /// The server got the message for these, and did not respond.
     uncertain: Vec<String>,
+    /// Refused permanently.
     rejected: Refused,
+    /// Refused for now.
     deferred: Refused,
 }
 
@@ -165,14 +197,8 @@ impl Mail {
     ) -> Result<Self, TargetError> {
         let options: Options = parse_options(target)?;
         let timeout = options.timeout_s.checked()?;
-        if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
-            let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
-            return Err(TargetError::new("look_every_s", problem));
-        }
-        if !(1..=CONNECTIONS_MAX).contains(&options.connections) {
-            let problem = format!("expected 1 to {CONNECTIONS_MAX}, found {}", options.connections);
-            return Err(TargetError::new("connections", problem));
-        }
+        options.check_ranges()?;
+
         let is_tls = target.scheme() == "smtps";
         let port = if is_tls { TLS_PORT } else { PORT };
         let address = Address::parse(&target.url, port, EXAMPLE)?;
@@ -182,17 +208,11 @@ impl Mail {
                 "expected nothing after the host, as in {EXAMPLE}"
             )));
         }
-        let user = address.login.as_ref().map(|it| it.0.clone()).filter(|it| it.contains('@'));
-        let from = options.from.clone().or(user).ok_or_else(|| {
-            let problem =
-                "expected the sender of invitations, such as \"Denver <calendar@denver.example.org>\"";
-            TargetError::new("from", problem)
-        })?;
-        let from = from
-            .parse()
-            .map_err(|_| TargetError::new("from", format!("{from:?} is not an email address")))?;
+
+        let from = options.sender(&address)?;
         let to = mailboxes(options.to.as_deref(), "to")?;
         let notices = mailboxes(options.notices.as_deref(), "notices")?;
+
         let tokens = options.oauth.as_ref().map(|credentials| {
             let http = Arc::new(Http::with_proxy(reach, proxy, options.ca.as_deref(), timeout)?);
             Tokens::new(credentials, Service::Mail, http, refresh_tokens).map(Arc::new)
@@ -207,6 +227,7 @@ impl Mail {
             let problem = "expected a URL with a user and no password, such as smtp://calendar%40example.org@smtp.office365.com";
             return Err(TargetError::new("oauth", problem));
         }
+
         Ok(Self {
             tls: trusted(&host, options.ca.as_deref())?,
             login,
@@ -228,6 +249,7 @@ impl Mail {
         })
     }
 
+    /// The options, without passwords.
     pub(crate) fn shown(&self) -> Value {
         let mut shown = json!(self.options);
         shown["from"] = json!(self.from.to_string());
@@ -243,7 +265,7 @@ impl Mail {
             .or_else(|| self.unmailed.warning())
     }
 
-    /// Whether the server takes mail from us for all who are always invited. Nothing is sent.
+    /// Checks that the server accepts mail from the sender to the `to` recipients. It sends nothing.
     pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         self.within(async {
             let mut server = self.connect().await?;
@@ -260,7 +282,7 @@ impl Mail {
         .await
     }
 
-    /// Whether people are told here what waits for a decision.
+    /// Whether this subscription sends notices about pending decisions.
     pub(crate) fn tells_of_decisions(&self) -> bool {
         !self.notices.is_empty()
     }
@@ -319,7 +341,8 @@ impl Mail {
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Result<Confirmation, DeliveryError> {
         let uid = &attempt.delivery.uid;
-        let mut receipt = self.receipt(attempt.subscription.id, uid)?.0;
+        let (mut receipt, _) = self.receipt(attempt.subscription.id, uid)?;
+        // An interrupted attempt has saved a receipt of its own.
         let mailing = Mailing::read(&*self.disk, attempt.subscription.id, uid)?;
         let incomplete = mailing.receipt.as_deref().map(Receipt::decode);
         // An older release may have completed the delivery since.
@@ -328,30 +351,47 @@ impl Mail {
             receipt = later;
         }
         self.unmailed.note(attempt, &receipt);
+
         let mut is_skipped = true;
-        if let Some(mut plan) = self.plan(&attempt.delivery) {
-            plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
-            self.unmailed.note_cancellation(attempt, &plan, &receipt, !self.to.is_empty());
-            if let Some(version) =
-                mailing.replay.filter(|version| *version <= attempt.delivery.version)
-            {
-                plan.replay(&mut receipt, version);
-            }
-            // The node may stop at any point after the server has a message.
-            if let Some(uncertain) = plan.uncertain_receipt(&receipt, self.names_organizer()) {
-                uncertain.save(attempt, reports).await?;
-            }
-            if let Err(error) = self.send_due(attempt, &plan, &mut receipt).await {
-                receipt.save(attempt, reports).await?;
-                return Err(error);
-            }
-            is_skipped = if plan.is_canceled() {
-                receipt.canceled_at.is_none()
-            } else {
-                !receipt.has_recipients()
-            };
+        if let Some(plan) = self.plan(&attempt.delivery) {
+            is_skipped =
+                !self.carry_out(plan, attempt, mailing.replay, &mut receipt, reports).await?;
         }
         Ok(Confirmation { receipt: receipt.encode(), is_skipped, ..Confirmation::default() })
+    }
+
+    /// Sends a plan's messages, and returns whether any guest has had mail about the event's current state.
+    /// `replay` is the version from which an operator has asked for the event to be sent again.
+    async fn carry_out(
+        &self,
+        mut plan: Plan<'_>,
+        attempt: &Attempt,
+        replay: Option<u64>,
+        receipt: &mut Receipt,
+        reports: &mpsc::UnboundedSender<Report>,
+    ) -> Result<bool, DeliveryError> {
+        plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
+        self.unmailed.note_cancellation(attempt, &plan, receipt, !self.to.is_empty());
+        if let Some(version) = replay
+            && version <= attempt.delivery.version
+        {
+            plan.replay(receipt, version);
+        }
+
+        // The node may stop at any point after the server has a message.
+        if let Some(uncertain) = plan.uncertain_receipt(receipt, self.names_organizer()) {
+            uncertain.save(attempt, reports).await?;
+        }
+        if let Err(error) = self.send_due(attempt, &plan, receipt).await {
+            receipt.save(attempt, reports).await?;
+            return Err(error);
+        }
+
+        Ok(if plan.is_canceled() {
+            receipt.canceled_at.is_some()
+        } else {
+            receipt.has_recipients()
+        })
     }
 
     /// The calendar part of a delivery's first message, if it has one. Earlier messages are ignored.
@@ -385,7 +425,8 @@ impl Mail {
         receipt: &mut Receipt,
     ) -> Result<(), DeliveryError> {
         let mut next = receipt.clone();
-        let (mut refused, mut has_invited) = (Refused::new(), false);
+        let mut has_invited = false;
+        let mut refused = Refused::new();
         let mut deferred = Refused::new();
         for mut message in plan.messages(&mut next, self.names_organizer()) {
             let text =
@@ -394,6 +435,8 @@ impl Mail {
             message.to.retain(|to| !deferred.contains_key(&to.email.to_string()));
             let mut sent = Submission::default();
             let result = self.send(&text, message.to.clone(), &mut sent).await;
+
+            // Record the outcome, also after an error.
             message.to.retain(|to| {
                 let address = to.email.to_string();
                 sent.accepted.contains(&address) || sent.rejected.contains_key(&address)
@@ -405,13 +448,16 @@ impl Mail {
                 receipt.clone_from(&next);
             }
             result?;
+
             deferred.extend(sent.deferred);
             // A mailbox that no longer exists needs no cancellation.
             if message.method == Method::Request {
                 refused.extend(sent.rejected);
             }
         }
-        let (system, event) = (&attempt.subscription.name, &attempt.delivery.uid);
+
+        let system = &attempt.subscription.name;
+        let event = &attempt.delivery.uid;
         if !refused.is_empty() {
             if !next.has_recipients() && deferred.is_empty() {
                 return Err(rejected(refused));
@@ -431,7 +477,7 @@ impl Mail {
         Ok(())
     }
 
-    /// What people were told of an event, and what had changed it by then.
+    /// The event's receipt at its last confirmed delivery, and the stored record that it comes from.
     fn receipt(
         &self,
         id: SubscriptionId,
@@ -452,44 +498,54 @@ impl Mail {
         // The wait for a connection does not count toward the timeout.
         let _connection = self.connections.acquire().await.map_err(DeliveryError::transport)?;
         while !to.is_empty() {
-            let (mut server, round) = self
-                .within(async {
-                    let mut server = self.connect().await?;
-                    let round = self.address(&mut server, &to).await?;
-                    if !round.accepted.is_empty() {
-                        server.command(Data).await.map_err(DeliveryError::transport)?;
-                    }
-                    Ok((server, round))
-                })
-                .await?;
+            let (mut server, round) = self.within(self.begin_transaction(&to)).await?;
+            // The next transaction has the deferred recipients, unless this one made no progress.
             to.retain(|to| {
                 !round.accepted.is_empty() && round.deferred.contains_key(&to.email.to_string())
             });
             sent.rejected.extend(round.rejected);
-            (sent.uncertain, sent.deferred) = (round.accepted, round.deferred);
+            sent.deferred = round.deferred;
+            sent.uncertain = round.accepted;
+
             if !sent.uncertain.is_empty() {
                 let late =
                     |_| MailError::Timeout { host: self.host.clone(), timeout: DATA_TIMEOUT };
                 let response = tokio::time::timeout(DATA_TIMEOUT, server.message(message))
                     .await
                     .map_err(late)?;
+                // An error with a status is a definite refusal.
                 if response.as_ref().is_err_and(|error| error.status().is_some()) {
                     sent.uncertain.clear();
                 }
                 response.map_err(DeliveryError::transport)?;
                 sent.accepted.append(&mut sent.uncertain);
             }
-            // The server has the message, whatever becomes of the connection.
+            // The server has the message, even if closing the connection fails.
             drop(tokio::time::timeout(self.timeout, server.quit()).await);
         }
         Ok(())
     }
 
+    /// Connects and sends the envelope. If any recipient is accepted, the server then awaits the message.
+    async fn begin_transaction(
+        &self,
+        to: &[Mailbox],
+    ) -> Result<(AsyncSmtpConnection, Submission), DeliveryError> {
+        let mut server = self.connect().await?;
+        let round = self.address(&mut server, to).await?;
+        if !round.accepted.is_empty() {
+            server.command(Data).await.map_err(DeliveryError::transport)?;
+        }
+        Ok((server, round))
+    }
+
+    /// Connects and logs in. Only a server on this machine may lack TLS.
     async fn connect(&self) -> Result<AsyncSmtpConnection, DeliveryError> {
-        let there = format!("{}:{}", self.host, self.port);
+        let endpoint = format!("{}:{}", self.host, self.port);
         let addresses = self.reach.resolve(&self.host, self.port).await;
-        let addresses = addresses.map_err(|error| DeliveryError::connect(&there, error))?;
-        let is_here = addresses.iter().all(|it| it.ip().to_canonical().is_loopback());
+        let addresses = addresses.map_err(|error| DeliveryError::connect(&endpoint, error))?;
+        let is_loopback = addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
+
         let name = ClientId::Domain(self.from.email.domain().to_owned());
         let tls = self.is_tls.then(|| self.tls.clone());
         let delay = dial::spread(self.timeout, addresses.len());
@@ -503,12 +559,13 @@ impl Mail {
             )
             .map_err(std::io::Error::other)
         });
-        let mut server = server.await.map_err(|error| DeliveryError::connect(&there, error))?;
+        let mut server = server.await.map_err(|error| DeliveryError::connect(&endpoint, error))?;
+
         if server.can_starttls() {
             server.starttls(self.tls.clone(), &name).await.map_err(DeliveryError::transport)?;
         }
-        if !server.is_encrypted() && !is_here {
-            return Err(MailError::SmtpWithoutTls(there).into());
+        if !server.is_encrypted() && !is_loopback {
+            return Err(MailError::SmtpWithoutTls(endpoint).into());
         }
         if let Some(login) = &self.login {
             login.smtp(&mut server).await?;
@@ -541,6 +598,7 @@ impl Mail {
         Ok(round)
     }
 
+    /// Applies the subscription's timeout.
     async fn within<T>(
         &self,
         work: impl Future<Output = Result<T, DeliveryError>>,
@@ -551,7 +609,7 @@ impl Mail {
     }
 }
 
-/// Addresses with commas between them.
+/// Parses an option with comma-separated addresses.
 fn mailboxes(all: Option<&str>, field: &str) -> Result<Vec<Mailbox>, TargetError> {
     let Some(all) = all else { return Ok(Vec::new()) };
     let found: Vec<Mailbox> = match all.parse::<Mailboxes>() {
@@ -568,6 +626,7 @@ fn mailboxes(all: Option<&str>, field: &str) -> Result<Vec<Mailbox>, TargetError
     Ok(found)
 }
 
+/// Fails with the first deferred recipient, if any.
 fn check_deferred(mut deferred: Refused) -> Result<(), MailError> {
     deferred
         .pop_first()
@@ -578,11 +637,11 @@ fn rejected(refused: Refused) -> DeliveryError {
     MailError::RecipientsRejected(refused.into_iter().collect()).into()
 }
 
-/// Whose certificates are good for a server.
+/// The TLS settings for a server. `ca` replaces the system's certificate authorities.
 fn trusted(host: &str, ca: Option<&str>) -> Result<TlsParameters, TargetError> {
     let mut trusted = TlsParameters::builder(host.to_owned());
     if let Some(pem) = ca {
-        // Says what is wrong with it.
+        // This gives a clearer error for an invalid certificate.
         tls::config(Some(pem))?;
         let authorities = Certificate::from_pem(pem.as_bytes())
             .map_err(|error| TargetError::new("ca", error.to_string()))?;

@@ -1,4 +1,6 @@
 //! The guests of a series and of its single occurrences, and those among them that get mail.
+//!
+//! A *scope* is the whole series or one occurrence. An occurrence's *patch* has its differences from the series, by path.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,6 +51,7 @@ impl Audience {
                 guests.insert(id.clone(), guests_at(event, id));
             }
         }
+
         let organizer = organizer(event, &guests[SERIES]);
         let mut exempt = invited_by_client(event);
         exempt.insert(key(sender.email.as_ref()));
@@ -59,6 +62,7 @@ impl Audience {
         };
         exempt
             .extend(all().filter(|(_, guest)| has_other_agent(guest)).map(|(key, _)| key.clone()));
+
         let mut recipients = BTreeMap::new();
         for (key, guest) in all().filter(|(key, _)| !exempt.contains(*key)) {
             if !recipients.contains_key(key) {
@@ -77,6 +81,8 @@ impl Audience {
             recipients.retain(|key, _| listed.contains_key(key));
             return Self { guests, recipients, exempt: BTreeSet::new(), organizer: None };
         }
+
+        // The listed addresses are the only guests. They keep the kind and response that the event has for them.
         let known = guests_of(event);
         let guest = |(key, mailbox): (&String, &Mailbox)| {
             let stored = |name: &str| known.get(key).map(|guest| &guest.fields[name]);
@@ -166,6 +172,7 @@ fn guests_of(event: &Object) -> Guests {
     all.filter_map(guest).collect()
 }
 
+/// The guest that `replyTo` names, even if it is not a participant. Without `replyTo`, the owner.
 fn organizer(event: &Object, guests: &Guests) -> Option<Guest> {
     let Some(uri) = event.get("replyTo").and_then(|uris| uris["imip"].as_str()) else {
         return guests.values().find(|guest| guest.has_role("owner")).cloned();
@@ -180,6 +187,7 @@ fn organizer(event: &Object, guests: &Guests) -> Option<Guest> {
 fn invited_by_client(event: &Object) -> BTreeSet<String> {
     let groups = event.get(ical::KEPT).and_then(Value::as_object).into_iter().flatten();
     let attendees = groups.filter(|(name, _)| name.ends_with("#ATTENDEE"));
+    // A group's first element lists its original lines.
     let lines = attendees.filter_map(|(_, group)| group[0].as_array()).flatten();
     let text: Vec<&str> = lines.filter_map(Value::as_str).collect();
     let text = format!("BEGIN:VEVENT\r\n{}\r\nEND:VEVENT\r\n", text.join("\r\n"));

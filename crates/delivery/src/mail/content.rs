@@ -1,4 +1,7 @@
 //! The part of an event that guests see, and digests that show when it changes.
+//!
+//! A *member* is a JSCalendar property. A *scope* is the whole series, or one occurrence by its recurrence ID. An
+//! occurrence's *patch* has its differences from the series.
 
 use std::collections::BTreeMap;
 
@@ -111,6 +114,7 @@ pub(super) fn object_at(value: &mut Value) -> &mut Value {
     value
 }
 
+/// The members of an event, or the paths of a patch, whose top-level name is wanted.
 fn select(object: &Object, is_wanted: impl Fn(&str) -> bool) -> Object {
     let wanted = object.iter().filter(|(path, _)| is_wanted(member_of(path)));
     wanted.map(|(path, value)| (path.clone(), value.clone())).collect()

@@ -1,4 +1,7 @@
 //! Writes a planned message in MIME, with its iCalendar part (RFC 6047).
+//!
+//! A message's *scope* is the whole series, or one occurrence by its recurrence ID. The event's [`Receipt`] supplies the
+//! `SEQUENCE`, `DTSTAMP` and `ORGANIZER`, which must be consistent with earlier messages.
 
 use std::sync::Arc;
 
@@ -36,13 +39,16 @@ pub(super) struct Invitation<'a> {
 impl Invitation<'_> {
     pub(super) fn write(&self) -> Result<Vec<u8>, DeliveryError> {
         let plan::Message { method, scope, to, .. } = self.message;
-        let (delivery, event) = (self.plan.delivery, self.described_event());
+        let delivery = self.plan.delivery;
+        let event = self.described_event();
         let title = event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
         let subject = match method {
             Method::Request => title.to_owned(),
             Method::Cancel => format!("{}: {title}", self.ending()),
         };
-        let (method, domain) = (method.as_str(), self.from.email.domain());
+
+        let method = method.as_str();
+        let domain = self.from.email.domain();
         let id = |text: &str| format!("<{text}@{domain}>");
         // One delivery can take several messages, and servers discard repeated IDs.
         let addresses: Vec<&str> = to.iter().map(|mailbox| mailbox.email.as_ref()).collect();
@@ -51,6 +57,7 @@ impl Invitation<'_> {
         let message = addressed(self.from, to, organizer, &subject)
             .message_id(Some(id(&format!("{}.{method}.{}", envelope::id(delivery), &part[..8]))))
             .references(id(&hash(delivery.uid.as_bytes())));
+
         let kind = format!("text/calendar; charset=utf-8; method={method}");
         let kind = ContentType::parse(&kind).map_err(DeliveryError::request)?;
         let calendar = SinglePart::builder().header(kind).body(self.calendar());
@@ -77,15 +84,16 @@ impl Invitation<'_> {
     /// The iCalendar part.
     pub(super) fn calendar(&self) -> String {
         let event = self.exported_event();
+        let calendars = ical::components_of(ical::write(std::slice::from_ref(&event)).as_bytes());
+
         let mut text = String::new();
-        for mut calendar in
-            ical::components_of(ical::write(std::slice::from_ref(&event)).as_bytes())
-        {
+        for mut calendar in calendars {
             calendar.put("METHOD", self.message.method.as_str());
             let ids = ical::recurrence_ids(&event, &calendar);
-            for (mut component, id) in std::mem::take(&mut calendar.components).into_iter().zip(ids)
-            {
+            let components = std::mem::take(&mut calendar.components);
+            for (mut component, id) in components.into_iter().zip(ids) {
                 if component.name != "VTIMEZONE" {
+                    // A message about one occurrence omits the series.
                     if id.is_none() && self.scope() != SERIES {
                         continue;
                     }
@@ -132,6 +140,7 @@ impl Invitation<'_> {
             }
             (id, _) => (content.with_only(id), vec![id]),
         };
+
         let sequence = json!(self.receipt.sequence);
         for id in occurrences {
             let is_added = event.get(OVERRIDES).and_then(|all| all.get(id)) == Some(&json!({}));
@@ -145,6 +154,7 @@ impl Invitation<'_> {
                 patch.retain(|name, _| name != "status" && name != "progress");
             }
         }
+
         event.insert("sequence".into(), sequence);
         let stamp = Timestamp::from_second(self.receipt.stamp).unwrap_or(self.plan.now);
         event.insert("updated".into(), json!(stamp.to_string()));
@@ -154,6 +164,7 @@ impl Invitation<'_> {
         event
     }
 
+    /// Adds the `ORGANIZER` and `ATTENDEE` lines for one scope.
     fn add_people(&self, component: &mut Component, scope: &str) {
         // The JSON form of the overrides would contradict the guests that are added here.
         component.lines.retain(|line| line.param("JSPTR") != Some(OVERRIDES));
@@ -200,21 +211,25 @@ impl Invitation<'_> {
     /// The body for mail programs without a calendar.
     fn text(&self, event: &Object) -> String {
         let member = |name: &str| event.get(name).and_then(Value::as_str).map(str::trim);
+        let lists_dates = self.message.method == Method::Request && !outlook::supports_rules(event);
         let places = event.get("locations").and_then(Value::as_object);
         let places = places.into_iter().flat_map(Object::values);
-        let places = places.filter_map(|place| place.get("name")?.as_str().map(one_line));
-        let lost = (self.plan.delivery.state == DeliveryState::Displaced)
-            .then(|| "Its room is no longer available.".to_owned());
-        let lists_dates = self.message.method == Method::Request && !outlook::supports_rules(event);
-        let parts = [member("title").map(one_line), when(event, self.plan.now, lists_dates)]
-            .into_iter()
-            .chain(places.map(Some))
-            .chain([lost, member("description").map(|text| format!("\n{text}"))]);
-        parts.flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n") + "\n"
+
+        let mut lines = Vec::new();
+        lines.extend(member("title").map(one_line));
+        lines.extend(when(event, self.plan.now, lists_dates));
+        lines.extend(places.filter_map(|place| place.get("name")?.as_str().map(one_line)));
+        if self.plan.delivery.state == DeliveryState::Displaced {
+            lines.push("Its room is no longer available.".to_owned());
+        }
+        lines.extend(member("description").map(|text| format!("\n{text}")));
+
+        lines.retain(|line| !line.is_empty());
+        lines.join("\n") + "\n"
     }
 }
 
-/// A message to people that is no invitation.
+/// Writes a plain-text message, without a calendar part.
 pub(super) fn notice(
     from: &Mailbox,
     to: &[Mailbox],
@@ -232,7 +247,7 @@ fn addressed(
     reply_to: Option<Mailbox>,
     subject: &str,
 ) -> MessageBuilder {
-    // Nobody's absence is to be answered to a program (RFC 3834).
+    // This header prevents out-of-office replies (RFC 3834).
     let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
     let message = Message::builder()
         .from(from.clone())
@@ -254,7 +269,8 @@ fn attendee(guest: &Guest, is_organizer: bool) -> Line {
         [("chair", "CHAIR"), ("optional", "OPT-PARTICIPANT"), ("informational", "NON-PARTICIPANT")];
     let role = roles.iter().find(|(role, _)| guest.has_role(role)).map_or("", |(_, name)| name);
     let status = guest.fields["participationStatus"].as_str().unwrap_or("needs-action");
-    let (status, name) = (status.to_ascii_uppercase(), guest.name().unwrap_or_default());
+    let status = status.to_ascii_uppercase();
+    let name = guest.name().unwrap_or_default();
     let rsvp = if is_organizer { "" } else { "TRUE" };
     let params =
         [("CUTYPE", kind), ("ROLE", role), ("PARTSTAT", &status), ("RSVP", rsvp), ("CN", &name)];
@@ -270,14 +286,16 @@ pub(super) fn when(event: &Object, now: Timestamp, lists_dates: bool) -> Option<
     let schedule = Schedule::of(event);
     let dates = next.iter().map(|occurrence| span(occurrence.start, occurrence.end, &schedule));
     let dates = dates.collect::<Vec<_>>().join("\n");
-    Some(match (dates.is_empty(), lists_dates, series.is_recurring()) {
-        (true, ..) => return None,
-        (_, true, _) => {
-            format!("Outlook cannot import this recurrence pattern. The next dates are:\n{dates}")
-        }
-        (_, _, true) => format!("{dates} (recurring; see the calendar for all dates)"),
-        _ => dates,
-    })
+
+    if dates.is_empty() {
+        None
+    } else if lists_dates {
+        Some(format!("Outlook cannot import this recurrence pattern. The next dates are:\n{dates}"))
+    } else if series.is_recurring() {
+        Some(format!("{dates} (recurring; see the calendar for all dates)"))
+    } else {
+        Some(dates)
+    }
 }
 
 fn span(start: DateTime, end: DateTime, schedule: &Schedule) -> String {
@@ -294,8 +312,8 @@ fn span(start: DateTime, end: DateTime, schedule: &Schedule) -> String {
             format!("{}, {} – {}, {}", day(start), hour(start), day(last), hour(last))
         }
     };
-    match schedule.time_zone().filter(|_| !is_all_day) {
-        Some(zone) => format!("{text} ({zone})"),
-        None => text,
+    match schedule.time_zone() {
+        Some(zone) if !is_all_day => format!("{text} ({zone})"),
+        _ => text,
     }
 }

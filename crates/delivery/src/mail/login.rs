@@ -41,7 +41,7 @@ impl Login {
     /// `None` if the URL names no user. A user without a password logs in with `tokens`.
     pub(super) fn of(address: &Address, tokens: Option<&Arc<Tokens>>) -> Option<Self> {
         let (user, password) = address.login.clone()?;
-        let tokens = tokens.filter(|_| password.is_empty()).cloned();
+        let tokens = if password.is_empty() { tokens.cloned() } else { None };
         Some(Self { user, password, tokens, server: address.hosts.first()?.clone() })
     }
 
@@ -55,6 +55,7 @@ impl Login {
             let result = server.auth(DEFAULT_MECHANISMS, &credentials).await;
             return result.map(drop).map_err(DeliveryError::transport);
         };
+
         let token = tokens.header().await?;
         let mut exchange = match server.server_info().supports_auth_mechanism(Mechanism::Xoauth2) {
             true => self.xoauth2(&token),
@@ -63,6 +64,7 @@ impl Login {
         // A token may be too long for the command itself (RFC 4954, section 4).
         let mut result = server.command(format!("AUTH {}\r\n", exchange.mechanism)).await;
         for _ in 0..CHALLENGES_MAX {
+            // 334 is a challenge, and 235 is success.
             if result.as_ref().is_ok_and(|reply| reply.has_code(334)) {
                 result = server.command(format!("{}\r\n", BASE64.encode(&exchange.next()))).await;
             }
@@ -90,6 +92,7 @@ impl Login {
             let result = client.login(&self.user, &self.password).await;
             return result.map_err(|(error, _)| DeliveryError::transport(error));
         };
+
         let token = tokens.header().await?;
         let mut exchange = self.xoauth2(&token);
         let result = match client.authenticate(exchange.mechanism, &mut exchange).await {
@@ -119,8 +122,8 @@ impl Login {
 
     fn oauthbearer(&self, token: &HeaderValue) -> Exchange {
         // RFC 5801, section 4.
-        let (user, (host, port)) =
-            (self.user.replace('=', "=3D").replace(',', "=2C"), &self.server);
+        let user = self.user.replace('=', "=3D").replace(',', "=2C");
+        let (host, port) = &self.server;
         let head = format!("n,a={user},\x01host={host}\x01port={port}\x01auth=");
         let response = [head.as_bytes(), token.as_bytes(), b"\x01\x01"].concat();
         Exchange { mechanism: "OAUTHBEARER", response: Some(response), acknowledgment: b"\x01" }

@@ -8,33 +8,45 @@ use serde_json::Value;
 
 pub(super) fn supports_rules(event: &Object) -> bool {
     let rules = |name: &str| list(event.get(name));
-    rules("excludedRecurrenceRules").is_empty()
-        && match rules("recurrenceRules") {
-            [] => true,
-            [rule] => supports_rule(rule),
-            _ => false,
-        }
+    if !rules("excludedRecurrenceRules").is_empty() {
+        return false;
+    }
+    match rules("recurrenceRules") {
+        [] => true,
+        [rule] => supports_rule(rule),
+        _ => false,
+    }
 }
 
 fn supports_rule(rule: &Value) -> bool {
     let part = |name: &str| list(rule.get(name));
     let is_ordinal = |value: &Value| matches!(value.as_i64(), Some(-1 | 1..=4));
-    let (days, month_days, positions) = (part("byDay"), part("byMonthDay"), part("bySetPosition"));
+    let days = part("byDay");
+    let month_days = part("byMonthDay");
+    let positions = part("bySetPosition");
+
     let has_plain_days = days.iter().all(|day| day["nthOfPeriod"].is_null());
     let is_one_day_of_month = match (days, month_days, positions) {
+        // The day of the start.
         ([], [], []) => true,
+        // The 15th, or the last day.
         ([], [day], []) => matches!(day.as_i64(), Some(-1 | 1..)),
+        // The second Tuesday.
         ([day], [], []) => is_ordinal(&day["nthOfPeriod"]),
+        // The first of several weekdays.
         ([_, ..], [], [position]) => has_plain_days && is_ordinal(position),
         _ => false,
     };
+
     let months = part("byMonth").len();
     let fits_frequency = match rule["frequency"].as_str() {
         Some("daily" | "weekly") => {
             has_plain_days && month_days.is_empty() && positions.is_empty() && months == 0
         }
         Some("monthly") => is_one_day_of_month && months == 0,
-        Some("yearly") => is_one_day_of_month && (months == 1 || months == 0 && days.is_empty()),
+        // Without a month, a yearly rule's weekdays would count through the whole year.
+        Some("yearly") if months == 0 => is_one_day_of_month && days.is_empty(),
+        Some("yearly") => is_one_day_of_month && months == 1,
         _ => false,
     };
     fits_frequency

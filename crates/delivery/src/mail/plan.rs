@@ -1,4 +1,8 @@
 //! Compares an event with its receipt to find the messages that are due (RFC 5546, section 3.2).
+//!
+//! The [`Receipt`] records the mail so far: for each guest, a *digest* of the version that they were last sent. A guest gets
+//! a request when the digest changes, and a cancellation when they are no longer invited. A *scope* is the whole series, or
+//! one occurrence by its recurrence ID. A guest's *key* is their lowercase address.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,6 +39,7 @@ pub(super) struct Message {
     /// The recipients may not read the event.
     pub(super) is_redacted: bool,
     pub(super) to: Vec<Mailbox>,
+    /// Identifies the invitation's content. Empty for a cancellation.
     digest: String,
 }
 
@@ -70,7 +75,8 @@ impl Message {
                 all.remove(&key);
                 receipt.canceled_at = Some(receipt.sequence);
             } else {
-                let (digest, sequence) = (self.digest.clone(), receipt.sequence);
+                let digest = self.digest.clone();
+                let sequence = receipt.sequence;
                 let is_rejected = is_rejected(&address);
                 let has_earlier = all.get(&key).is_some_and(Invited::has_message);
                 all.insert(key, Invited { address, digest, sequence, is_rejected, has_earlier });
@@ -113,19 +119,25 @@ impl<'a> Plan<'a> {
     ///
     /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
     pub(super) fn messages(&self, receipt: &mut Receipt, names_organizer: bool) -> Vec<Message> {
+        let event = &self.delivery.event;
+        let had_ended = receipt.end.is_some_and(|end| end < self.now.as_second());
         if !self.is_canceled() {
-            receipt.end = end(&self.delivery.event);
-        } else if !self.delivery.event.contains_key("start")
-            && receipt.end.is_some_and(|end| end < self.now.as_second())
-        {
+            receipt.end = end(event);
+        } else if !event.contains_key("start") && had_ended {
+            // An erased event has no times, so only the receipt shows that it is too late to cancel.
             return Vec::new();
         }
+
         let groups = if self.is_canceled() { Groups::new() } else { self.groups() };
         self.ask_again(receipt);
         let mut messages = self.cancellations(&groups, receipt);
         messages.extend(self.requests(&groups, receipt));
-        let is_first =
-            !messages.is_empty() && (std::mem::take(&mut receipt.is_erased) || receipt.is_unused());
+
+        // After an erasure, the next message counts as the first again.
+        let mut is_first = false;
+        if !messages.is_empty() {
+            is_first = std::mem::take(&mut receipt.is_erased) || receipt.is_unused();
+        }
         if is_first && names_organizer {
             let organizer = self.audience.organizer.as_ref();
             receipt.organizer =
@@ -142,14 +154,16 @@ impl<'a> Plan<'a> {
             let Some(guest) = self.audience.at(scope).get(key) else { return false };
             let status = guest.fields["participationStatus"].as_str();
             let is_reset = status.is_none_or(|status| status == "needs-action");
+            if !is_reset {
+                return true;
+            }
+
             for scope in [scope.as_str(), SERIES] {
-                if is_reset
-                    && let Some(last) = invited.get_mut(scope).and_then(|all| all.get_mut(key))
-                {
+                if let Some(last) = invited.get_mut(scope).and_then(|all| all.get_mut(key)) {
                     last.digest.clear();
                 }
             }
-            !is_reset
+            false
         });
     }
 
@@ -173,7 +187,9 @@ impl<'a> Plan<'a> {
         if std::mem::replace(&mut receipt.replay, version) == version {
             return;
         }
-        // An erased event does not show whether it was private, and so who may learn of it.
+
+        // A cancellation goes only to recorded guests, so they are recorded as invited again. An erased event, which has no
+        // `created`, does not show whether it was private, and so who may learn of it.
         if self.is_canceled()
             && receipt.canceled_at.is_some()
             && self.delivery.event.contains_key("created")
@@ -202,6 +218,7 @@ impl<'a> Plan<'a> {
         self.delivery.state == DeliveryState::Cancelled
     }
 
+    /// Groups the recipients that get the same invitation: to the series without some occurrences, or to one occurrence.
     fn groups(&self) -> Groups<'_> {
         let occurrences = || self.audience.guests.iter().filter(|(scope, _)| *scope != SERIES);
         let mut groups = Groups::new();
@@ -222,16 +239,18 @@ impl<'a> Plan<'a> {
         groups
     }
 
-    /// Also removes the invitations that end without a message.
+    /// The cancellations for recorded guests who are not in `groups`. Also removes the invitations that end without a message.
     fn cancellations(&self, groups: &Groups<'_>, receipt: &mut Receipt) -> Vec<Message> {
         let wanted: BTreeSet<(&str, &str)> = groups
             .iter()
             .flat_map(|((scope, _), keys)| keys.iter().map(|key| (*scope, *key)))
             .collect();
         let is_private = Privacy::of(&self.delivery.event) != Privacy::Public;
+
         let mut messages = Vec::new();
         for (scope, all) in &mut receipt.invited {
             let is_over = scope != SERIES && is_over(&self.content.occurrence(scope), self.now);
+            // The recipients, by whether their message is redacted.
             let mut due: BTreeMap<bool, Vec<Mailbox>> = BTreeMap::new();
             all.retain(|key, invited| {
                 if wanted.contains(&(scope.as_str(), key.as_str())) {
@@ -242,13 +261,17 @@ impl<'a> Plan<'a> {
                     || self.audience.exempt.contains(key)
                     // An invitation to the series replaces the one to an occurrence.
                     || wanted.contains(&(SERIES, key.as_str()));
-                let mailbox = invited.address.parse().ok().filter(|_| !is_silent);
-                let Some(mailbox) = mailbox else { return false };
+                if is_silent {
+                    return false;
+                }
+                let Ok(mailbox) = invited.address.parse() else { return false };
+
                 let may_read = self.audience.recipients.contains_key(key)
                     && self.audience.at(scope).contains_key(key);
                 due.entry(is_private && !may_read).or_default().push(mailbox);
                 true
             });
+
             for (is_redacted, to) in due {
                 messages.extend(to.chunks(RECIPIENTS_MAX).map(|to| Message {
                     method: Method::Cancel,
@@ -264,6 +287,7 @@ impl<'a> Plan<'a> {
         messages
     }
 
+    /// The invitations for the guests in `groups` who lack the current version.
     fn requests(&self, groups: &Groups<'_>, receipt: &Receipt) -> Vec<Message> {
         let mut messages = Vec::new();
         for ((scope, excluded), keys) in groups {
@@ -274,6 +298,7 @@ impl<'a> Plan<'a> {
             if is_over(&shown, self.now) {
                 continue;
             }
+
             let digest = content::digest(&shown, self.delivery.state == DeliveryState::Displaced);
             let is_due = |key: &&&str| {
                 receipt.invitation(scope, key).is_none_or(|last| last.digest != digest)
@@ -299,10 +324,13 @@ impl<'a> Plan<'a> {
             // An occurrence that moves back to its regular time also moves.
             schedules.entry(scope.clone()).or_default();
         }
+        // Keep only the times that differ from those last sent.
         schedules.retain(|scope, digest| {
             receipt.schedules.get(scope).is_none_or(|sent| sent.digest != *digest)
         });
         let has_no_schedule = receipt.schedules.is_empty();
+
+        // Replies count for the new times from this `SEQUENCE` on.
         let mut since = receipt.sequence.saturating_add(1);
         if !messages.is_empty() {
             receipt.sequence = self.sequence(receipt, messages, !schedules.is_empty());
@@ -311,6 +339,7 @@ impl<'a> Plan<'a> {
             receipt.unrecorded_until = receipt.unrecorded_until.min(receipt.stamp);
             since = receipt.sequence;
         }
+
         // Some apps omit SEQUENCE from replies, which is harmless until the times change.
         let since = if has_no_schedule && receipt.unrecorded_until == 0 { 0 } else { since };
         let sent = |(scope, digest)| (scope, SentSchedule { digest, since });
@@ -324,25 +353,31 @@ impl<'a> Plan<'a> {
         let created =
             event.get("created").and_then(|time| time.as_str()?.parse::<Timestamp>().ok());
         let is_older = |since: i64| created.is_some_and(|time| time.as_second() < since / 1000);
-        if self.audience.organizer.is_none()
-            || receipt.is_unused() && self.receipts_since.is_some_and(is_older)
-        {
+        let may_have_lost_receipt =
+            receipt.is_unused() && self.receipts_since.is_some_and(is_older);
+        if self.audience.organizer.is_none() || may_have_lost_receipt {
             return next.max(self.now.as_second() - CLOCK_EPOCH);
         }
+
         let parts = overrides(event).map(|(_, patch)| patch).chain([event]);
         let own = parts.filter_map(|part| part.get("sequence")?.as_i64()).max().unwrap_or(0);
-        let needs_next = |message: &Message| {
-            let is_new = |mailbox: &Mailbox| {
-                receipt.invitation(&message.scope, &key(mailbox.email.as_ref())).is_none()
-            };
-            // A guest who is invited again may hold a cancellation with the current number.
-            message.method == Method::Cancel
-                || receipt.canceled_at == Some(receipt.sequence) && message.to.iter().any(is_new)
-        };
-        let needs_next =
-            !receipt.is_unused() && (is_rescheduled || messages.iter().any(needs_next));
+        let is_significant =
+            is_rescheduled || messages.iter().any(|message| needs_new_sequence(message, receipt));
+        let needs_next = !receipt.is_unused() && is_significant;
         own.max(if needs_next { next } else { receipt.sequence })
     }
+}
+
+/// Whether a message needs a higher `SEQUENCE` even if the times are unchanged.
+fn needs_new_sequence(message: &Message, receipt: &Receipt) -> bool {
+    if message.method == Method::Cancel {
+        return true;
+    }
+    // A guest who is invited again may hold a cancellation with the current number.
+    let is_new = |mailbox: &Mailbox| {
+        receipt.invitation(&message.scope, &key(mailbox.email.as_ref())).is_none()
+    };
+    receipt.canceled_at == Some(receipt.sequence) && message.to.iter().any(is_new)
 }
 
 pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {

@@ -19,9 +19,12 @@ const QUOTE_CHARS_MAX: usize = 4000;
 /// The limit on the proposed times that are listed.
 const TIMES_MAX: usize = 10;
 
+/// Whether the sender was invited, personally or through a mailing list in the `to` option.
 pub(super) fn is_from_guest(mail: &Mail, reply: &Reply, event: &Object, receipt: &Receipt) -> bool {
-    receipt.invited.values().any(|guests| guests.contains_key(&reply.sender))
-        || !mail.to.is_empty() && reply.is_from_list_member(&reply.sender, event, receipt)
+    if receipt.invited.values().any(|guests| guests.contains_key(&reply.sender)) {
+        return true;
+    }
+    !mail.to.is_empty() && reply.is_from_list_member(&reply.sender, event, receipt)
 }
 
 /// Mails the organizer. If the organizer has no mail address, it tells the guest that instead.
@@ -38,6 +41,7 @@ pub(super) async fn pass_on(
                     The event is unchanged. Please contact the people responsible for it.\n";
         return mail.send_notice(vec![guest], None, "Request not delivered", text.into()).await;
     };
+
     let title = event.get("title").and_then(|title| title.as_str()).unwrap_or("(no title)");
     let (subject, request) = match reply.method {
         ReplyMethod::Counter => ("Change proposed", "proposes a change to"),
@@ -47,6 +51,7 @@ pub(super) async fn pass_on(
     for time in proposed_times(reply) {
         text += &format!("\nProposed time: {time}\n");
     }
+
     let comments = reply.calendar.components.iter().flat_map(|part| part.lines_of("COMMENT"));
     let comments = comments.map(|line| unescape(&line.value).replace("\\n", "\n"));
     let words = comments.chain([reply.text.clone()]).collect::<Vec<_>>().join("\n");
@@ -59,18 +64,23 @@ pub(super) async fn pass_on(
 /// The time of each component, with the day that it replaces if it is one occurrence.
 fn proposed_times(reply: &Reply) -> Vec<String> {
     let parts = reply.calendar.components.iter().filter(|part| part.name != "VTIMEZONE");
-    let time = |part: &ical::Component| {
-        let (mut calendar, mut single) = (reply.calendar.clone(), part.clone());
-        single.lines.retain(|line| line.name != "RECURRENCE-ID");
-        calendar.components.retain(|other| other.name == "VTIMEZONE");
-        calendar.components.push(single);
-        let time = when(&ical::read_parsed(&[calendar]).events.pop()?.1, Timestamp::now(), false)?;
-        let day = part.line("RECURRENCE-ID").and_then(|line| line.value.get(..8)?.parse().ok());
-        Some(
-            day.map_or(time.clone(), |day: Date| {
-                format!("{time}, instead of the meeting on {day}")
-            }),
-        )
-    };
-    parts.take(TIMES_MAX).filter_map(time).collect()
+    parts.take(TIMES_MAX).filter_map(|part| proposed_time(&reply.calendar, part)).collect()
+}
+
+fn proposed_time(calendar: &ical::Component, part: &ical::Component) -> Option<String> {
+    // Read the component as an event of its own, with the calendar's time zones.
+    let mut single = part.clone();
+    single.lines.retain(|line| line.name != "RECURRENCE-ID");
+    let mut calendar = calendar.clone();
+    calendar.components.retain(|other| other.name == "VTIMEZONE");
+    calendar.components.push(single);
+    let (_, event) = ical::read_parsed(&[calendar]).events.pop()?;
+
+    let time = when(&event, Timestamp::now(), false)?;
+    let replaced: Option<Date> =
+        part.line("RECURRENCE-ID").and_then(|line| line.value.get(..8)?.parse().ok());
+    Some(match replaced {
+        Some(day) => format!("{time}, instead of the meeting on {day}"),
+        None => time,
+    })
 }

@@ -1,4 +1,7 @@
 //! What a subscription remembers about the mail for one event.
+//!
+//! A *scope* is the whole series, or one occurrence by its recurrence ID. The stored form has two parts: the whole receipt,
+//! which the core removes when the event is erased, and a few numbers that outlast an erasure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,6 +82,8 @@ impl Receipt {
         let split = SplitReceipt::<Self, Self>::decode(TargetKind::Mail, bytes);
         let mut receipt =
             split.map(|split| split.content.unwrap_or(split.state)).unwrap_or_default();
+
+        // Convert a receipt of Fasti 0.1.
         if let Some(addresses) = receipt.to.take() {
             let sequence = receipt.sequence;
             let invited = |address: String| {
@@ -109,7 +114,8 @@ impl Receipt {
         attempt: &Attempt,
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Result<(), DeliveryError> {
-        let (subscription, uid) = (attempt.subscription.id, attempt.delivery.uid.clone());
+        let subscription = attempt.subscription.id;
+        let uid = attempt.delivery.uid.clone();
         let request = SaveMailReceipt { subscription, uid, receipt: self.encode() };
         let (reply, saved) = oneshot::channel();
         reports.send(Report::Mailing(request, reply)).map_err(|_| ImportError::NotReady)?;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_imap::{Client, Session};
+use fasti_calendar::Object;
 use fasti_core::command::ImportEdit;
 use fasti_core::domain::Policy;
 use fasti_core::outbox::{self, Subscription, Target};
@@ -36,12 +37,12 @@ use crate::{Report, TargetError, dial, tls};
 const EXAMPLE: &str = "imaps://name:password@mail.example.org or maildir:///var/mail/calendar";
 const PORT: u16 = 143;
 const TLS_PORT: u16 = 993;
-/// Nobody answers with more.
+/// No reply is this large.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024;
 /// How long after their arrival read messages are examined.
 const READ_MESSAGES_AGE_MAX: Duration = Duration::from_secs(14 * 86_400);
 
-/// Where answers are.
+/// The mailbox with the replies: an IMAP account or a Maildir.
 pub(super) enum Source {
     Account { url: String, address: Address, is_tls: bool, login: Login },
     Folder(PathBuf),
@@ -53,14 +54,14 @@ impl Source {
         reach: Reach,
         tokens: Option<&Arc<Tokens>>,
     ) -> Result<Self, TargetError> {
-        let wrong = |problem: String| TargetError::new("replies", problem);
-        let expected = || wrong(format!("expected {EXAMPLE}"));
+        let invalid = |problem: String| TargetError::new("replies", problem);
+        let expected = || invalid(format!("expected {EXAMPLE}"));
         match url.split_once("://") {
             Some((scheme @ ("imap" | "imaps"), _)) => {
                 let is_tls = scheme == "imaps";
                 let port = if is_tls { TLS_PORT } else { PORT };
                 let address = Address::parse(url, port, EXAMPLE);
-                let address = address.map_err(|it| wrong(it.problem))?;
+                let address = address.map_err(|error| invalid(error.problem))?;
                 match (Login::of(&address, tokens), &address.hosts[..]) {
                     (Some(login), [_]) => {
                         Ok(Self::Account { url: url.to_owned(), address, is_tls, login })
@@ -70,9 +71,9 @@ impl Source {
             }
             Some(("maildir", path)) if path.starts_with('/') => match reach {
                 Reach::Any => Ok(Self::Folder(path.into())),
-                Reach::Public => {
-                    Err(wrong("this node does not read directories (--public-targets-only)".into()))
-                }
+                Reach::Public => Err(invalid(
+                    "this node does not read directories (--public-targets-only)".into(),
+                )),
             },
             _ => Err(expected()),
         }
@@ -96,18 +97,18 @@ impl Source {
     }
 }
 
-/// What became of a message.
+/// The result of examining a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
-    /// It was an answer, and needn't be looked at again.
+enum Outcome {
+    /// It was a reply, and is marked as read.
     Done,
-    /// The event is on its way to people.
+    /// The next poll examines it again, as when the event's own mail is still being sent.
     Later,
     /// It is not a reply from a guest.
     Other,
 }
 
-/// Reads the answers to one office's invitations, until it is dropped.
+/// Reads the replies to one subscription's invitations, until it is dropped.
 pub(crate) struct Replies {
     mail: Arc<Mail>,
     subscription: Arc<Subscription>,
@@ -133,9 +134,9 @@ impl Replies {
         loop {
             let problem = match source {
                 Source::Account { address, is_tls, login, .. } => {
-                    mail.within(self.look_in_account(address, *is_tls, login)).await.err()
+                    mail.within(self.poll_account(address, *is_tls, login)).await.err()
                 }
-                Source::Folder(path) => self.look_in_folder(path).await.err(),
+                Source::Folder(path) => self.poll_folder(path).await.err(),
             };
             mail.obstacle.set(&self.subscription.name, problem.map(|error| error.to_string()));
             tokio::time::sleep(Duration::from_secs(mail.options.look_every_s)).await;
@@ -144,7 +145,7 @@ impl Replies {
 
     // ---- Maildir ----
 
-    async fn look_in_folder(&mut self, path: &Path) -> Result<(), DeliveryError> {
+    async fn poll_folder(&mut self, path: &Path) -> Result<(), DeliveryError> {
         let root = path.to_owned();
         let messages = self.files.run(move || maildir::list(&root, READ_MESSAGES_AGE_MAX)).await?;
         self.examined.retain(|name| messages.contains_key(name));
@@ -155,13 +156,14 @@ impl Replies {
             let source = file.clone();
             let message = self.files.run(move || maildir::read(&source, MESSAGE_BYTES_MAX)).await?;
             let Some(message) = message else { continue };
-            match self.take(&message, is_read).await? {
-                Fate::Later => continue,
-                Fate::Done if !is_read => {
-                    let (root, name) = (path.to_owned(), name.clone());
+            match self.examine(&message, is_read).await? {
+                Outcome::Later => continue,
+                Outcome::Done if !is_read => {
+                    let root = path.to_owned();
+                    let name = name.clone();
                     self.files.run(move || maildir::mark_read(&root, &name, &file)).await?;
                 }
-                Fate::Done | Fate::Other => {}
+                Outcome::Done | Outcome::Other => {}
             }
             self.examined.insert(name);
         }
@@ -170,7 +172,8 @@ impl Replies {
 
     // ---- IMAP ----
 
-    async fn look_in_account(
+    /// Connects and polls. Only a server on this machine may lack TLS.
+    async fn poll_account(
         &mut self,
         address: &Address,
         is_tls: bool,
@@ -184,13 +187,14 @@ impl Replies {
             .resolve(host, *port)
             .await
             .map_err(|error| DeliveryError::connect(&server, error))?;
-        let is_here = addresses.iter().all(|it| it.ip().to_canonical().is_loopback());
+        let is_loopback = addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
         let stream = dial::first(addresses, dial::TCP_DELAY, TcpStream::connect)
             .await
             .map_err(|error| DeliveryError::connect(&server, error))?;
+
         if !is_tls {
-            return match is_here {
-                true => self.look_in(stream, address, login).await,
+            return match is_loopback {
+                true => self.poll_imap(stream, address, login).await,
                 false => Err(MailError::ImapWithoutTls(server).into()),
             };
         }
@@ -198,15 +202,11 @@ impl Replies {
         let name = ServerName::try_from(host.clone())
             .map_err(|error| DeliveryError::connect(&server, error))?;
         let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
-        self.look_in(
-            stream.map_err(|error| DeliveryError::connect(&server, error))?,
-            address,
-            login,
-        )
-        .await
+        let stream = stream.map_err(|error| DeliveryError::connect(&server, error))?;
+        self.poll_imap(stream, address, login).await
     }
 
-    async fn look_in<S>(
+    async fn poll_imap<S>(
         &mut self,
         stream: S,
         address: &Address,
@@ -229,37 +229,27 @@ impl Replies {
             .map_err(DeliveryError::transport)?
             .uid_validity
             .unwrap_or(0);
-        let since = Timestamp::now().checked_sub(READ_MESSAGES_AGE_MAX);
-        let since = since.unwrap_or(Timestamp::UNIX_EPOCH).strftime("%d-%b-%Y");
-        let mut messages = BTreeMap::new();
-        for (query, is_read) in
-            [("UNSEEN".to_owned(), false), (format!("SEEN SINCE {since}"), true)]
-        {
-            let uids = session.uid_search(query).await.map_err(DeliveryError::transport)?;
-            messages.extend(uids.into_iter().map(|uid| (uid, is_read)));
-        }
+
+        let messages = list(&mut session).await.map_err(DeliveryError::transport)?;
+        // A message's UID is unique only together with its folder's `UIDVALIDITY`.
         let name = |uid: &u32| format!("{validity} {uid}");
         let names: BTreeSet<String> = messages.keys().map(name).collect();
         self.examined.retain(|name| names.contains(name));
+
         for (uid, is_read) in messages {
             if self.examined.contains(&name(&uid)) {
                 continue;
             }
-            let fate = match fetch(&mut session, uid).await.map_err(DeliveryError::transport)? {
-                Some(message) => self.take(&message, is_read).await?,
-                None => Fate::Other,
+            let outcome = match fetch(&mut session, uid).await.map_err(DeliveryError::transport)? {
+                Some(message) => self.examine(&message, is_read).await?,
+                None => Outcome::Other,
             };
-            match fate {
-                Fate::Later => continue,
-                Fate::Done if !is_read => {
-                    let marked = session.uid_store(uid.to_string(), "+FLAGS.SILENT (\\Seen)").await;
-                    marked
-                        .map_err(DeliveryError::transport)?
-                        .try_collect::<Vec<_>>()
-                        .await
-                        .map_err(DeliveryError::transport)?;
+            match outcome {
+                Outcome::Later => continue,
+                Outcome::Done if !is_read => {
+                    mark_read(&mut session, uid).await.map_err(DeliveryError::transport)?;
                 }
-                Fate::Done | Fate::Other => {}
+                Outcome::Done | Outcome::Other => {}
             }
             self.examined.insert(name(&uid));
         }
@@ -267,63 +257,58 @@ impl Replies {
         Ok(())
     }
 
-    // ---- Answers ----
+    // ---- Replies ----
 
-    /// Takes over what a message says, if it is an answer.
-    async fn take(&self, message: &[u8], is_read: bool) -> Result<Fate, DeliveryError> {
-        let Some(reply) = Reply::parse(message) else { return Ok(Fate::Other) };
-        let (uid, subscription) = (reply.uid.as_str(), self.subscription.id);
-        // A delivery that is still being sent or retried has not stored its receipt yet.
-        let owed = outbox::owed(&*self.mail.disk, subscription, uid)?;
-        let unmatched = |fate| match owed.as_ref().is_some_and(|owed| owed.dead.is_none()) {
-            true => Fate::Later,
-            false => fate,
-        };
+    /// Applies a message if it is a reply, or passes it on if it is another request from a guest.
+    async fn examine(&self, message: &[u8], is_read: bool) -> Result<Outcome, DeliveryError> {
+        let Some(reply) = Reply::parse(message) else { return Ok(Outcome::Other) };
+        let uid = reply.uid.as_str();
+        let subscription = self.subscription.id;
+
+        // A delivery that is still being sent or retried has not stored its receipt yet. A message that does not match the
+        // receipt may therefore match it later.
+        let pending = outbox::owed(&*self.mail.disk, subscription, uid)?;
+        let is_sending = pending.is_some_and(|delivery| delivery.dead.is_none());
+        let unmatched = |outcome| if is_sending { Outcome::Later } else { outcome };
+
         let (stored, agreed) = self.mail.receipt(subscription, uid)?;
         let event = Reader::office(&*self.mail.disk).event(uid)?;
+        let is_reply = reply.method == ReplyMethod::Reply;
         let (Some(agreed), Some(before)) = (agreed, event.map(|view| view.event)) else {
-            let is_reply = reply.method == ReplyMethod::Reply;
-            return Ok(unmatched(if is_reply { Fate::Done } else { Fate::Other }));
+            return Ok(unmatched(if is_reply { Outcome::Done } else { Outcome::Other }));
         };
-        if reply.method != ReplyMethod::Reply {
+        if !is_reply {
             // A read message was passed on before, or a person has seen it.
             if is_read || !proposal::is_from_guest(&self.mail, &reply, &before, &stored) {
-                return Ok(unmatched(Fate::Other));
+                return Ok(unmatched(Outcome::Other));
             }
-            let Err(error) = proposal::pass_on(&self.mail, &reply, &before).await else {
-                return Ok(Fate::Done);
-            };
-            let (system, reason) = (&self.subscription.name, error.to_string());
-            tracing::warn!(
-                system,
-                event = uid,
-                reason,
-                "cannot pass on a guest's request; it stays unread"
-            );
-            let is_final = matches!(error, DeliveryError::Mail(MailError::RecipientsRejected(_)));
-            return Ok(if is_final { Fate::Other } else { Fate::Later });
+            return Ok(self.pass_on(&reply, &before).await);
         }
         // A reply never changes a policy.
         if Policy::of(&before).is_some() {
-            return Ok(Fate::Done);
+            return Ok(Outcome::Done);
         }
-        let (mut event, mut receipt) = (before.clone(), stored.clone());
+
+        let mut event = before.clone();
+        let mut receipt = stored.clone();
         let context = Context { is_list: !self.mail.to.is_empty(), is_read };
-        if !reply.apply(&mut event, &mut receipt, &context) {
-            let (fate, system) = (unmatched(Fate::Other), &self.subscription.name);
-            if fate == Fate::Other && !is_read {
+        let is_from_guest = reply.apply(&mut event, &mut receipt, &context);
+        if !is_from_guest {
+            if !is_sending && !is_read {
+                let system = &self.subscription.name;
                 tracing::warn!(
                     system,
                     event = uid,
                     "ignored a reply from an address that was not invited; it stays unread"
                 );
             }
-            return Ok(fate);
+            return Ok(unmatched(Outcome::Other));
         }
         if event == before && receipt == stored {
-            return Ok(unmatched(Fate::Done));
+            return Ok(unmatched(Outcome::Done));
         }
-        let said = ImportEdit {
+
+        let edit = ImportEdit {
             subscription,
             uid: uid.to_owned(),
             event: Some(event),
@@ -332,25 +317,76 @@ impl Replies {
             receipt: receipt.encode(),
             owner: Default::default(),
         };
-        match import(&self.reports, said).await {
-            Ok(true) => Ok(Fate::Done),
-            Ok(false) => Ok(Fate::Later),
+        self.submit(uid, edit).await
+    }
+
+    /// Passes a guest's proposal or request on to the organizer.
+    async fn pass_on(&self, request: &Reply, event: &Object) -> Outcome {
+        let Err(error) = proposal::pass_on(&self.mail, request, event).await else {
+            return Outcome::Done;
+        };
+
+        let system = &self.subscription.name;
+        let reason = error.to_string();
+        tracing::warn!(
+            system,
+            event = request.uid.as_str(),
+            reason,
+            "cannot pass on a guest's request; it stays unread"
+        );
+        match error {
+            DeliveryError::Mail(MailError::RecipientsRejected(_)) => Outcome::Other,
+            _ => Outcome::Later,
+        }
+    }
+
+    /// Sends the edit that a reply makes to the core.
+    async fn submit(&self, uid: &str, edit: ImportEdit) -> Result<Outcome, DeliveryError> {
+        let system = &self.subscription.name;
+        match import(&self.reports, edit).await {
+            Ok(true) => Ok(Outcome::Done),
+            Ok(false) => Ok(Outcome::Later),
             Err(Refusal::Permanent(error)) => {
-                let (system, reason) = (&self.subscription.name, error.to_string());
+                let reason = error.to_string();
                 tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply");
-                Ok(Fate::Done)
+                Ok(Outcome::Done)
             }
             Err(Refusal::Blocked(error)) => {
-                let (system, reason) = (&self.subscription.name, error.to_string());
+                let reason = error.to_string();
                 tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply yet");
-                Ok(Fate::Later)
+                Ok(Outcome::Later)
             }
             Err(Refusal::Temporary(reason)) => Err(reason),
         }
     }
 }
 
-/// A message that isn't too long for an answer.
+/// The UIDs of the unread and the recent messages, each with whether it is read.
+async fn list<S>(session: &mut Session<S>) -> Result<BTreeMap<u32, bool>, async_imap::error::Error>
+where
+    S: AsyncRead + AsyncWrite + Unpin + std::fmt::Debug + Send,
+{
+    let since = Timestamp::now().checked_sub(READ_MESSAGES_AGE_MAX);
+    let since = since.unwrap_or(Timestamp::UNIX_EPOCH).strftime("%d-%b-%Y");
+    let queries = [("UNSEEN".to_owned(), false), (format!("SEEN SINCE {since}"), true)];
+
+    let mut messages = BTreeMap::new();
+    for (query, is_read) in queries {
+        let uids = session.uid_search(query).await?;
+        messages.extend(uids.into_iter().map(|uid| (uid, is_read)));
+    }
+    Ok(messages)
+}
+
+async fn mark_read<S>(session: &mut Session<S>, uid: u32) -> Result<(), async_imap::error::Error>
+where
+    S: AsyncRead + AsyncWrite + Unpin + std::fmt::Debug + Send,
+{
+    let responses = session.uid_store(uid.to_string(), "+FLAGS.SILENT (\\Seen)").await?;
+    responses.try_collect::<Vec<_>>().await.map(drop)
+}
+
+/// Fetches a message without marking it as read. `None` if it is too large for a reply.
 async fn fetch<S>(
     session: &mut Session<S>,
     uid: u32,
@@ -360,10 +396,13 @@ where
 {
     let found = session.uid_fetch(uid.to_string(), "RFC822.SIZE").await?;
     let found: Vec<_> = found.try_collect().await?;
-    if found.iter().any(|it| it.size.is_some_and(|it| u64::from(it) > MESSAGE_BYTES_MAX)) {
+    if found
+        .iter()
+        .any(|message| message.size.is_some_and(|size| u64::from(size) > MESSAGE_BYTES_MAX))
+    {
         return Ok(None);
     }
     let found = session.uid_fetch(uid.to_string(), "BODY.PEEK[]").await?;
     let found: Vec<_> = found.try_collect().await?;
-    Ok(found.iter().find_map(|it| it.body()).map(<[u8]>::to_vec))
+    Ok(found.iter().find_map(|message| message.body()).map(<[u8]>::to_vec))
 }

@@ -1,6 +1,8 @@
 //! Parses replies to invitations (RFC 5546, section 3.2.3) and applies them to an event.
 //!
-//! A reply changes only the participation status of its sender.
+//! A reply changes only the participation status of its sender. It has a *response* for each *scope* that it answers:
+//! the whole series, or one occurrence by its recurrence ID. The event's [`Receipt`] records who was invited to which
+//! times, and which replies were applied.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +13,7 @@ use fasti_core::domain::Privacy;
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use mail_parser::{MessageParser, MimeHeaders as _, PartType};
+use mail_parser::{MessageParser, MessagePart, MimeHeaders as _, PartType};
 use serde_json::{Value, json};
 
 use super::audience::{
@@ -66,26 +68,14 @@ struct Response {
 }
 
 impl Reply {
+    /// `None` unless the mail has a calendar part with a [`ReplyMethod`] and a UID.
     pub(super) fn parse(message: &[u8]) -> Option<Self> {
         let message = MessageParser::default().parse(message)?;
-        let texts = message.parts.iter().filter_map(|part| {
-            let kind = part.content_type()?;
-            let kind = format!("{}/{}", kind.ctype(), kind.subtype()?).to_ascii_lowercase();
-            match (&part.body, matches!(kind.as_str(), "text/calendar" | "application/ics")) {
-                (PartType::Text(text), true) => Some(text.as_bytes()),
-                (PartType::Binary(bytes) | PartType::InlineBinary(bytes), true) => Some(&**bytes),
-                _ => None,
-            }
-        });
-        let (method, calendar) = texts.flat_map(ical::components_of).find_map(|calendar| {
-            let method = match value(&calendar, "METHOD")?.to_ascii_uppercase().as_str() {
-                "REPLY" => ReplyMethod::Reply,
-                "COUNTER" => ReplyMethod::Counter,
-                "REFRESH" => ReplyMethod::Refresh,
-                _ => return None,
-            };
-            Some((method, calendar))
-        })?;
+        let mut calendars =
+            message.parts.iter().filter_map(calendar_text).flat_map(ical::components_of);
+        let (method, calendar) =
+            calendars.find_map(|calendar| Some((method_of(&calendar)?, calendar)))?;
+
         let uid = unescape(calendar.components.iter().find_map(|part| value(part, "UID"))?);
         let sender = message.from().and_then(|from| from.first()?.address());
         let text = message.body_text(0).unwrap_or_default().into_owned();
@@ -114,19 +104,26 @@ impl Reply {
                 None => continue,
             };
             is_from_guest = true;
+
             if response.is_for_other_times(receipt, &schedules, sent) {
                 tracing::debug!(event = self.uid, "ignoring a reply to an earlier schedule");
-            } else if response.is_new(receipt, context.is_read)
-                && response.write(event, context.is_list)
-            {
-                if self.has_comment() {
-                    tracing::warn!(event = self.uid, "the comment on a response is not stored");
-                }
-                if !context.is_list && response.status != "needs-action" {
-                    receipt.answered.insert((response.scope.clone(), key.clone()));
-                }
-                receipt.replies.entry(key).or_default().insert(response.scope, response.stamp);
+                continue;
             }
+            if !response.is_new(receipt, context.is_read) {
+                continue;
+            }
+            let is_applied = response.write(event, context.is_list);
+            if !is_applied {
+                continue;
+            }
+
+            if self.has_comment() {
+                tracing::warn!(event = self.uid, "the comment on a response is not stored");
+            }
+            if !context.is_list && response.status != "needs-action" {
+                receipt.answered.insert((response.scope.clone(), key.clone()));
+            }
+            receipt.replies.entry(key).or_default().insert(response.scope, response.stamp);
         }
         is_from_guest
     }
@@ -152,14 +149,17 @@ impl Reply {
         let parts = self.calendar.components.iter().zip(ids);
         let is_same_event =
             |part: &Component| value(part, "UID").is_some_and(|uid| unescape(uid) == self.uid);
+
         let mut responses = Vec::new();
         for (part, id) in parts.filter(|(part, _)| is_same_event(part)) {
+            // An unreadable recurrence ID must not count as the series.
             if id.is_none() && part.line("RECURRENCE-ID").is_some() {
                 continue;
             }
             let scope = id.unwrap_or_default();
             let sequence = value(part, "SEQUENCE").and_then(|text| text.parse().ok()).unwrap_or(0);
             let stamp = value(part, "DTSTAMP").and_then(unix_time).unwrap_or(0);
+
             // Some apps repeat the other attendees, with outdated statuses.
             let is_sender = |line: &Line| key(&line.value) == self.sender;
             let names_sender = part.lines_of("ATTENDEE").any(is_sender);
@@ -182,7 +182,8 @@ impl Reply {
 }
 
 impl Response {
-    /// `sent` is the `SEQUENCE` of the attendee's last invitation.
+    /// Whether the attendee answered other times than the event's current `schedules`. `sent` is the `SEQUENCE` of their last
+    /// invitation.
     fn is_for_other_times(
         &self,
         receipt: &Receipt,
@@ -193,10 +194,15 @@ impl Response {
         if receipt.schedules.is_empty() {
             return self.sequence < sent;
         }
+
         [SERIES, self.scope.as_str()].into_iter().any(|scope| {
             let current = schedules.get(scope).map_or("", String::as_str);
             match receipt.schedules.get(scope) {
-                Some(mailed) => mailed.digest != current || self.sequence < mailed.since.min(sent),
+                Some(mailed) => {
+                    let has_moved_since_mail = mailed.digest != current;
+                    let answers_older_mail = self.sequence < mailed.since.min(sent);
+                    has_moved_since_mail || answers_older_mail
+                }
                 None => !current.is_empty(),
             }
         })
@@ -242,22 +248,20 @@ impl Response {
 
     /// Sets a value under `participants`, in the series or in the occurrence's patch.
     fn set(&self, event: &mut Object, path: &[&str], value: Value) {
+        if self.scope == SERIES {
+            set_at(event.entry(PARTICIPANTS).or_insert(Value::Null), path, value);
+            return;
+        }
+
+        // The paths of a patch must not overlap, and each needs its parent in the series. If the patch already sets
+        // `participants/ann`, her status goes inside that value. Otherwise it gets `participants/ann/participationStatus`.
         let has_participants = event.contains_key(PARTICIPANTS);
-        let (root, rest) = if self.scope == SERIES {
-            (event.entry(PARTICIPANTS).or_insert(Value::Null), path)
-        } else {
-            let patch = patch_mut(event, &self.scope);
-            let pointer = |length: usize| {
-                let escaped =
-                    path[..length].iter().map(|key| key.replace('~', "~0").replace('/', "~1"));
-                [PARTICIPANTS.to_owned()].into_iter().chain(escaped).collect::<Vec<_>>().join("/")
-            };
-            // The paths of a patch must not overlap, and each needs its parent in the series.
-            let existing = (0..path.len()).find(|length| patch.get(pointer(*length)).is_some());
-            let length = existing.unwrap_or(if has_participants { path.len() } else { 0 });
-            (&mut patch[pointer(length)], &path[length..])
-        };
-        *rest.iter().fold(root, |parent, key| &mut object_at(parent)[*key]) = value;
+        let patch = patch_mut(event, &self.scope);
+        let existing =
+            (0..path.len()).find(|length| patch.get(pointer(&path[..*length])).is_some());
+        let length = existing.unwrap_or(if has_participants { path.len() } else { 0 });
+        let (outer, inner) = path.split_at(length);
+        set_at(&mut patch[pointer(outer)], inner, value);
     }
 }
 
@@ -278,13 +282,49 @@ pub fn apply_mail_reply(
     Some(event)
 }
 
-/// An override for any other ID would add an occurrence.
+/// The content of a MIME part, if it is iCalendar.
+fn calendar_text<'a>(part: &'a MessagePart<'_>) -> Option<&'a [u8]> {
+    let kind = part.content_type()?;
+    let kind = format!("{}/{}", kind.ctype(), kind.subtype()?).to_ascii_lowercase();
+    if !matches!(kind.as_str(), "text/calendar" | "application/ics") {
+        return None;
+    }
+    match &part.body {
+        PartType::Text(text) => Some(text.as_bytes()),
+        PartType::Binary(bytes) | PartType::InlineBinary(bytes) => Some(bytes),
+        _ => None,
+    }
+}
+
+fn method_of(calendar: &Component) -> Option<ReplyMethod> {
+    match value(calendar, "METHOD")?.to_ascii_uppercase().as_str() {
+        "REPLY" => Some(ReplyMethod::Reply),
+        "COUNTER" => Some(ReplyMethod::Counter),
+        "REFRESH" => Some(ReplyMethod::Refresh),
+        _ => None,
+    }
+}
+
+/// The key in a patch for a path under `participants`, escaped as a JSON Pointer.
+fn pointer(path: &[&str]) -> String {
+    let escaped = path.iter().map(|key| key.replace('~', "~0").replace('/', "~1"));
+    [PARTICIPANTS.to_owned()].into_iter().chain(escaped).collect::<Vec<_>>().join("/")
+}
+
+/// Sets a nested value, and creates the objects above it.
+fn set_at(root: &mut Value, path: &[&str], value: Value) {
+    let target = path.iter().fold(root, |parent, key| &mut object_at(parent)[*key]);
+    *target = value;
+}
+
+/// Whether the event has an occurrence with this recurrence ID. An override for any other ID would add one.
 fn has_occurrence(event: &Object, id: &str) -> bool {
     if let Some(patch) = event.get(OVERRIDES).and_then(|all| all.get(id)?.as_object()) {
         return !is_excluded(patch);
     }
     let search = || {
-        let (local, day) = (id.parse::<DateTime>().ok()?, SignedDuration::from_hours(24));
+        let local = id.parse::<DateTime>().ok()?;
+        let day = SignedDuration::from_hours(24);
         let time = TimeZone::UTC.to_timestamp(local).ok()?;
         let range = time.checked_sub(day).ok()?..time.checked_add(day).ok()?;
         let series = Series::new(Arc::new(event.clone())).ok().filter(Series::is_recurring)?;

@@ -24,6 +24,7 @@ const SCHEDULE: [&str; 5] = ["@type", "start", "duration", "timeZone", "recurren
 pub(super) struct Unmailed(Mutex<BTreeMap<String, (Object, &'static str)>>);
 
 impl Unmailed {
+    /// Warns if guests were invited before the meeting became private at an office that sends no mail ([`UNMAILED`]).
     pub(super) fn note(&self, attempt: &Attempt, receipt: &Receipt) {
         let event = &attempt.delivery.event;
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&attempt.delivery.uid);
@@ -35,6 +36,8 @@ impl Unmailed {
         }
     }
 
+    /// Warns if a canceled meeting's guests may have invitations of which this subscription has no record.
+    /// `has_list` says whether it has a `to` option.
     pub(super) fn note_cancellation(
         &self,
         attempt: &Attempt,
@@ -45,13 +48,16 @@ impl Unmailed {
         if !plan.is_canceled() || !receipt.is_unused() || plan.audience.recipients.is_empty() {
             return;
         }
+
         let event = &attempt.delivery.event;
+        // Whether a time stamp precedes this subscription's receipts.
         let is_old = |name: &str| {
             let time = event.get(name).and_then(|time| time.as_str()?.parse::<Timestamp>().ok());
             time.zip(plan.receipts_since)
                 .is_some_and(|(time, since)| time.as_second() < since / 1000)
         };
-        let is_responsible = event.contains_key(UNMAILED) || has_list && is_old("created");
+        let was_listed_earlier = has_list && is_old("created");
+        let is_responsible = event.contains_key(UNMAILED) || was_listed_earlier;
         // An earlier subscription has mailed an old cancellation.
         if is_responsible && !is_old("updated") {
             let mut schedule = event.clone();
@@ -60,6 +66,7 @@ impl Unmailed {
         }
     }
 
+    /// The first warning about a meeting that is not over, with the other meetings that have the same one.
     pub(super) fn warning(&self) -> Option<String> {
         let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         meetings.retain(|_, (event, _)| !is_over(event, Timestamp::now()));
@@ -76,7 +83,9 @@ impl Unmailed {
     }
 
     fn warn(&self, attempt: &Attempt, meeting: Object, warning: &'static str) {
-        let (system, event) = (&attempt.subscription.name, &attempt.delivery.uid);
+        let system = &attempt.subscription.name;
+        let event = &attempt.delivery.uid;
+
         tracing::warn!(system, event, "a meeting {warning}");
         let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if meetings.len() < MEETINGS_MAX {
