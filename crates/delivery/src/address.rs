@@ -9,27 +9,29 @@ use crate::TargetError;
 /// `scheme://user:password@host:port,host:port/path`.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Address {
+    /// The user and the password, decoded.
     pub(crate) login: Option<(String, String)>,
-    /// One at least.
+    /// At least one, each with its port.
     pub(crate) hosts: Vec<(String, u16)>,
-    /// Without the slash before it.
+    /// Without the leading slash.
     pub(crate) path: String,
 }
 
 impl Address {
-    /// `example` is in the error for anything else.
+    /// `port` is the default port. Errors quote `example`.
     pub(crate) fn parse(url: &str, port: u16, example: &str) -> Result<Self, TargetError> {
-        let wrong = |problem: &str| {
+        let invalid = |problem: &str| {
             TargetError::url(format!("{problem}; expected a URL such as {example}"))
         };
-        let (_, rest) = url.split_once("://").ok_or_else(|| wrong("invalid URL"))?;
+        let (_, rest) = url.split_once("://").ok_or_else(|| invalid("invalid URL"))?;
         if rest.contains(['?', '#']) {
-            return Err(wrong("a query or fragment is not allowed; use options instead"));
+            return Err(invalid("a query or fragment is not allowed; use options instead"));
         }
+
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
         let decoded = |text: &str| {
             let text = percent_decode_str(text).decode_utf8();
-            text.map(String::from).map_err(|_| wrong("a percent-encoded part is not UTF-8"))
+            text.map(String::from).map_err(|_| invalid("a percent-encoded part is not UTF-8"))
         };
         let (login, hosts) = match authority.rsplit_once('@') {
             Some((login, hosts)) => {
@@ -38,16 +40,15 @@ impl Address {
             }
             None => (None, authority),
         };
+
         let host = |text: &str| {
-            let (name, given) = match text.rsplit_once(':') {
-                // The colons within an address of IPv6 are in brackets.
-                Some((name, given)) if !given.ends_with(']') => (name, Some(given)),
-                _ => (text, None),
+            let (name, given) = split_port(text);
+            let port = match given {
+                Some(given) => given.parse().map_err(|_| invalid("invalid port"))?,
+                None => port,
             };
-            let port =
-                given.map_or(Ok(port), |it| it.parse().map_err(|_| wrong("invalid port")))?;
             match name.trim_matches(['[', ']']) {
-                "" => Err(wrong("a host is missing")),
+                "" => Err(invalid("a host is missing")),
                 name => Ok((name.to_owned(), port)),
             }
         };
@@ -55,7 +56,7 @@ impl Address {
         Ok(Self { login, hosts, path: decoded(path)? })
     }
 
-    /// The only host, of systems that have one address.
+    /// The host, for a system that takes only one.
     pub(crate) fn host(&self) -> Result<(String, u16), TargetError> {
         match &self.hosts[..] {
             [host] => Ok(host.clone()),
@@ -71,42 +72,61 @@ pub(crate) fn check_password(field: &str, url: &str) -> Result<(), TargetError> 
     let Some((scheme, rest)) = url.split_once("://") else { return Ok(()) };
     let (authority, tail) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let Some((lead, _)) = tail.split_once('@') else { return Ok(()) };
-    let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
-    let (host, port) = match server.rsplit_once(':') {
-        Some((host, port)) if !port.ends_with(']') => (host, Some(port)),
-        _ => (server, None),
-    };
-    // After a login, a domain may be the middle of a password such as `a@b.org/c`.
-    let is_clear_host = host == "localhost"
-        || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
-        || if login.contains(':') { port.is_some() } else { is_domain(host) };
-    let user = login.split([':', '@', '%']).next().unwrap_or_default();
-    let is_sound = match scheme {
-        // These have no use for an `@` after the host.
-        "kafka" | "kafka+tls" | "smtp" | "smtps" => false,
-        // A token has no colon.
-        "nats" | "tls" if login.is_empty() && port.is_none() => is_clear_host,
-        _ if !authority.contains(':') => true,
-        _ if lead.contains('#') || port.is_some_and(|port| port.parse::<u16>().is_err()) => false,
-        // The `@` is in a parameter, a nested path, or the user's own collection.
-        _ => {
-            is_clear_host
-                || lead[1..].contains('/')
-                || lead.split_once('?').is_some_and(|(_, query)| query.contains('='))
-                || !user.is_empty() && lead[1..] == *user
-        }
-    };
+    let is_sound = is_harmless_at_sign(scheme, authority, lead);
+
     let problem = "the URL seems to have an unencoded password; write / as %2F, ? as %3F, # as %23, and each @ as %40 \
                    except the one before the host";
     if is_sound { Ok(()) } else { Err(TargetError::new(field, problem)) }
 }
 
+/// Whether an `@` after the apparent host belongs to the path or query, and does not end a password.
+///
+/// `lead` is the text between the `authority` and that `@`. In `https://ann:se/cret@example.org`, the authority seems to be
+/// `ann:se`, and `lead` is `/cret`.
+fn is_harmless_at_sign(scheme: &str, authority: &str, lead: &str) -> bool {
+    let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let (host, port) = split_port(server);
+    let is_address = host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+    // After a login, a domain may be the middle of a password such as `a@b.org/c`.
+    let is_clear_name = if login.contains(':') { port.is_some() } else { is_domain(host) };
+    let is_clear_host = is_address || is_clear_name;
+
+    match scheme {
+        // These have no use for an `@` after the host.
+        "kafka" | "kafka+tls" | "smtp" | "smtps" => return false,
+        // A token has no colon.
+        "nats" | "tls" if login.is_empty() && port.is_none() => return is_clear_host,
+        _ => {}
+    }
+    // Without a colon, there is no password.
+    if !authority.contains(':') {
+        return true;
+    }
+    if lead.contains('#') || port.is_some_and(|port| port.parse::<u16>().is_err()) {
+        return false;
+    }
+
+    let user = login.split([':', '@', '%']).next().unwrap_or_default();
+    let is_in_nested_path = lead[1..].contains('/');
+    let is_in_parameter = lead.split_once('?').is_some_and(|(_, query)| query.contains('='));
+    let is_own_collection = !user.is_empty() && lead[1..] == *user;
+    is_clear_host || is_in_nested_path || is_in_parameter || is_own_collection
+}
+
+/// Splits `host:port`. The colons within an IPv6 address are in brackets.
+fn split_port(server: &str) -> (&str, Option<&str>) {
+    match server.rsplit_once(':') {
+        Some((host, port)) if !port.ends_with(']') => (host, Some(port)),
+        _ => (server, None),
+    }
+}
+
 /// Whether a name ends in a top-level domain, and has no characters that DNS names lack.
 fn is_domain(host: &str) -> bool {
     let top = host.trim_end_matches('.').rsplit_once('.').map_or("", |(_, top)| top);
-    host.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
-        && top.len() > 1
-        && (top.starts_with("xn--") || top.chars().all(|c| c.is_ascii_alphabetic()))
+    let is_dns_name = host.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+    let is_top_level = top.starts_with("xn--") || top.chars().all(|c| c.is_ascii_alphabetic());
+    is_dns_name && top.len() > 1 && is_top_level
 }
 
 #[cfg(test)]

@@ -37,13 +37,16 @@ impl AttemptLog {
             Ok(confirmation) => (confirmation.http_status, assess(confirmation, delivery.version)),
             Err(error) => (http_status(error), (AttemptStatus::Failed, Some(describe(error)))),
         };
+
         let mut log = self.lock();
         let Records { sequence, by_status } = log.entry(attempt.subscription.id).or_default();
+        // A success resolves the event's earlier errors.
         if status == AttemptStatus::Confirmed {
             for earlier in by_status.values_mut().flatten() {
                 earlier.resolved |= earlier.error.is_some() && earlier.uid == delivery.uid;
             }
         }
+
         *sequence += 1;
         let records = by_status.entry(status).or_default();
         records.truncate(RECORDS_MAX - 1);
@@ -80,6 +83,7 @@ impl AttemptLog {
     }
 }
 
+/// The status of a confirmed attempt, and the reason if it is not a clean success.
 fn assess(confirmation: &Confirmation, version: u64) -> (AttemptStatus, Option<&'static str>) {
     let outcome = Outcome::Confirmed { applied: confirmation.applied.clone(), receipt: Vec::new() };
     if outcome.behind(version).is_some() {

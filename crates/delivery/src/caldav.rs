@@ -1,5 +1,8 @@
 //! The connector for a CalDAV calendar (RFC 4791). It finds changes with `sync-collection` (RFC 6578) or, without that,
 //! by listing all ETags. It writes an event with a conditional PUT.
+//!
+//! An *href* is an event's path on the server. Fasti adds its own properties to the events that it writes: a *mark*, whose
+//! *seal* identifies the write ([`CopyMark`]). They are removed again when an event is read.
 
 mod discovery;
 mod refusal;
@@ -26,24 +29,24 @@ use crate::error::{CalendarError, DeliveryError, ResponseSummary};
 use crate::http::{self, Answer};
 use crate::reach::Reach;
 use crate::remote::{
-    ANSWER_BYTES_MAX, ANSWERS_MAX, Asked, Changes, Client, Fetched, Options, Remote, Resource,
+    ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, Client, Fetched, Options, Pending, Remote, Resource,
     Write, Written, event_in, hashed, is_same,
 };
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "caldavs://name:password@cloud.example.org/calendars/office/";
 
-/// Of answers that say no more than whether it was written.
+/// The limit for responses that carry no events.
 const SHORT_ANSWER_BYTES_MAX: usize = 64 * 1024;
-/// Longest part of a name that is taken from the uid.
+/// The longest UID that is used as a file name.
 const NAME_BYTES_MAX: usize = 120;
 
 pub(crate) struct CalDav {
     /// The server.
     base: Uri,
-    /// The calendar's path, with a slash at its end: as the URL says, or once it is found.
+    /// The calendar's path, with a trailing slash. It comes from the URL, or else from discovery.
     collection: OnceLock<String>,
-    /// What the calendar is called that is to be found.
+    /// The name of the calendar to discover.
     name: Option<String>,
     /// The mail address of the calendar's owner.
     address: Option<String>,
@@ -53,11 +56,12 @@ pub(crate) struct CalDav {
 }
 
 impl Remote for CalDav {
-    fn open<'a>(&'a self, before: Option<&'a str>) -> Asked<'a, String> {
+    fn open<'a>(&'a self, before: Option<&'a str>) -> Pending<'a, String> {
         Box::pin(async move {
-            let authority = self.base.authority().map_or("", |it| it.as_str());
+            let authority = self.base.authority().map_or("", |authority| authority.as_str());
             if self.collection.get().is_none() {
-                let found = self.discover(before.and_then(|it| it.strip_prefix(authority))).await?;
+                let found =
+                    self.discover(before.and_then(|name| name.strip_prefix(authority))).await?;
                 self.collection.get_or_init(|| found);
             }
             if self.address.is_some() {
@@ -68,17 +72,18 @@ impl Remote for CalDav {
         })
     }
 
-    fn test(&self) -> Asked<'_, String> {
+    fn test(&self) -> Pending<'_, String> {
         Box::pin(async move {
             let ask = GetSupportedComponents::new(self.collection());
-            match &self.read(&ask).await??.components[..] {
+            let supported = self.read(&ask).await?;
+            match &supported?.components[..] {
                 [] => Err(CalendarError::NotACalendar(self.collection().to_owned()).into()),
                 _ => Ok(format!("{} is a calendar", self.collection())),
             }
         })
     }
 
-    fn changes<'a>(&'a self, token: Option<&'a str>) -> Asked<'a, Changes> {
+    fn changes<'a>(&'a self, token: Option<&'a str>) -> Pending<'a, Changes> {
         Box::pin(async move {
             if token.is_some()
                 && let Some(changes) = self.changes_since(token).await?
@@ -93,22 +98,24 @@ impl Remote for CalDav {
         })
     }
 
-    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>> {
+    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Pending<'a, Vec<Fetched>> {
         Box::pin(async move {
             let ask = GetCalendarResources::new(self.collection())
                 .with_hrefs(hrefs.iter().map(String::as_str));
-            let mut found = self.read(&ask).await?.map(|it| it.resources).unwrap_or_default();
+            let mut found =
+                self.read(&ask).await?.map(|response| response.resources).unwrap_or_default();
+
             let mut all = Vec::new();
             for href in hrefs {
-                let at = found.iter().position(|it| it.href == *href);
+                let at = found.iter().position(|item| item.href == *href);
                 let there = match at.map(|at| found.swap_remove(at).content) {
-                    Some(Ok(it)) => Ok(Some(resource(it.etag, &it.data))),
+                    Some(Ok(content)) => Ok(Some(resource(content.etag, &content.data))),
                     Some(Err(StatusCode::NOT_FOUND | StatusCode::GONE)) => Ok(None),
                     Some(Err(status)) => {
                         let response = ResponseSummary { status, detail: String::new() };
                         Err(DeliveryError::Status { response, retry_after: None })
                     }
-                    // The answer to all of them is not understood, or leaves it out.
+                    // The combined response is unreadable, or omits this href.
                     None => self.get(href).await?,
                 };
                 all.push((href.clone(), there));
@@ -117,17 +124,20 @@ impl Remote for CalDav {
         })
     }
 
-    fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written> {
+    fn write<'a>(&'a self, write: Write<'a>) -> Pending<'a, Written> {
         Box::pin(async move {
             let href = write.href.map_or_else(|| self.href(write.uid), str::to_owned);
             // An event has a mark of its own if it came from an exported copy.
             let (text, _) = CopyMark::split(write.text);
             let mut body = write.mark.add_to(&text, write.may_fold_mark);
+
+            // Keep the server from inviting the guests that Fasti mails.
             let is_invitee = || self.owner_in(&text).is_some_and(|owner| owner.invitee().is_some());
             if write.is_mailed && self.scheduling() == Scheduling::Server && !is_invitee() {
                 let old = self.fetch_one(&href).await?.map(|old| old.identity).unwrap_or_default();
                 body = schedule_agent::claim(&body, &old.left_to_server);
             }
+
             let mut there = self.put(&href, write.etag, &text, &body).await?;
             // A write that was confirmed by its ETag is not read back.
             let mark = &mut there.identity.mark;
@@ -137,7 +147,7 @@ impl Remote for CalDav {
         })
     }
 
-    fn find<'a>(&'a self, uid: &'a str) -> Asked<'a, Option<(String, Resource)>> {
+    fn find<'a>(&'a self, uid: &'a str) -> Pending<'a, Option<(String, Resource)>> {
         Box::pin(async move {
             let href = self.href(uid);
             let found = self.fetch_one(&href).await?;
@@ -175,7 +185,7 @@ impl Remote for CalDav {
         if self.schedules.get() == Some(&false) { Scheduling::Client } else { Scheduling::Server }
     }
 
-    fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
+    fn delete<'a>(&'a self, href: &'a str) -> Pending<'a, ()> {
         Box::pin(async move {
             let answer = self.ask(&Delete::new(href).force(), SHORT_ANSWER_BYTES_MAX).await?;
             if !answer.status.is_success() {
@@ -226,19 +236,20 @@ impl CalDav {
         if matches!(answer.status.as_u16(), 401 | 429 | 502..=504) {
             return Err(refusal(&answer));
         }
+
         let mut features =
             answer.headers.get_all("dav").iter().filter_map(|value| value.to_str().ok());
         // The second name is from the RFC's drafts.
-        Ok(!answer.status.is_success()
-            || features.any(|list| {
-                list.contains("calendar-auto-schedule") || list.contains("calendar-schedule")
-            }))
+        let names_scheduling = |list: &str| {
+            list.contains("calendar-auto-schedule") || list.contains("calendar-schedule")
+        };
+        Ok(!answer.status.is_success() || features.any(names_scheduling))
     }
 
-    /// By sync-collection; none if the server doesn't know that or the token, or its answer can't be understood.
+    /// Lists changes with `sync-collection`. `None` if the server lacks that, rejects the token, or sends an unreadable response.
     async fn changes_since(&self, token: Option<&str>) -> Result<Option<Changes>, DeliveryError> {
         let mut changes = Changes { token: token.map(str::to_owned), ..Changes::default() };
-        // A server may give a part at a time (RFC 6578, 3.6).
+        // A server may send the changes in several parts (RFC 6578, 3.6).
         for _ in 0..ANSWERS_MAX {
             let mut ask = SyncCollection::new(self.collection());
             if let Some(token) = &changes.token {
@@ -256,10 +267,11 @@ impl CalDav {
             let Ok(part) = ask.parse_response(&answer.parts(), &answer.body) else {
                 return Ok(None);
             };
-            let is_last = part.changed.is_empty() && part.deleted.is_empty()
-                || changes.token.as_ref() == Some(&part.new_sync_token);
-            for it in part.changed.into_iter().filter(|it| !it.href.ends_with('/')) {
-                changes.note(it.href, Some(it.etag.unwrap_or_default()))?;
+
+            let is_empty = part.changed.is_empty() && part.deleted.is_empty();
+            let is_last = is_empty || changes.token.as_ref() == Some(&part.new_sync_token);
+            for item in part.changed.into_iter().filter(|item| !item.href.ends_with('/')) {
+                changes.note(item.href, Some(item.etag.unwrap_or_default()))?;
             }
             part.deleted.into_iter().try_for_each(|href| changes.note(href, None))?;
             changes.token = Some(part.new_sync_token);
@@ -270,15 +282,16 @@ impl CalDav {
         Err(CalendarError::EndlessList.into())
     }
 
-    /// By the list of all etags.
+    /// Lists every event's ETag.
     async fn all(&self) -> Result<Changes, DeliveryError> {
-        let found = self.read(&ListResources::new(self.collection())).await??.resources;
-        let found = found.into_iter().filter(|it| !it.resource_type.is_collection);
-        let changed = found.filter_map(|it| Some((it.href, it.etag?))).collect();
+        let listing = self.read(&ListResources::new(self.collection())).await?;
+        let items = listing?.resources.into_iter().filter(|item| !item.resource_type.is_collection);
+        let changed = items.filter_map(|item| Some((item.href, item.etag?))).collect();
         Ok(Changes { changed, ..Changes::default() })
     }
 
-    /// `body` is the text with the additions that [`resource`] removes.
+    /// Writes an event if its ETag matches, or without one if it does not exist. `body` is the `text` with the additions that
+    /// [`resource`] removes.
     async fn put(
         &self,
         href: &str,
@@ -286,21 +299,26 @@ impl CalDav {
         text: &str,
         body: &str,
     ) -> Result<Resource, DeliveryError> {
-        let ours = |there: Option<Resource>, status| {
-            there.filter(|it| is_same(&it.text, text)).ok_or(DeliveryError::Conflict(status))
+        // A failed condition is no conflict if the server already has this text, as after a lost response.
+        let unless_conflict = |there: Option<Resource>, status| {
+            there.filter(|found| is_same(&found.text, text)).ok_or(DeliveryError::Conflict(status))
         };
-        // SOGo heeds a condition only if it names an etag and the event is there.
+        // SOGo checks a condition only if it names an ETag and the event exists.
         if self.collection().contains("/SOGo/") {
             let there = self.fetch_one(href).await?;
             if there.is_some() != etag.is_some() {
-                return ours(there, StatusCode::PRECONDITION_FAILED);
+                return unless_conflict(there, StatusCode::PRECONDITION_FAILED);
             }
         }
+
         let mut answer = self.send(href, etag, body).await?;
-        // A server that accepts the original lines keeps them, and with them values that Fasti cannot apply.
-        let strict = rejects_content(&answer)
-            .then(|| ical::strict_form(text).zip(ical::strict_form(body)))
-            .flatten();
+        // The strict form is only a fallback. A server that accepts the original lines keeps them, and with them values that
+        // Fasti cannot apply.
+        let strict = if rejects_content(&answer) {
+            ical::strict_form(text).zip(ical::strict_form(body))
+        } else {
+            None
+        };
         if let Some((_, body)) = &strict {
             answer = self.send(href, etag, body).await?;
         }
@@ -310,6 +328,7 @@ impl CalDav {
             written.identity.is_new = etag.is_none();
             return Ok(written);
         }
+
         let is_conflict = matches!(
             answer.status,
             StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT | StatusCode::NOT_FOUND
@@ -317,7 +336,7 @@ impl CalDav {
         if !is_conflict {
             return Err(refusal(&answer));
         }
-        ours(self.fetch_one(href).await?, answer.status)
+        unless_conflict(self.fetch_one(href).await?, answer.status)
     }
 
     async fn send(
@@ -344,13 +363,18 @@ impl CalDav {
         text: &str,
         answer: &Answer,
     ) -> Result<Resource, DeliveryError> {
-        let is_regular = matches!(answer.status, StatusCode::CREATED | StatusCode::NO_CONTENT)
-            || answer.status == StatusCode::OK && answer.body.is_empty();
-        if let Some(etag) =
-            answer.etag().filter(|etag| is_regular && Some(etag.as_str()) != old_etag)
+        let is_regular = match answer.status {
+            StatusCode::CREATED | StatusCode::NO_CONTENT => true,
+            StatusCode::OK => answer.body.is_empty(),
+            _ => false,
+        };
+        if is_regular
+            && let Some(etag) = answer.etag()
+            && Some(etag.as_str()) != old_etag
         {
             return Ok(Resource::new(etag, text.to_owned()));
         }
+
         // The server may have rewritten the text (RFC 4791, section 5.3.4), even dropping the only changed property.
         let found = self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?;
         let has_changed = Some(found.etag.as_str()) != old_etag;
@@ -362,23 +386,21 @@ impl CalDav {
         if is_stored { Ok(found) } else { Err(CalendarError::NotStored.into()) }
     }
 
-    /// Where an event goes that is not there yet.
+    /// The path for a new event. Its name is the UID if that is safe, and otherwise the UID's hash.
     fn href(&self, uid: &str) -> String {
-        let is_plain = |it: u8| it.is_ascii_alphanumeric() || b"-_.".contains(&it);
-        let name = match uid.bytes().all(is_plain)
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        let is_safe = uid.bytes().all(is_plain)
             && (1..=NAME_BYTES_MAX).contains(&uid.len())
-            && !uid.starts_with('.')
-        {
-            true => uid.to_owned(),
-            false => hashed(uid),
-        };
+            && !uid.starts_with('.');
+        let name = if is_safe { uid.to_owned() } else { hashed(uid) };
         format!("{}{name}.ics", self.collection())
     }
 
     async fn fetch_one(&self, href: &str) -> Result<Option<Resource>, DeliveryError> {
-        self.fetch(&[href.to_owned()]).await?.pop().map_or(Ok(None), |it| it.1)
+        self.fetch(&[href.to_owned()]).await?.pop().map_or(Ok(None), |(_, found)| found)
     }
 
+    /// Fetches one event with GET. The inner error concerns only this event.
     async fn get(
         &self,
         href: &str,
@@ -405,7 +427,7 @@ impl CalDav {
         self.client.send(request, bytes_max).await
     }
 
-    /// Asks about the calendar. The inner error: it answered, and the answer can't be understood.
+    /// Sends a request about the calendar. The inner error means that its successful response cannot be parsed.
     async fn read<R: DavRequest<ParseError: std::fmt::Display>>(
         &self,
         ask: &R,
@@ -423,11 +445,13 @@ impl CalDav {
     }
 }
 
+/// Separates an event from what Fasti added to it on the server.
 fn resource(etag: String, text: &str) -> Resource {
     let (text, mark) = CopyMark::split(text);
     let (text, invited) = schedule_agent::split(text);
     let mut resource = Resource::new(etag, text);
-    (resource.identity.mark, resource.identity.left_to_server) = (mark, invited);
+    resource.identity.mark = mark;
+    resource.identity.left_to_server = invited;
     resource
 }
 
@@ -435,10 +459,11 @@ fn resource(etag: String, text: &str) -> Resource {
 fn has_same_essentials(one: &str, other: &str) -> bool {
     let (Ok(one), Ok(other)) = (event_in(one), event_in(other)) else { return false };
     let is_equal = |name: &str| one.get(name) == other.get(name);
+    // A server may convert times to another zone.
+    let may_have_same_start = is_equal("start") || !is_equal("timeZone");
     Status::has_cancellation(&one) == Status::has_cancellation(&other)
         && is_equal("title")
-        // A server may convert times to another zone.
-        && (is_equal("start") || !is_equal("timeZone"))
+        && may_have_same_start
 }
 
 fn as_collection(path: &str) -> Result<String, DeliveryError> {
@@ -453,7 +478,8 @@ impl Answer {
 
     fn parts(&self) -> hyper::http::response::Parts {
         let mut parts = Response::new(()).into_parts().0;
-        (parts.status, parts.headers) = (self.status, self.headers.clone());
+        parts.status = self.status;
+        parts.headers = self.headers.clone();
         parts
     }
 }

@@ -27,10 +27,14 @@ impl Deliverer {
         let (deliverer, mut reports) = Self::with_observations(reach, proxy, disk);
         let (sender, released) = mpsc::unbounded_channel();
         tokio::spawn(async move {
-            while let Some(report) = reports.recv().await
-                && (matches!(report, Report::Synced(..))
-                    || sender.send(as_released(report)).is_ok())
-            {}
+            while let Some(report) = reports.recv().await {
+                if matches!(report, Report::Synced(..)) {
+                    continue;
+                }
+                if sender.send(as_released(report)).is_err() {
+                    break;
+                }
+            }
         });
         (deliverer, released)
     }
@@ -58,6 +62,7 @@ impl Deliverer {
     }
 }
 
+/// Turns a [`Report::Observed`] into a [`Report::Read`], and converts its reply back.
 fn as_released(report: Report) -> Report {
     let Report::Observed(copy, answer) = report else { return report };
     let (sender, reply) = oneshot::channel::<Reply>();

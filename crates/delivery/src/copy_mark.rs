@@ -1,5 +1,16 @@
-//! The mark on the items that Fasti writes to remote calendars. It lets an office without a record of the
-//! write tell a copy from an original, and a shortened or hidden field from an edited one.
+//! The mark on the items that Fasti writes to remote calendars. It lets an office without a record of the write tell a copy
+//! from an original, and a shortened or hidden field from an edited one.
+//!
+//! An *item* is an event as a remote calendar stores it. It is a *copy* if Fasti created it. The mark also carries a *seal*,
+//! which identifies the values of Fasti's last write. Microsoft 365 and Google store the mark in extended properties. In
+//! iCalendar it takes several lines, whose value is [`CopyMark::copy`]:
+//!
+//! ```text
+//! X-FASTI-COPY;X-S=00<a piece of the seal>:<copy>
+//! X-FASTI-COPY;X-PART=<partial fields>:<copy>
+//! X-FASTI-COPY;X-SEAL=<legacy seal>:<copy>
+//! X-FASTI-COPY;X-PART=...;X-SEAL=...;X-WHOLE=<the seal>:<copy>
+//! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +23,7 @@ use sha2::{Digest as _, Sha256};
 
 const PROPERTY: &str = "X-FASTI-COPY";
 /// Earlier releases remove the whole line, and ignore its parameters.
-const PARAMETER: &str = "X-PART=";
+const PARTIAL_FIELDS: &str = "X-PART=";
 /// It has a line of its own, because earlier releases cannot remove a folded one.
 const LEGACY_SEAL: &str = "X-SEAL=";
 /// For the same reason, the seal is cut into pieces. Each is a two-digit number followed by the piece's text.
@@ -30,6 +41,7 @@ const ORIGINAL: &str = "original";
 const DIGITS: usize = 16;
 const PARTIAL_DIGITS: usize = 6;
 const ROOM_DIGITS: usize = 5;
+/// The letter for each partial field.
 const LETTERS: [(CopyField, char); 5] = [
     (CopyField::Title, 't'),
     (CopyField::Location, 'l'),
@@ -113,13 +125,15 @@ impl CopyMark {
         let (letters, digests) = rest.strip_prefix('-')?.split_once('-')?;
         let fields = LETTERS.iter().filter(|(_, letter)| letters.contains(*letter));
         let fields = fields.map(|(field, _)| *field).collect();
+
+        // The digest of the fields is absent if there are none. That of the room follows it.
         let mut digits = digests.chars();
         let length = if letters.is_empty() { 0 } else { PARTIAL_DIGITS };
         let digest = digits.by_ref().take(length).collect();
         Some(Partial { fields, digest, room: digits.take(ROOM_DIGITS).collect() })
     }
 
-    /// The mark for an item that keeps its old one through a write. `None` if that is still true.
+    /// The mark that results from writing this one over an item's `old` mark. `None` if the old one needs no change.
     pub(crate) fn over(&self, old: &Self, uid: &str, changes_content: bool) -> Option<Self> {
         let partial = match &self.partial {
             Some(partial) => Some(partial.clone()),
@@ -128,15 +142,23 @@ impl CopyMark {
             }
             None => old.partial.clone(),
         };
-        let copy =
-            self.copy.clone().filter(|_| partial != old.partial).or_else(|| old.copy.clone());
-        let seal = self.seal.clone().filter(|_| changes_content).or_else(|| old.seal.clone());
-        Some(Self { copy, partial, seal, legacy_seal: None }).filter(|new| new != old)
+        let copy = match &self.copy {
+            Some(copy) if partial != old.partial => Some(copy.clone()),
+            _ => old.copy.clone(),
+        };
+        let seal = match &self.seal {
+            Some(seal) if changes_content => Some(seal.clone()),
+            _ => old.seal.clone(),
+        };
+
+        let new = Self { copy, partial, seal, legacy_seal: None };
+        (new != *old).then_some(new)
     }
 
     /// Separates an iCalendar text from its mark, which must never become part of the event.
     pub(crate) fn split(text: &str) -> (String, Self) {
-        let (mut rest, mut mark) = (String::with_capacity(text.len()), Self::default());
+        let mut rest = String::with_capacity(text.len());
+        let mut mark = Self::default();
         let mut pieces = BTreeMap::new();
         let mut whole_seal = None;
         let mut lines = text.split_inclusive('\n').peekable();
@@ -151,6 +173,7 @@ impl CopyMark {
             while let Some(folded) = lines.next_if(|next| next.starts_with([' ', '\t'])) {
                 tail.push_str(folded.trim());
             }
+
             let (parameters, value) = tail.rsplit_once(':').unwrap_or_default();
             let parameter = |name: &str| {
                 let found = parameters.split(';').find_map(|one| one.strip_prefix(name));
@@ -164,7 +187,7 @@ impl CopyMark {
             // An app may have gathered the parameters of all lines in one.
             whole_seal = parameter(WHOLE_SEAL).or(whole_seal);
             mark.legacy_seal = parameter(LEGACY_SEAL).or(mark.legacy_seal);
-            mark.partial = parameter(PARAMETER).or(mark.partial);
+            mark.partial = parameter(PARTIAL_FIELDS).or(mark.partial);
         }
 
         // An app can drop pieces, and a server can cut a long parameter. The longer form is the intact one.
@@ -178,7 +201,7 @@ impl CopyMark {
     pub(crate) fn add_to(&self, text: &str, may_fold: bool) -> String {
         let value = self.copy.as_deref().unwrap_or(ORIGINAL);
         let mut mark = match &self.partial {
-            Some(partial) => format!("{PROPERTY};{PARAMETER}{partial}:{value}\r\n"),
+            Some(partial) => format!("{PROPERTY};{PARTIAL_FIELDS}{partial}:{value}\r\n"),
             None if self.copy.is_some() => format!("{PROPERTY}:{value}\r\n"),
             None => String::new(),
         };
@@ -186,6 +209,7 @@ impl CopyMark {
         mark.extend(legacy.map(|seal| format!("{PROPERTY};{LEGACY_SEAL}{seal}:{value}\r\n")));
         let mut seal = Some(self.seal_lines(value));
         let mut summary = if may_fold { self.summary_line(value) } else { None };
+
         let mut marked = String::with_capacity(text.len());
         for line in text.split_inclusive('\n') {
             marked.push_str(line);
@@ -203,7 +227,7 @@ impl CopyMark {
     fn summary_line(&self, value: &str) -> Option<String> {
         let seal = self.seal.as_ref()?;
         let mut line = PROPERTY.to_owned();
-        line.extend(self.partial.iter().map(|partial| format!(";{PARAMETER}{partial}")));
+        line.extend(self.partial.iter().map(|partial| format!(";{PARTIAL_FIELDS}{partial}")));
         line.extend(self.legacy_seal.iter().map(|legacy| format!(";{LEGACY_SEAL}{legacy}")));
         let line = format!("{line};{WHOLE_SEAL}{seal}:{value}");
 

@@ -128,30 +128,9 @@ impl Deliverer {
     /// Starts each attempt in its own task, inside the current span. Each outcome arrives as a [`Report::Tried`].
     pub fn deliver(&self, attempts: Vec<Attempt>) {
         for attempt in attempts {
-            let deliverer = self.clone();
-            let task = async move {
-                let delivery = async {
-                    deliverer
-                        .system(&attempt.subscription)?
-                        .deliver(&attempt, &deliverer.0.reports)
-                        .await
-                };
-                let start = Instant::now();
-                let result = catch_panic(delivery).await;
-                deliverer.0.attempts.record(&attempt, &result, start.elapsed());
-                let outcome = outcome(result);
-                if let Outcome::Failed { reason, .. } | Outcome::Gone { reason } = &outcome {
-                    let system = &attempt.subscription.name;
-                    let (event, attempt) = (&attempt.delivery.uid, attempt.delivery.attempt);
-                    tracing::debug!(system, event, attempt, reason, "delivery failed");
-                }
-                let Attempt { number, subscription, delivery, heads } = attempt;
-                let (subscription, uid) = (subscription.id, delivery.uid);
-                let tried = Tried { number, subscription, uid, heads, outcome };
-                let _ = deliverer.0.reports.send(Report::Tried(tried));
-            };
             // The future is large, so wrapping it unboxed would copy it.
-            self.0.runtime.spawn(Box::pin(task).in_current_span());
+            let task = Box::pin(self.clone().run(attempt));
+            self.0.runtime.spawn(task.in_current_span());
         }
     }
 
@@ -237,12 +216,13 @@ impl Deliverer {
     /// connections of changed or removed ones.
     pub fn subscriptions(&self, all: &[Arc<Subscription>]) {
         let is_same = |id: &SubscriptionId, known: &CachedSystem| {
-            all.iter().any(|it| it.id == *id && it.target == known.target)
+            all.iter()
+                .any(|subscription| subscription.id == *id && subscription.target == known.target)
         };
         self.systems().retain(|id, known| is_same(id, known));
         self.0.attempts.retain(all);
         for subscription in all {
-            // What is wrong with it the next attempt will say.
+            // The next attempt reports an invalid target.
             let Ok(system) = self.system(subscription) else { continue };
             let mut systems = self.systems();
             let Some(known) = systems.get_mut(&subscription.id) else { continue };
@@ -260,7 +240,7 @@ impl Deliverer {
     pub fn notified(&self) -> Vec<Notified> {
         let mut all = Vec::new();
         for (id, known) in &*self.systems() {
-            // One that is paused has none.
+            // A paused subscription has no importer.
             let is_active = known.importer.is_some();
             if let System::Mail(mail) = &*known.system
                 && is_active
@@ -289,6 +269,30 @@ impl Deliverer {
         self.systems().get(&subscription)?.system.problem()
     }
 
+    /// Runs one attempt, logs it, and reports its outcome.
+    async fn run(self, attempt: Attempt) {
+        let delivery = async {
+            let system = self.system(&attempt.subscription)?;
+            system.deliver(&attempt, &self.0.reports).await
+        };
+        let start = Instant::now();
+        let result = catch_panic(delivery).await;
+        self.0.attempts.record(&attempt, &result, start.elapsed());
+
+        let outcome = outcome(result);
+        let Attempt { number, subscription, delivery, heads } = attempt;
+        if let Outcome::Failed { reason, .. } | Outcome::Gone { reason } = &outcome {
+            let system = &subscription.name;
+            let event = &delivery.uid;
+            let attempt = delivery.attempt;
+            tracing::debug!(system, event, attempt, reason, "delivery failed");
+        }
+        let tried =
+            Tried { number, subscription: subscription.id, uid: delivery.uid, heads, outcome };
+        let _ = self.0.reports.send(Report::Tried(tried));
+    }
+
+    /// The subscription's cached connector, or else a new one.
     fn system(&self, subscription: &Subscription) -> Result<Arc<System>, TargetError> {
         let Subscription { id, target, .. } = subscription;
         let mut systems = self.systems();
@@ -296,11 +300,16 @@ impl Deliverer {
         if let Some(known) = known.filter(|known| known.target == *target) {
             return Ok(Arc::clone(&known.system));
         }
-        let (target, importer) = (target.clone(), None);
-        let system = Arc::new(self.open(&target)?);
-        // An attempt from before the subscription was changed leaves alone what came after it.
+
+        let system = Arc::new(self.open(target)?);
+        // An attempt from before the subscription was changed must not replace the newer connector.
         if known.is_none() {
-            systems.insert(*id, CachedSystem { target, system: Arc::clone(&system), importer });
+            let cached = CachedSystem {
+                target: target.clone(),
+                system: Arc::clone(&system),
+                importer: None,
+            };
+            systems.insert(*id, cached);
         }
         Ok(system)
     }

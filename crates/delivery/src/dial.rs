@@ -16,14 +16,17 @@ pub(crate) async fn first<A, T, E: From<io::Error>, F: Future<Output = Result<T,
     delay: Duration,
     connect: impl Fn(A) -> F,
 ) -> Result<T, E> {
-    let (mut waiting, mut running) = (addresses.into_iter(), FuturesUnordered::new());
+    let mut waiting = addresses.into_iter();
+    let mut running = FuturesUnordered::new();
     let mut failure = io::Error::other("the host name has no IP address").into();
     loop {
         running.extend(waiting.next().map(&connect));
         match tokio::time::timeout(delay, running.next()).await {
             Ok(Some(Ok(connection))) => return Ok(connection),
             Ok(Some(Err(error))) => failure = error,
+            // Every attempt has failed.
             Ok(None) => return Err(failure),
+            // The running attempts continue beside the next one.
             Err(_) => {}
         }
     }

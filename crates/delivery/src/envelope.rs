@@ -7,7 +7,7 @@ use fasti_core::policy;
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
-/// The content type of what is sent: the whole CloudEvent is in the body ("structured mode").
+/// CloudEvents' "structured mode": the whole event is in the body.
 pub(crate) const CONTENT_TYPE: &str = "application/cloudevents+json";
 
 /// Names in `data` that a publisher's field never takes, even when Fasti leaves them out.
@@ -28,13 +28,14 @@ pub(crate) fn body(format: Format, delivery: &Delivery) -> String {
     }
 }
 
-/// Names the message: the same at every attempt, and of a replay as well. Without dots, which part what is signed.
+/// The message's ID, which is the same for every attempt and replay. It has no dots, which separate the parts of a signed
+/// webhook message.
 pub(crate) fn id(delivery: &Delivery) -> String {
     let office = delivery.source.1.to_string();
     format!("{}-{}", &office[..office.len().min(12)], delivery.version)
 }
 
-/// What is in `data`: what the publisher said of a policy stands beside what Fasti says, and never in its place.
+/// The CloudEvent's `data`. A policy's published fields stand beside Fasti's own, and never replace them.
 pub(crate) fn data(delivery: &Delivery) -> Map<String, Value> {
     let mut data = Map::new();
     data.insert("uid".into(), json!(delivery.uid));
@@ -55,8 +56,8 @@ pub(crate) fn data(delivery: &Delivery) -> Map<String, Value> {
     data
 }
 
-/// The event as it is written for calendar programs: those that are cancelled for this system alone too, as a policy that is
-/// no longer approved.
+/// The event for calendar apps. It is also canceled if only this system must drop it, like a policy that is no longer
+/// approved.
 pub(crate) fn for_calendars(delivery: &Delivery) -> Map<String, Value> {
     let mut event = delivery.event.clone();
     mark_free(&mut event);
@@ -134,6 +135,7 @@ fn with_extensions(mut message: Value, delivery: &Delivery) -> Value {
     message
 }
 
+/// The CloudEvent's `source`, which names the network and the delivering office.
 pub(crate) fn source(delivery: &Delivery) -> String {
     source_with(delivery, delivery.source.1)
 }

@@ -21,9 +21,9 @@ use crate::target::{TargetError, Timeout, parse_options};
 
 pub(crate) const EXAMPLE: &str = "file:///srv/calendars/fasti";
 
-/// Longest part of a name that is taken from the uid; file systems allow 255 bytes for all of it.
+/// The longest part of a file's name that comes from the UID. File systems allow 255 bytes for the whole name.
 const NAME_BYTES_MAX: usize = 120;
-/// How far into a file our own lines are looked for: they are at its beginning.
+/// The lines at the start of a file that are searched for [`VERSION`] and [`SOURCE`].
 const LINES_MAX: usize = 16;
 const VERSION: &str = "X-FASTI-VERSION:";
 const SOURCE: &str = "X-FASTI-SOURCE:";
@@ -41,15 +41,16 @@ impl Folder {
             let problem = "this node delivers only to public addresses (fasti run --public-targets-only), not to directories";
             return Err(TargetError::url(problem));
         }
-        let wrong = || TargetError::url(format!("expected a local directory, such as {EXAMPLE}"));
-        let (_, rest) = target.url.split_once("://").ok_or_else(wrong)?;
+
+        let invalid = || TargetError::url(format!("expected a local directory, such as {EXAMPLE}"));
+        let (_, rest) = target.url.split_once("://").ok_or_else(invalid)?;
         let path = rest.strip_prefix("localhost").unwrap_or(rest);
         if !path.starts_with('/') || path.contains(['?', '#']) {
-            return Err(wrong());
+            return Err(invalid());
         }
-        let path = percent_decode_str(path).decode_utf8().map_err(|_| wrong())?;
+        let path = percent_decode_str(path).decode_utf8().map_err(|_| invalid())?;
         if path.contains('\0') {
-            return Err(wrong());
+            return Err(invalid());
         }
         Ok(Self {
             path: PathBuf::from(&*path),
@@ -58,12 +59,13 @@ impl Folder {
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        let (path, delivery) = (self.path.clone(), attempt.delivery.clone());
+        let path = self.path.clone();
+        let delivery = attempt.delivery.clone();
         let version = self.files.run(move || put(&path, &delivery)).await?;
         Ok(Confirmation { applied: Some(version.to_string()), ..Confirmation::default() })
     }
 
-    /// Whether a file can be written there.
+    /// Checks that a file can be written in the directory.
     pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         let path = self.path.clone();
         self.files
@@ -80,7 +82,7 @@ impl Folder {
     }
 }
 
-/// The folder, to ourselves for as long as it is open: others who deliver to it, of this process or another, wait.
+/// Opens and locks the directory. Other deliveries to it, from any process, wait until the handle is dropped.
 fn open(path: &Path) -> Result<File, FolderError> {
     let folder = File::open(path).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => FolderError::Missing(path.to_owned()),
@@ -93,7 +95,7 @@ fn open(path: &Path) -> Result<File, FolderError> {
     Ok(folder)
 }
 
-/// Puts an event's file there, unless a newer one is; gives the version that is there then.
+/// Writes an event's file, unless it has a newer version. Returns the version that the file then has.
 fn put(path: &Path, delivery: &Delivery) -> Result<u64, FolderError> {
     let folder = open(path)?;
     let name = file_name(&delivery.uid);
@@ -102,21 +104,24 @@ fn put(path: &Path, delivery: &Delivery) -> Result<u64, FolderError> {
         if !existing.source.is_some_and(|source| envelope::is_own_source(delivery, &source)) {
             return Err(FolderError::ForeignFile(file));
         }
-        // The same once more is written: somebody may have edited it, and asks for a replay.
-        if let Some(version) = existing.version.filter(|it| *it > delivery.version) {
+        // An equal version is written again, so that a replay repairs an edited file.
+        if let Some(version) = existing.version
+            && version > delivery.version
+        {
             return Ok(version);
         }
     }
+
     let new = path.join(format!(".{name}.new"));
     write(&new, written(delivery).as_bytes()).map_err(FolderError::io(&new))?;
     fs::rename(&new, &file).map_err(FolderError::io(&file))?;
-    // The name is safe only after the folder is.
+    // The rename is durable only once the directory is synced.
     folder.sync_all().map_err(FolderError::io(path))?;
     Ok(delivery.version)
 }
 
 fn write(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    // What a crash left, or somebody's link to another place.
+    // Remove a crash's leftover, or a symbolic link that would redirect the write.
     match fs::remove_file(file) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
@@ -126,10 +131,12 @@ fn write(file: &Path, bytes: &[u8]) -> io::Result<()> {
     new.sync_all()
 }
 
+/// The file's content: the event in iCalendar, with lines that name the delivery.
 pub(crate) fn written(delivery: &Delivery) -> String {
     let source = envelope::source(delivery);
     let text = ical::write(&[envelope::for_calendars(delivery)]);
-    let (version, state) = (delivery.version, delivery.state.as_str());
+    let version = delivery.version;
+    let state = delivery.state.as_str();
     let id = envelope::id(delivery);
     let ours = format!(
         "{VERSION}{version}\r\n{}X-FASTI-STATE:{state}\r\nX-FASTI-ID:{id}\r\n",
@@ -159,7 +166,7 @@ struct Existing {
     source: Option<String>,
 }
 
-/// What an earlier delivery wrote.
+/// Reads Fasti's own lines from a file. `None` if the file does not exist.
 fn existing(file: &Path) -> io::Result<Option<Existing>> {
     let file = match File::open(file) {
         Ok(file) => file,
@@ -168,7 +175,7 @@ fn existing(file: &Path) -> io::Result<Option<Existing>> {
     };
     let mut lines: Vec<String> = Vec::new();
     for line in BufReader::new(io::Read::take(file, 4096)).lines().take(LINES_MAX) {
-        // Others may have written anything.
+        // Another program's file may not be UTF-8.
         let Ok(line) = line else { break };
         match (line.strip_prefix(' '), lines.last_mut()) {
             (Some(more), Some(last)) => last.push_str(more),
@@ -176,26 +183,29 @@ fn existing(file: &Path) -> io::Result<Option<Existing>> {
         }
     }
     let find = |name: &str| lines.iter().find_map(|line| line.strip_prefix(name));
-    let version = find(VERSION).and_then(|it| it.parse().ok());
+    let version = find(VERSION).and_then(|text| text.parse().ok());
     Ok(Some(Existing { version, source: find(SOURCE).map(str::to_owned) }))
 }
 
-/// What stays as it is in a name.
-const PLAIN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'@');
+/// The characters that are percent-encoded in a file's name.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'@');
 
-/// An event's file: always the same, never another event's, and never elsewhere.
+/// The name of an event's file. It is stable and unique, and cannot lead out of the directory.
 fn file_name(uid: &str) -> String {
-    let is_plain = |it: u8| it.is_ascii_lowercase() || it.is_ascii_digit() || b"-_.@".contains(&it);
+    let is_plain =
+        |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-_.@".contains(&byte);
     if (1..=NAME_BYTES_MAX).contains(&uid.len())
         && uid.bytes().all(is_plain)
         && !uid.starts_with(['.', '-'])
     {
         return format!("{uid}.ics");
     }
-    // Some file systems don't tell capitals from small letters, and all have a limit: the hash tells them apart.
+
+    // Some file systems ignore letter case, and all limit a name's length. The hash keeps such names distinct.
     let mut name = String::new();
-    for piece in utf8_percent_encode(uid, PLAIN) {
-        for part in piece.split_inclusive(|it: char| !piece.starts_with('%') && it.is_ascii()) {
+    for piece in utf8_percent_encode(uid, ESCAPED) {
+        // An escape such as `%2F` is never cut. Other text can be cut after any character.
+        for part in piece.split_inclusive(|c: char| !piece.starts_with('%') && c.is_ascii()) {
             if name.len() + part.len() > NAME_BYTES_MAX {
                 break;
             }

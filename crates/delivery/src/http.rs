@@ -22,17 +22,15 @@ use crate::error::{Cause, DeliveryError, ResponseSummary};
 use crate::reach::Reach;
 use crate::{TargetError, proxy, tls};
 
-/// Before a connection is given up.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Idle connections are closed before the usual server closes them, so that no request meets one that is
-/// about to be.
+/// Shorter than most servers' idle timeout, so that no request uses a connection that is about to close.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Connections that are kept for the next deliveries.
 const IDLE_MAX: usize = 32;
 
-/// How much of an answer people are shown.
+/// How much of a response's body an error quotes.
 const SHOWN_CHARS_MAX: usize = 120;
-/// What clients say that they are.
+/// The `User-Agent` header.
 pub(crate) const AGENT: &str = concat!("fasti/", env!("CARGO_PKG_VERSION"));
 
 /// An HTTP client for one delivery target, or for the node's other outbound requests. It follows no redirects.
@@ -55,7 +53,7 @@ struct SendError {
     is_unsent: bool,
 }
 
-/// What a server answered.
+/// A response, with its body read up to a limit.
 pub(crate) struct Answer {
     pub(crate) status: StatusCode,
     pub(crate) headers: HeaderMap,
@@ -63,7 +61,7 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    /// The status, and the beginning of what was said with it.
+    /// The status, and the start of the body on one line.
     pub(crate) fn summary(&self) -> ResponseSummary {
         let text = String::from_utf8_lossy(&self.body);
         let detail = text
@@ -71,7 +69,7 @@ impl Answer {
             .collect::<Vec<_>>()
             .join(" ")
             .chars()
-            .filter(|it| !it.is_control())
+            .filter(|c| !c.is_control())
             .take(SHOWN_CHARS_MAX)
             .collect();
         ResponseSummary { status: self.status, detail }
@@ -88,11 +86,12 @@ impl Answer {
         DeliveryError::Status { response, retry_after: self.retry_after() }
     }
 
-    /// For how long it wants to be left alone, if it says so: in seconds or as a date (RFC 9110, 10.2.3).
+    /// The delay that an overloaded server requests, in seconds or as a date (RFC 9110, 10.2.3).
     fn retry_after(&self) -> Option<Duration> {
-        let asks = [StatusCode::TOO_MANY_REQUESTS, StatusCode::SERVICE_UNAVAILABLE];
-        let value = self.headers.get(RETRY_AFTER).filter(|_| asks.contains(&self.status))?;
-        let text = value.to_str().ok()?.trim();
+        if !matches!(self.status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE) {
+            return None;
+        }
+        let text = self.headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
         let seconds = match text.parse::<u64>() {
             Ok(seconds) => seconds,
             Err(_) => {
@@ -157,7 +156,7 @@ impl Http {
         Ok(response)
     }
 
-    /// Sends a request, and reads so much of the answer at most; what is longer, or comes too late, is cut off.
+    /// Sends a request, and reads at most `body_max` bytes of the response. A longer or late body is truncated.
     ///
     /// # Errors
     /// If there is no response.
@@ -171,18 +170,21 @@ impl Http {
             let (parts, body) = response.into_parts();
             return Ok(Answer { status: parts.status, headers: parts.headers, body: body.into() });
         }
-        // An address that is written out is not resolved.
+
+        // An IP literal bypasses the resolver, which checks all other hosts.
         let host = request.uri().host().unwrap_or_default().trim_matches(['[', ']']);
         if let Some(problem) = host.parse().ok().and_then(|ip| self.reach.refuses(ip)) {
             return Err(problem.into());
         }
+
         let is_forwarded =
             self.proxied.as_ref().is_some_and(|proxied| proxied.has_credentials(request.uri()));
         let until = Instant::now() + self.timeout;
         let response = timeout_at(until, self.route(request)).await;
         let response = response.map_err(|_| DeliveryError::Timeout(self.timeout))?;
         let (parts, body) = response.map_err(|failed| failed.error)?.into_parts();
-        // Whatever becomes of the body, the status was said: a receiver that confirmed has the delivery.
+
+        // The status counts even if the body fails: a receiver that confirmed has the delivery.
         let mut read = Vec::new();
         let _ = timeout_at(until, read_up_to(body_max, body, &mut read)).await;
         // A proxy's error page can repeat the request's headers, and errors quote the body.
@@ -195,13 +197,11 @@ impl Http {
     /// Sends a request directly or through the proxy. If the proxy is optional and one way fails, tries the other.
     async fn route(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SendError> {
         let direct = |request| async { Ok(self.direct.request(request).await?) };
-        let Some((proxied, server)) = self
-            .proxied
-            .as_ref()
-            .and_then(|proxied| Some((proxied, proxied.connector.server_for(request.uri())?)))
-        else {
+        let Some(proxied) = &self.proxied else { return direct(request).await };
+        let Some(server) = proxied.connector.server_for(request.uri()) else {
             return direct(request).await;
         };
+
         let through_proxy = |request| proxied.send(server, request);
         if !proxied.connector.is_optional() {
             through_proxy(request).await
@@ -216,8 +216,9 @@ impl Http {
 impl Proxied {
     /// Whether requests for this URL carry the proxy's credentials.
     fn has_credentials(&self, uri: &Uri) -> bool {
-        let server = self.connector.server_for(uri).filter(|_| self.connector.forwards(uri));
-        server.is_some_and(|server| server.authorization().is_some())
+        let server = self.connector.server_for(uri);
+        self.connector.forwards(uri)
+            && server.is_some_and(|server| server.authorization().is_some())
     }
 
     async fn send(
@@ -227,8 +228,10 @@ impl Proxied {
     ) -> Result<Response<Incoming>, SendError> {
         // In a tunnel, the target would receive the credentials.
         let forwards = self.connector.forwards(request.uri());
-        let credentials = server.authorization().filter(|_| forwards);
-        if let Some(mut value) = credentials.and_then(|text| HeaderValue::from_str(text).ok()) {
+        if forwards
+            && let Some(credentials) = server.authorization()
+            && let Ok(mut value) = HeaderValue::from_str(credentials)
+        {
             value.set_sensitive(true);
             request.headers_mut().insert(PROXY_AUTHORIZATION, value);
         }
@@ -283,7 +286,7 @@ async fn read_up_to(max: usize, mut body: Incoming, read: &mut Vec<u8>) {
     }
 }
 
-/// A URL of HTTP with a host in it, and the name and the password that it was given with, as a header.
+/// Parses an HTTP URL. Its user and password, if any, become the value of an `Authorization` header.
 pub(crate) fn parse(url: &str) -> Result<(Uri, Option<HeaderValue>), TargetError> {
     let (url, login) = split_login(url);
     let uri: Uri =
@@ -300,20 +303,20 @@ pub(crate) fn parse(url: &str) -> Result<(Uri, Option<HeaderValue>), TargetError
     Ok((uri, login.map(basic).transpose()?))
 }
 
-/// A text as part of a path, of a query or of a form.
+/// Percent-encodes a text for a path, a query or a form.
 pub(crate) fn escaped(text: &str) -> String {
     const RESERVED: &AsciiSet =
         &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// A query, or a form.
+/// Encodes a query or a form.
 pub(crate) fn query(pairs: &[(&str, &str)]) -> String {
     let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", escaped(value)));
     pairs.collect::<Vec<_>>().join("&")
 }
 
-/// A URL without the name and the password in it, and these.
+/// The URL without its login, and the decoded `user:password`.
 fn split_login(url: &str) -> (String, Option<String>) {
     let Some((scheme, rest)) = url.split_once("://") else { return (url.to_owned(), None) };
     let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());

@@ -9,22 +9,22 @@ use tokio::sync::{mpsc, oneshot};
 use crate::Report;
 use crate::error::{DeliveryError, ImportError};
 
-/// Why something is not taken over.
+/// Why an edit was not imported, by how long that lasts.
 pub(crate) enum Refusal {
-    /// Because of what it is.
+    /// The edit itself is invalid or too large.
     Permanent(DeliveryError),
     /// Until a rule about this event ends, such as a legal hold. Other events must not wait for that.
     Blocked(DeliveryError),
-    /// For the time being.
+    /// The node or the system is unavailable for now.
     Temporary(DeliveryError),
 }
 
-/// Has the core take over what a system says; false if that has to wait, as the event is on its way there.
+/// Submits an edit to the core. Returns false if it must wait for a delivery of the same event.
 pub(crate) async fn import(
     reports: &mpsc::UnboundedSender<Report>,
-    said: ImportEdit,
+    edit: ImportEdit,
 ) -> Result<bool, Refusal> {
-    ask::<ImportEdit>(reports, |answer| Report::Read(said, answer)).await
+    ask::<ImportEdit>(reports, |answer| Report::Read(edit, answer)).await
 }
 
 /// Sends a request to the core, and waits for its response.
@@ -33,10 +33,12 @@ pub(crate) async fn ask<R: Request>(
     report: impl FnOnce(oneshot::Sender<Reply>) -> Report,
 ) -> Result<R::Answer, Refusal> {
     let (answer, reply) = oneshot::channel();
-    let away = || Refusal::Temporary(ImportError::NotReady.into());
-    reports.send(report(answer)).map_err(|_| away())?;
-    match R::from_reply(reply.await.map_err(|_| away())?) {
-        Ok(taken) => Ok(taken),
+    let not_ready = || Refusal::Temporary(ImportError::NotReady.into());
+    reports.send(report(answer)).map_err(|_| not_ready())?;
+    let reply = reply.await.map_err(|_| not_ready())?;
+
+    match R::from_reply(reply) {
+        Ok(answer) => Ok(answer),
         Err(error @ (CommandError::Invalid { .. } | CommandError::TooLarge { .. })) => {
             Err(Refusal::Permanent(ImportError::Rejected(Box::new(error)).into()))
         }
@@ -47,7 +49,7 @@ pub(crate) async fn ask<R: Request>(
     }
 }
 
-/// Why a system can't be read, or what of it, for people.
+/// The current problem in reading from a system, as operators see it.
 #[derive(Default)]
 pub(crate) struct Obstacle(Mutex<Option<String>>);
 
@@ -56,7 +58,7 @@ impl Obstacle {
         self.noted().clone()
     }
 
-    /// Notes it, and says so when it comes and when it goes.
+    /// Records the problem, and logs when it appears, changes or ends.
     pub(crate) fn set(&self, system: &str, problem: Option<String>) {
         let mut noted = self.noted();
         if *noted != problem {

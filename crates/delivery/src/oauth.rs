@@ -26,9 +26,9 @@ use crate::http::{self, Http};
 use crate::target::TargetError;
 
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
-/// No token is used for longer, whatever is said of it.
+/// No token is used for longer, whatever its `expires_in` says.
 const LIFE_S_MAX: u64 = 3600;
-/// After a refusal nobody asks for so long: providers lock out who tries on and on.
+/// A failure is cached this long, because providers lock out a client that keeps trying.
 const REFUSED_PAUSE: Duration = Duration::from_secs(2);
 
 /// Provides a valid access token.
@@ -54,7 +54,9 @@ impl Tokens {
         http: Arc<Http>,
         refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
-        let (uri, signer) = (credentials.endpoint()?, Signer::new(credentials)?);
+        let uri = credentials.endpoint()?;
+        let signer = Signer::new(credentials)?;
+
         let Credentials { client_id, client_secret, refresh_token, client_email, .. } = credentials;
         let is_complete = match &signer {
             Some(Signer::ServiceAccount(_)) => client_email.is_some(),
@@ -62,13 +64,17 @@ impl Tokens {
             None if matches!(service, Service::Webhook) && credentials.uses_tls_client_auth() => {
                 client_id.is_some()
             }
-            None => client_id.is_some() && (client_secret.is_some() || refresh_token.is_some()),
+            None => {
+                let has_secret = client_secret.is_some() || refresh_token.is_some();
+                client_id.is_some() && has_secret
+            }
         };
         if !is_complete {
             return Err(invalid(
                 "expected client_id with client_secret or refresh_token, client_id with certificate and private_key, or client_email with private_key",
             ));
         }
+
         let endpoint = Endpoint {
             uri,
             http,
@@ -88,13 +94,15 @@ impl Tokens {
         {
             return token.clone();
         }
+
         // In its own task, so that a caller's timeout cannot lose a new refresh token.
         let request = tokio::spawn(Arc::clone(&self.endpoint).request());
         let (token, life) = match request.await.unwrap_or(Err(DeliveryError::Panicked)) {
-            // None shall end on its way.
+            // Renew it early, so that it cannot expire during a request.
             Ok((token, life)) => (Ok(token), life * 9 / 10),
             Err(error) => {
-                let (endpoint, error) = (Box::new(self.endpoint.uri.clone()), Box::new(error));
+                let endpoint = Box::new(self.endpoint.uri.clone());
+                let error = Box::new(error);
                 (Err(OAuthError::Endpoint { endpoint, error }.into()), REFUSED_PAUSE)
             }
         };
@@ -109,12 +117,14 @@ impl Tokens {
 }
 
 impl Endpoint {
+    /// Requests an access token, and returns it with its lifetime. Stores a new refresh token if one is issued.
     async fn request(self: Arc<Self>) -> Result<(HeaderValue, Duration), DeliveryError> {
         let mut refresh_token = match &self.refresh_token {
             Some(shared) => Some(shared.lock().await),
             None => None,
         };
         let latest = refresh_token.as_mut().map(|token| token.latest()).transpose()?;
+
         let mut request = Request::post(&self.uri);
         if let Some(basic) = self.credentials.basic_authorization() {
             request = request.header(AUTHORIZATION, basic);
@@ -125,6 +135,7 @@ impl Endpoint {
             .body(Full::new(Bytes::from(self.form(latest.as_deref())?)));
         let answer =
             self.http.send(request.map_err(DeliveryError::request)?, ANSWER_BYTES_MAX).await?;
+
         let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
         if !answer.status.is_success() {
             let is_spent = latest.is_some() && body["error"] == "invalid_grant";
@@ -137,6 +148,7 @@ impl Endpoint {
         if let Some(token) = &mut refresh_token {
             token.update(body["refresh_token"].as_str()).await;
         }
+
         let token = body["access_token"].as_str().map(|token| format!("Bearer {token}"));
         let token = token.and_then(|token| HeaderValue::from_str(&token).ok());
         let mut token = token.ok_or(OAuthError::MissingToken)?;
@@ -145,11 +157,14 @@ impl Endpoint {
         Ok((token, Duration::from_secs(life)))
     }
 
+    /// The body of a token request.
     fn form(&self, refresh_token: Option<&str>) -> Result<String, DeliveryError> {
-        let (credentials, scope) = (&self.credentials, self.scope.as_deref());
+        let credentials = &self.credentials;
+        let scope = self.scope.as_deref();
         let assertion =
             self.signer.as_ref().map(|signer| signer.sign(credentials, &self.uri, scope));
         let assertion = assertion.transpose()?;
+
         let grant = if refresh_token.is_some() { "refresh_token" } else { "client_credentials" };
         let mut fields = vec![
             ("grant_type", Some(grant)),

@@ -99,8 +99,8 @@ impl Connector {
 
     /// The target's addresses, which are all allowed. Empty if the proxy may resolve the name instead.
     async fn check(&self, uri: &Uri) -> Result<Vec<IpAddr>, BoxError> {
-        let may_be_unknown = self.proxy.checks_targets
-            || (self.reach == Reach::Any && traffic(uri) == Traffic::Encrypted);
+        let is_verified_by_tls = self.reach == Reach::Any && traffic(uri) == Traffic::Encrypted;
+        let may_be_unknown = self.proxy.checks_targets || is_verified_by_tls;
         let timeout = if may_be_unknown { OPTIONAL_LOOKUP_TIMEOUT } else { LOOKUP_TIMEOUT };
         let addresses = lookup(host(uri), timeout).await;
         if let Some(refusal) = addresses.iter().find_map(|ip| self.reach.refuses(*ip)) {

@@ -1,5 +1,8 @@
 //! Follows a published iCalendar feed, such as school holidays or an export from Exchange or Google. A feed gets no
 //! deliveries. A response that is malformed, too long or suddenly much shorter changes nothing.
+//!
+//! [`Published`] fetches the feed, and [`Follower`] polls it and imports the differences. For each event, the core stores a
+//! *receipt* with the feed's last version, which the next poll compares with.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -38,27 +41,27 @@ use crate::target::{TargetError, Timeout, parse_options};
 
 pub(crate) const EXAMPLE: &str = "webcal://calendars.example.org/holidays.ics";
 
-/// What a network is made for has 100,000 events; a calendar of them has some 300 bytes for each.
+/// Enough for the 100,000 events that a network is designed for, at about 300 bytes each.
 const BYTES_MAX: usize = 32 * 1024 * 1024;
 const EVENTS_MAX: usize = 20_000;
 const LOOK_EVERY_S_MAX: u64 = 7 * 86_400;
-/// If so many events or more have gone, and they are more than half, somebody has lost them.
+/// If at least this many upcoming events disappear, and they are more than half, that counts as an accident.
 const LOSS_MIN: usize = 3;
 /// The most findings about a feed that its status lists.
 const LISTED_MAX: usize = 3;
-/// While an event's change is on its way elsewhere.
+/// The pause after a poll in which the core deferred an event.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// How it is followed, as the subscription says it.
+/// A feed subscription's options.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
     timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
-    /// How often to ask whether it is different.
+    /// The time between polls.
     look_every_s: u64,
-    /// The calendar of the network that its events belong to; without it, one of the system's name.
+    /// The calendar for its events. The default has the subscription's name.
     calendar: Option<String>,
     /// Whether other offices see only when people are busy.
     busy: bool,
@@ -112,7 +115,8 @@ impl Published {
         }
         encoding::decode(b"", options.encoding.as_deref())
             .map_err(|error| TargetError::new("encoding", error.to_string()))?;
-        // What programs write in place of https.
+
+        // Calendar apps use these schemes for HTTPS.
         let url = match target.url.split_once("://") {
             Some(("webcal" | "webcals", rest)) => format!("https://{rest}"),
             _ => target.url.clone(),
@@ -130,32 +134,38 @@ impl Published {
         self.obstacle.get()
     }
 
-    /// Whether there is a calendar.
+    /// Checks that the URL serves a calendar, and describes it.
     pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
-        let answer = self.ask(&Version::default()).await?;
+        let answer = self.fetch(&Version::default()).await?;
         let (events, summary) = events_in(&answer, &self.options)?;
         let findings = describe(&summary).map(|text| format!("; {text}")).unwrap_or_default();
         Ok(format!("found a calendar with {} events{findings}", events.len()))
     }
 
-    async fn ask(&self, known: &Version) -> Result<Answer, DeliveryError> {
+    /// Fetches the feed, unless it still has the `known` version.
+    async fn fetch(&self, known: &Version) -> Result<Answer, DeliveryError> {
         let mut request = Request::builder()
             .method(Method::GET)
             .uri(&self.uri)
             .header(USER_AGENT, http::AGENT)
             .header(ACCEPT, "text/calendar");
-        let conditions = [(IF_NONE_MATCH, &known.etag), (IF_MODIFIED_SINCE, &known.modified)];
-        let conditions = conditions.into_iter().filter_map(|(name, it)| Some((name, it.as_ref()?)));
-        let login = self.login.iter().map(|it| (AUTHORIZATION, it));
-        for (name, value) in conditions.chain(login) {
-            request = request.header(name, value);
+        let optional = [
+            (IF_NONE_MATCH, &known.etag),
+            (IF_MODIFIED_SINCE, &known.modified),
+            (AUTHORIZATION, &self.login),
+        ];
+        for (name, value) in optional {
+            if let Some(value) = value {
+                request = request.header(name, value);
+            }
         }
         let request = request.body(Full::default()).map_err(DeliveryError::request)?;
+
         let answer = self.http.send(request, BYTES_MAX).await?;
         match answer.status {
             StatusCode::OK | StatusCode::NOT_MODIFIED => Ok(answer),
             status if status.is_redirection() => {
-                let to = answer.headers.get("location").and_then(|it| it.to_str().ok());
+                let to = answer.headers.get("location").and_then(|value| value.to_str().ok());
                 let location = to.unwrap_or("another address").to_owned();
                 Err(FeedError::Moved { status, location }.into())
             }
@@ -164,7 +174,7 @@ impl Published {
     }
 }
 
-/// What the server calls the state that was read last.
+/// The server's validators for the last version that was imported completely.
 #[derive(Default)]
 struct Version {
     etag: Option<HeaderValue>,
@@ -206,13 +216,17 @@ fn events_in(answer: &Answer, options: &Options) -> Result<(Vec<Object>, Summary
 fn describe(summary: &Summary) -> Option<String> {
     let mut findings: Vec<_> = summary.findings.iter().collect();
     findings.sort_by_key(|finding| !finding.is_error);
-    let listed = findings
-        .iter()
-        .take(LISTED_MAX)
-        .map(|finding| format!("line {}: {}", finding.line, finding.message));
-    let more =
-        (findings.len() > LISTED_MAX).then(|| format!("{} more", findings.len() - LISTED_MAX));
-    (!findings.is_empty()).then(|| listed.chain(more).collect::<Vec<_>>().join(". "))
+    if findings.is_empty() {
+        return None;
+    }
+
+    let listed = findings.iter().take(LISTED_MAX);
+    let mut lines: Vec<_> =
+        listed.map(|finding| format!("line {}: {}", finding.line, finding.message)).collect();
+    if findings.len() > LISTED_MAX {
+        lines.push(format!("{} more", findings.len() - LISTED_MAX));
+    }
+    Some(lines.join(". "))
 }
 
 /// Gives events without a UID the one that they are known by. Release 0.1 derived it from all their lines.
@@ -221,19 +235,21 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
         event.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
     };
     let current: BTreeSet<String> = events.iter().map(|event| text(event, "uid")).collect();
+
+    // The generated UIDs that the feed no longer yields, by the identity of their events.
     let mut former: BTreeMap<_, Vec<String>> = BTreeMap::new();
     let mut taken = BTreeSet::new();
     for Known { event, .. } in
         known.values().filter(|known| !Status::has_cancellation(&known.event))
     {
-        match text(event, "fasti:uid") {
-            uid if current.contains(&uid) => drop(taken.insert(uid)),
-            uid if uid.ends_with(NO_UID) => {
-                former.entry(feed_identity(event)).or_default().push(uid);
-            }
-            _ => {}
+        let uid = text(event, "fasti:uid");
+        if current.contains(&uid) {
+            taken.insert(uid);
+        } else if uid.ends_with(NO_UID) {
+            former.entry(feed_identity(event)).or_default().push(uid);
         }
     }
+
     for event in events {
         let uid = text(event, "uid");
         if uid.ends_with(NO_UID)
@@ -271,7 +287,7 @@ pub(crate) struct Follower {
     findings: Option<String>,
 }
 
-/// An event as it was published last, and what had changed it here by then.
+/// An event as it was last published, and the latest log entries that had changed it by then.
 struct Known {
     event: Object,
     heads: Vec<EntryHash>,
@@ -294,28 +310,31 @@ impl Follower {
 
     pub(crate) async fn run(mut self) {
         loop {
-            let (waits, problem) = match self.look().await {
-                Ok(waits) => (waits, self.findings.clone()),
+            let (is_deferred, problem) = match self.poll().await {
+                Ok(is_deferred) => (is_deferred, self.findings.clone()),
                 Err(error) => (false, Some(error.to_string())),
             };
             self.published.obstacle.set(&self.subscription.name, problem);
             let every = Duration::from_secs(self.published.options.look_every_s);
-            tokio::time::sleep(if waits { RETRY_PAUSE } else { every }).await;
+            tokio::time::sleep(if is_deferred { RETRY_PAUSE } else { every }).await;
         }
     }
 
-    /// Takes over what is different; gives whether something has to wait.
-    async fn look(&mut self) -> Result<bool, DeliveryError> {
-        let answer = self.published.ask(&self.version).await?;
+    /// Imports the feed's changes. Returns whether the core deferred any.
+    async fn poll(&mut self) -> Result<bool, DeliveryError> {
+        let answer = self.published.fetch(&self.version).await?;
         if answer.status == StatusCode::NOT_MODIFIED {
             return Ok(false);
         }
         let version = Version::of(&answer);
-        // As long as a large one takes, others have to be served.
+
+        // Parsing a large feed must not block other tasks.
         let options = self.published.options.clone();
-        let read = tokio::task::spawn_blocking(move || events_in(&answer, &options)).await;
-        let (mut events, summary) = read.map_err(|_| DeliveryError::Panicked)??;
+        let parsing = tokio::task::spawn_blocking(move || events_in(&answer, &options));
+        let parsed = parsing.await.map_err(|_| DeliveryError::Panicked)?;
+        let (mut events, summary) = parsed?;
         self.findings = describe(&summary);
+
         let known = self.known()?;
         adopt_known_uids(&mut events, &known);
         let events: BTreeMap<String, Object> =
@@ -323,35 +342,56 @@ impl Follower {
         // An event that cannot be read is still published, so it keeps its last readable version.
         let unreadable = summary.unreadable.iter().map(|uid| uid_beside(uid, self.calendar()));
         let gone = self.gone(&known, &events.keys().cloned().chain(unreadable).collect())?;
-        let (mut waits, mut is_blocked, mut refused) = (false, false, None);
-        let mut changes =
-            Vec::from_iter(events.iter().map(|(uid, event)| (uid.as_str(), Some(event))));
-        changes.retain(|(uid, event)| {
-            known.get(*uid).is_none_or(|known| !known.is_erased() && Some(&known.event) != *event)
-        });
+
+        let mut changes = Vec::new();
+        for (uid, event) in &events {
+            if known.get(uid).is_none_or(|known| !known.is_erased() && known.event != *event) {
+                changes.push((uid.as_str(), Some(event)));
+            }
+        }
         changes.extend(gone.into_iter().map(|uid| (uid, None)));
+        self.import_all(changes, &known, version).await
+    }
+
+    /// Imports events by UID, or with `None` their removal. Returns whether the core deferred any.
+    async fn import_all(
+        &mut self,
+        changes: Vec<(&str, Option<&Object>)>,
+        known: &BTreeMap<String, Known>,
+        version: Version,
+    ) -> Result<bool, DeliveryError> {
+        let mut is_deferred = false;
+        let mut is_blocked = false;
+        let mut refused = None;
         for (uid, event) in changes {
             let outcome = self.import(uid, event, known.get(uid)).await;
             is_blocked |= matches!(outcome, Err(Refusal::Blocked(_)));
             match outcome {
-                Ok(taken) => waits |= !taken,
+                Ok(is_imported) => is_deferred |= !is_imported,
                 Err(Refusal::Permanent(error) | Refusal::Blocked(error)) => {
-                    refused = Some((uid.to_owned(), Box::new(error)));
+                    refused =
+                        Some(ImportError::Event { uid: uid.to_owned(), error: Box::new(error) });
                 }
                 Err(Refusal::Temporary(error)) => return Err(error),
             }
         }
-        if !waits && !is_blocked {
+
+        // With the older version, the next poll fetches the whole feed again and retries the rest.
+        if !is_deferred && !is_blocked {
             self.version = version;
         }
-        refused.map_or(Ok(waits), |(uid, error)| Err(ImportError::Event { uid, error }.into()))
+        match refused {
+            Some(error) => Err(error.into()),
+            None => Ok(is_deferred),
+        }
     }
 
     fn calendar(&self) -> &str {
         self.published.options.calendar.as_ref().unwrap_or(&self.subscription.name)
     }
 
-    /// An event with its place here. It gets a uid of its own: whoever publishes a calendar has no say in what others wrote.
+    /// Puts an event in the subscription's calendar, and returns it with its new UID. That UID is specific to the calendar, so
+    /// that a feed's publisher cannot change other events.
     fn placed(&self, mut event: Object) -> (String, Object) {
         let calendar = self.calendar();
         let known_as = event.get("uid").and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -365,6 +405,7 @@ impl Follower {
         (uid, event)
     }
 
+    /// The feed's events at their last import, by UID.
     fn known(&self) -> Result<BTreeMap<String, Known>, DeliveryError> {
         let mut known = BTreeMap::new();
         all_agreed(&*self.published.disk, self.subscription.id, |uid, agreed| {
@@ -385,21 +426,26 @@ impl Follower {
         Ok(known)
     }
 
-    /// What is published no more. What is over stays: many calendars leave that out.
+    /// The UIDs of the upcoming events that are no longer published. Past events stay, because many feeds omit them.
     fn gone<'a>(
         &self,
         known: &'a BTreeMap<String, Known>,
         published: &BTreeSet<String>,
     ) -> Result<Vec<&'a str>, FeedError> {
         let now = Timestamp::now().as_second();
-        let is_ahead = |it: &Known| {
-            let series = Series::new(Arc::new(it.event.clone()));
-            !it.is_erased()
-                && !Status::has_cancellation(&it.event)
-                && series.is_ok_and(|it| it.last_second().is_none_or(|last| last > now))
+        let is_ahead = |known: &Known| {
+            if known.is_erased() || Status::has_cancellation(&known.event) {
+                return false;
+            }
+            let series = Series::new(Arc::new(known.event.clone()));
+            series.is_ok_and(|series| series.last_second().is_none_or(|last| last > now))
         };
-        let ahead: Vec<&str> =
-            known.iter().filter(|it| is_ahead(it.1)).map(|it| it.0.as_str()).collect();
+
+        let ahead: Vec<&str> = known
+            .iter()
+            .filter(|(_, known)| is_ahead(known))
+            .map(|(uid, _)| uid.as_str())
+            .collect();
         let gone: Vec<&str> =
             ahead.iter().copied().filter(|uid| !published.contains(*uid)).collect();
         if gone.len() >= LOSS_MIN && 2 * gone.len() > ahead.len() {
@@ -414,10 +460,11 @@ impl Follower {
         event: Option<&Object>,
         known: Option<&Known>,
     ) -> Result<bool, Refusal> {
-        let mut receipt = event.or(known.map(|it| &it.event)).cloned().unwrap_or_default();
+        let mut receipt = event.or(known.map(|known| &known.event)).cloned().unwrap_or_default();
         if event.is_none() {
             Status::cancel(&mut receipt);
         }
+
         // The publisher invites its own guests.
         let mut event = event.cloned();
         if let Some(event) = event.as_mut().filter(|event| has_guests(event))
@@ -425,16 +472,17 @@ impl Follower {
         {
             event.insert("fasti:invite".into(), json!(false));
         }
-        let said = ImportEdit {
+
+        let edit = ImportEdit {
             subscription: self.subscription.id,
             uid: uid.to_owned(),
             event,
-            before: known.map(|it| (it.event.clone(), it.heads.clone())),
+            before: known.map(|known| (known.event.clone(), known.heads.clone())),
             calendar: None,
             receipt: SplitReceipt { state: remainder(&receipt), content: Some(receipt) }.encode(),
             owner: Default::default(),
         };
-        import(&self.reports, said).await
+        import(&self.reports, edit).await
     }
 }
 

@@ -31,38 +31,22 @@ pub enum Reach {
 }
 
 impl Reach {
-    /// Why an address is none to deliver to, if so.
+    /// Why deliveries may not connect to an address. `None` if they may.
     pub(crate) fn refuses(self, ip: IpAddr) -> Option<AddressError> {
         let ip = ip.to_canonical();
-        let (never, private) = match ip {
-            IpAddr::V4(it) => {
-                let [a, b, ..] = it.octets();
-                let shared = a == 100 && (64..128).contains(&b);
-                (
-                    it.is_link_local()
-                        || it.is_unspecified()
-                        || it.is_broadcast()
-                        || it.is_multicast(),
-                    it.is_private() || it.is_loopback() || shared,
-                )
-            }
-            IpAddr::V6(it) => (
-                it.is_unicast_link_local() || it.is_unspecified() || it.is_multicast(),
-                it.is_loopback() || it.is_unique_local(),
-            ),
-        };
-        match self {
-            _ if never || METADATA.contains(&ip) => Some(AddressError::Reserved(ip)),
-            Self::Public if private => Some(AddressError::Private(ip)),
-            _ => None,
+        if is_reserved(ip) {
+            Some(AddressError::Reserved(ip))
+        } else if self == Self::Public && is_private(ip) {
+            Some(AddressError::Private(ip))
+        } else {
+            None
         }
     }
 
-    /// The addresses of a name, all of which it must be possible to deliver to: those that are checked are those that
-    /// are dialled.
+    /// Resolves a name, and fails if any of its addresses is refused. Callers must dial these addresses, and not the name.
     pub(crate) async fn resolve(self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
         let found: Vec<SocketAddr> = tokio::net::lookup_host((host, port)).await?.collect();
-        match found.iter().find_map(|it| self.refuses(it.ip())) {
+        match found.iter().find_map(|address| self.refuses(address.ip())) {
             Some(problem) => Err(io::Error::other(problem)),
             None => Ok(found),
         }
@@ -82,6 +66,25 @@ impl Service<Name> for Reach {
     fn call(&mut self, name: Name) -> Self::Future {
         let reach = *self;
         Box::pin(async move { Ok(reach.resolve(name.as_str(), 0).await?.into_iter()) })
+    }
+}
+
+fn is_reserved(ip: IpAddr) -> bool {
+    let is_link_local_or_broadcast = match ip {
+        IpAddr::V4(ip) => ip.is_link_local() || ip.is_broadcast(),
+        IpAddr::V6(ip) => ip.is_unicast_link_local(),
+    };
+    is_link_local_or_broadcast || ip.is_unspecified() || ip.is_multicast() || METADATA.contains(&ip)
+}
+
+fn is_private(ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => {
+            // The shared address space, 100.64.0.0/10.
+            let is_shared = matches!(ip.octets(), [100, 64..128, ..]);
+            ip.is_private() || ip.is_loopback() || is_shared
+        }
+        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local(),
     }
 }
 

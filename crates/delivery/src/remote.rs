@@ -1,5 +1,9 @@
 //! The interface to a calendar server: list changes, fetch events, and write one conditionally. Events travel as
 //! iCalendar. `mirror` tracks the synced versions and interprets changes.
+//!
+//! An *item*, or [`Resource`], is an event with all its occurrences as the server stores it. Its *href* is the server's name
+//! for it. Fasti adds a *mark* to the items that it writes ([`CopyMark`]). This file also has the options and the HTTP
+//! client that all calendar connectors share.
 
 pub(crate) mod occurrence_people;
 pub(crate) mod parts;
@@ -32,13 +36,13 @@ use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::reach::Reach;
 use crate::target::{TargetError, Timeout, parse_options};
 
-/// How much of an answer is read: a list of 100,000 events, or some events with what is attached to them.
+/// The limit on a response: enough for a list of 100,000 events, or some events with their attachments.
 pub(crate) const ANSWER_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// Answers that a list of changes may come in.
+/// The limit on the pages of one list.
 pub(crate) const ANSWERS_MAX: usize = 1000;
-/// Events of a calendar: as many as a network is made for.
+/// The limit on a calendar's events: as many as a network is designed for.
 pub(crate) const EVENTS_MAX: usize = 100_000;
-/// Longest text of an event that is read: what no entry can hold need not be understood.
+/// The limit on an event's text. No log entry could hold a longer one.
 const TEXT_BYTES_MAX: usize = fasti_core::event::ICALENDAR_BYTES_MAX;
 const LOOK_EVERY_S_MAX: u64 = 3600;
 /// The default time between polls that fetch only changes.
@@ -46,41 +50,41 @@ pub(crate) const INCREMENTAL_INTERVAL: Duration = Duration::from_secs(2);
 /// The default time between polls that list all events, and after an error.
 pub(crate) const LISTING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// An answer to come.
-pub(crate) type Asked<'a, T> = BoxFuture<'a, Result<T, DeliveryError>>;
+/// The future of a request.
+pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, DeliveryError>>;
 
-/// A calendar on somebody's server. An `href` is the server's name for an event with all its occurrences.
+/// A calendar on a server.
 pub(crate) trait Remote: Send + Sync {
-    /// Finds the calendar, before all else is asked, and gives a name that no other has. Of several it takes the one used before.
-    fn open<'a>(&'a self, before: Option<&'a str>) -> Asked<'a, String>;
+    /// Finds the calendar, and returns a name that is unique to it. Call it first. Of several, it takes the one named `before`.
+    fn open<'a>(&'a self, before: Option<&'a str>) -> Pending<'a, String>;
 
-    /// Whether it is a calendar that we may read, in words.
-    fn test(&self) -> Asked<'_, String>;
+    /// Checks that the calendar exists and is readable, and describes it.
+    fn test(&self) -> Pending<'_, String>;
 
-    /// What has changed since a list ended with this token; all that is there without one, or if it is forgotten.
-    fn changes<'a>(&'a self, token: Option<&'a str>) -> Asked<'a, Changes>;
+    /// The changes since the list that returned this token. Without a token, or with an expired one, it lists all items.
+    fn changes<'a>(&'a self, token: Option<&'a str>) -> Pending<'a, Changes>;
 
-    /// What is there of each of these. A rate limit may leave out some, but never all.
-    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>>;
+    /// The items at these hrefs. A rate limit may leave out some, but never all.
+    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Pending<'a, Vec<Fetched>>;
 
-    /// Writes an event, unless something else is there than is expected. It is no failure if that is what was to be written: an
-    /// earlier answer was lost.
-    fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written>;
+    /// Writes an event, unless the server's version is not the expected one. It is no failure if the server already has the new
+    /// version, as after a lost response.
+    fn write<'a>(&'a self, write: Write<'a>) -> Pending<'a, Written>;
 
     /// The event with this UID, and its href.
-    fn find<'a>(&'a self, uid: &'a str) -> Asked<'a, Option<(String, Resource)>>;
+    fn find<'a>(&'a self, uid: &'a str) -> Pending<'a, Option<(String, Resource)>>;
 
     /// The items other than `href` that claim this UID, on a server that does not keep UIDs unique.
     fn others_with_uid<'a>(
         &'a self,
         _uid: &'a str,
         _href: &'a str,
-    ) -> Asked<'a, Vec<(String, Resource)>> {
+    ) -> Pending<'a, Vec<(String, Resource)>> {
         Box::pin(async { Ok(Vec::new()) })
     }
 
     /// Whether a missing event, which this calendar owned, now belongs to another calendar.
-    fn has_moved<'a>(&'a self, _href: &'a str) -> Asked<'a, bool> {
+    fn has_moved<'a>(&'a self, _href: &'a str) -> Pending<'a, bool> {
         Box::pin(async { Ok(false) })
     }
 
@@ -90,7 +94,7 @@ pub(crate) trait Remote: Send + Sync {
     }
 
     /// Sends the server a write with an outdated ETag, if [`Remote::write`] would refuse that itself.
-    fn write_stale<'a>(&'a self, _href: &'a str) -> Option<Asked<'a, ()>> {
+    fn write_stale<'a>(&'a self, _href: &'a str) -> Option<Pending<'a, ()>> {
         None
     }
 
@@ -113,14 +117,14 @@ pub(crate) trait Remote: Send + Sync {
 
     /// Adds or removes the note that a guest cannot add a room, if the server has a safe place for it in an invitation.
     /// CalDAV has none: a server may refuse a guest's change to the event's texts (RFC 6638, section 3.2.2.1).
-    fn set_room_note<'a>(&'a self, _href: &'a str, _is_shown: bool) -> Asked<'a, ()> {
+    fn set_room_note<'a>(&'a self, _href: &'a str, _is_shown: bool) -> Pending<'a, ()> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Deletes an event, whatever it says.
-    fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()>;
+    /// Deletes an item unconditionally.
+    fn delete<'a>(&'a self, href: &'a str) -> Pending<'a, ()>;
 
-    /// The event in a text that it gave.
+    /// Parses the text of one of this server's items.
     fn event_in(&self, text: &str) -> Result<Object, EventError> {
         event_in(text)
     }
@@ -130,7 +134,7 @@ pub(crate) trait Remote: Send + Sync {
         event_in(text).ok().map(|event| parts::of(&event))
     }
 
-    /// Whether a series is the event as it is here, except for occurrences that are yet to be written.
+    /// Whether the server's series (`there`) equals Fasti's (`here`), except for occurrences that are yet to be written.
     fn is_unfinished(&self, _here: &Object, _there: &Object) -> bool {
         false
     }
@@ -140,7 +144,8 @@ pub(crate) trait Remote: Send + Sync {
         if token.is_some() { INCREMENTAL_INTERVAL } else { LISTING_INTERVAL }
     }
 
-    /// For servers that keep an event in a form of their own: makes the difference between two readings fit the event as it is here.
+    /// For a server that stores events in its own form: adjusts an item's two versions, so that their difference applies to
+    /// Fasti's version (`here`).
     fn align(&self, _here: &Object, _before: &mut Object, _after: &mut Object) {}
 }
 
@@ -154,14 +159,15 @@ pub(crate) struct Limits {
     pub(crate) days: Option<i64>,
 }
 
-/// What is different at the server.
+/// A server's list of changes.
 #[derive(Default)]
 pub(crate) struct Changes {
-    /// Etags by href; empty where the list doesn't tell.
+    /// ETags by href. An ETag is empty if the list does not have it.
     pub(crate) changed: BTreeMap<String, String>,
     pub(crate) deleted: BTreeSet<String>,
+    /// Requests the changes after this list.
     pub(crate) token: Option<String>,
-    /// All that is there is among what changed.
+    /// Whether `changed` has every item of the calendar.
     pub(crate) whole: bool,
     /// The server rejected a token that it had issued, as it does after a restore from a backup.
     pub(crate) may_be_restored: bool,
@@ -170,7 +176,7 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// Takes a line of a list, without an etag for what was deleted. The last word on an event counts.
+    /// Records an entry of a list, which is a deletion if it has no ETag. A later entry for the same href replaces it.
     pub(crate) fn note(&mut self, href: String, etag: Option<String>) -> Result<(), DeliveryError> {
         self.changed.remove(&href);
         self.deleted.remove(&href);
@@ -179,10 +185,11 @@ impl Changes {
             Some(etag) => drop(self.changed.insert(href, etag)),
             None => drop(self.deleted.insert(href)),
         }
-        match self.changed.len() + self.deleted.len() > EVENTS_MAX {
-            true => Err(CalendarError::TooManyEvents { max: EVENTS_MAX }.into()),
-            false => Ok(()),
+
+        if self.changed.len() + self.deleted.len() > EVENTS_MAX {
+            return Err(CalendarError::TooManyEvents { max: EVENTS_MAX }.into());
         }
+        Ok(())
     }
 }
 
@@ -200,10 +207,10 @@ impl Resource {
     }
 }
 
-/// The UIDs that Fasti may know a resource by. Empty if the one in its text is certain.
+/// The facts about an item beyond its text. Most show which of Fasti's events it is, and who created it.
 #[derive(Clone, Default)]
 pub(crate) struct Identity {
-    /// In order of preference.
+    /// The UIDs that Fasti may know it by, in order of preference. Empty if the one in its text is certain.
     pub(crate) uids: Vec<String>,
     /// Its UID if it turns out to be a user's copy of an event that Fasti created.
     pub(crate) if_copied: Option<String>,
@@ -260,17 +267,17 @@ impl CreationId {
     }
 }
 
-/// An href, and what is there, or why that can't be read.
+/// An href with its item, `None` if that does not exist, or the reason that it cannot be read.
 pub(crate) type Fetched = (String, Result<Option<Resource>, DeliveryError>);
 
-/// What is to be written.
+/// A conditional write of one event.
 #[derive(Clone, Copy)]
 pub(crate) struct Write<'a> {
     pub(crate) uid: &'a str,
     pub(crate) text: &'a str,
-    /// Where it is, or was.
+    /// The item's current or last href.
     pub(crate) href: Option<&'a str>,
-    /// What is expected there; none for nothing.
+    /// The expected ETag. `None` if no item is expected.
     pub(crate) etag: Option<&'a str>,
     /// The text and the owner that go with that ETag.
     pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
@@ -283,16 +290,16 @@ pub(crate) struct Write<'a> {
     pub(crate) is_taken: &'a (dyn Fn(&str) -> bool + Sync),
 }
 
-/// What came of it.
+/// The result of a write.
 #[expect(clippy::large_enum_variant, reason = "returned once per request and never stored")]
 pub(crate) enum Written {
-    /// It is at this href, like this.
+    /// The item's href and stored version.
     There(String, Resource),
-    /// The server has no place for it: it is cancelled, or no event.
+    /// The server has no item for it, as when it does not store canceled events or tasks.
     Absent,
 }
 
-/// How a calendar is kept in step, as the subscription says it.
+/// A synced calendar's options.
 #[derive(Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Options {
@@ -302,13 +309,13 @@ pub(crate) struct Options {
     /// The node's outbound proxy, which a subscription cannot choose.
     #[serde(skip)]
     pub(crate) proxy: Proxy,
-    /// How often to look what was changed there.
+    /// The time between polls.
     look_every_s: Option<u64>,
-    /// The calendar of the network that events belong to which were made there.
+    /// Fasti's calendar for the events that users create in the remote one.
     pub(crate) calendar: Option<String>,
-    /// What the calendar is called there, if the URL names a CalDAV server and no more.
+    /// The remote calendar's name, if the URL names only a CalDAV server.
     pub(crate) name: Option<String>,
-    /// Where Microsoft's or Google's interface is, if not where it is for most.
+    /// Replaces the default URL of Microsoft's or Google's API.
     pub(crate) api: Option<String>,
     pub(crate) oauth: Option<Credentials>,
     pub(crate) zone: Option<String>,
@@ -351,11 +358,12 @@ impl Options {
         let mut options: Self = parse_options(target)?;
         options.direction = target.direction();
         options.refresh_tokens = refresh_tokens.clone();
+
         if options.look_every_s.is_some_and(|seconds| !(1..=LOOK_EVERY_S_MAX).contains(&seconds)) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));
         }
-        if options.zone.as_deref().is_some_and(|it| Zone::iana(it).is_none()) {
+        if options.zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
             return Err(TargetError::new("zone", "expected a time zone such as America/Denver"));
         }
         if let Some(address) = &mut options.address {
@@ -383,13 +391,13 @@ impl Options {
         }
     }
 
-    /// The office's time zone, for events that have none: as it was given, or this machine's.
+    /// The time zone for events that have none: the configured one, or else this machine's.
     pub(crate) fn zone(&self) -> Zone {
         let machine = TimeZone::system();
         self.zone.as_deref().or(machine.iana_name()).and_then(Zone::iana).unwrap_or_else(Zone::utc)
     }
 
-    /// Without what is secret.
+    /// The options, without secrets.
     pub(crate) fn shown(&self) -> Value {
         let mut shown = json!(self);
         shown["direction"] = json!(self.direction);
@@ -399,7 +407,7 @@ impl Options {
     }
 }
 
-/// Asks a server as somebody whom it knows: by tokens if the options say how, else by a password.
+/// An HTTP client that authenticates with OAuth if the options have it, and otherwise with a password.
 pub(crate) struct Client {
     http: Arc<Http>,
     basic: Option<HeaderValue>,
@@ -434,10 +442,11 @@ impl Client {
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
         let send = |login: Option<HeaderValue>| {
             let mut request = request.clone();
-            request.headers_mut().extend(login.map(|it| (AUTHORIZATION, it)));
+            request.headers_mut().extend(login.map(|value| (AUTHORIZATION, value)));
             self.http.send(request, bytes_max)
         };
         let Some(tokens) = &self.tokens else { return send(self.basic.clone()).await };
+
         let token = tokens.header().await?;
         let mut answer = send(Some(token.clone())).await?;
         // A token may be revoked before its time.
@@ -466,7 +475,7 @@ pub(crate) fn event_in(text: &str) -> Result<Object, EventError> {
     }
 }
 
-/// Whether two texts say the same.
+/// Whether two iCalendar texts describe the same event.
 pub(crate) fn is_same(one: &str, other: &str) -> bool {
     match (event_in(one), event_in(other)) {
         (Ok(one), Ok(other)) => {
@@ -476,6 +485,7 @@ pub(crate) fn is_same(one: &str, other: &str) -> bool {
     }
 }
 
+/// The first 32 hex digits of a text's SHA-256.
 pub(crate) fn hashed(text: &str) -> String {
     HEXLOWER.encode(&Sha256::digest(text)[..16])
 }

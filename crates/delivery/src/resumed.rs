@@ -21,14 +21,17 @@ impl Resumed {
         Self { started: Timestamp::now().as_millisecond(), seen: Mutex::default() }
     }
 
+    /// Warns once for each event. `risk` ends the message.
     pub(crate) fn warn(&self, Attempt { subscription, delivery, .. }: &Attempt, risk: &str) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if delivery.made < self.started
-            && seen.len() < EVENTS_MAX
-            && seen.insert(delivery.uid.clone())
-            && delivery.attempt > 1
-        {
-            let (system, event) = (&subscription.name, &delivery.uid);
+        if delivery.made >= self.started || seen.len() >= EVENTS_MAX {
+            return;
+        }
+
+        let is_first_since_start = seen.insert(delivery.uid.clone());
+        if is_first_since_start && delivery.attempt > 1 {
+            let system = &subscription.name;
+            let event = &delivery.uid;
             tracing::warn!(system, event, "a delivery failed before a restart or edit, so {risk}");
         }
     }

@@ -1,4 +1,4 @@
-//! Dispatches each operation to the connector for a target's kind.
+//! Dispatches each operation to the connector for a target's kind. A *target* is a subscription's URL and options.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use crate::report::Report;
 use crate::target::{TargetError, common_options, example};
 use crate::webhook::Webhook;
 
-/// A system, and what there is of connections with it.
+/// The connector for one external system, with its open connections.
 pub(crate) enum System {
     Calendar(Arc<Mirror>),
     Mail(Arc<Mail>),
@@ -47,16 +47,19 @@ impl System {
     ) -> Result<Self, TargetError> {
         match target.kind() {
             Some(Kind::Feed) => {
-                let published = Published::new(target, reach, proxy, Arc::clone(disk));
-                published.map(|it| Self::Published(Arc::new(it)))
+                let feed = Published::new(target, reach, proxy, Arc::clone(disk))?;
+                Ok(Self::Published(Arc::new(feed)))
             }
-            Some(Kind::Webhook) => Webhook::new(target, reach, proxy, refresh_tokens)
-                .map(|it| Self::Webhook(Box::new(it))),
+            Some(Kind::Webhook) => {
+                let webhook = Webhook::new(target, reach, proxy, refresh_tokens)?;
+                Ok(Self::Webhook(Box::new(webhook)))
+            }
             Some(Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
                 brokers::open(target, reach).map(Self::Broker)
             }
             Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
-                let (url, mut options) = (&target.url, Options::of(target, refresh_tokens)?);
+                let url = &target.url;
+                let mut options = Options::of(target, refresh_tokens)?;
                 options.proxy = proxy.clone();
                 let remote: Box<dyn Remote> = match kind {
                     Kind::Google => {
@@ -69,8 +72,10 @@ impl System {
                 };
                 Ok(Self::Calendar(Arc::new(Mirror::new(remote, options, Arc::clone(disk)))))
             }
-            Some(Kind::Mail) => Mail::new(target, reach, proxy, Arc::clone(disk), refresh_tokens)
-                .map(|it| Self::Mail(Arc::new(it))),
+            Some(Kind::Mail) => {
+                let mail = Mail::new(target, reach, proxy, Arc::clone(disk), refresh_tokens)?;
+                Ok(Self::Mail(Arc::new(mail)))
+            }
             Some(Kind::Directory) => Folder::new(target, reach).map(Self::Folder),
             None => Err(TargetError::url(format!(
                 "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), {} \
@@ -94,82 +99,82 @@ impl System {
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Result<Confirmation, DeliveryError> {
         match self {
-            Self::Webhook(it) => it.deliver(attempt).await,
-            Self::Broker(it) => it.deliver(attempt).await.map(|()| Confirmation::default()),
-            Self::Calendar(it) => it.deliver(attempt).await,
-            Self::Mail(it) => it.deliver(attempt, reports).await,
-            // It is only read.
+            Self::Webhook(webhook) => webhook.deliver(attempt).await,
+            Self::Broker(broker) => broker.deliver(attempt).await.map(|()| Confirmation::default()),
+            Self::Calendar(mirror) => mirror.deliver(attempt).await,
+            Self::Mail(mail) => mail.deliver(attempt, reports).await,
+            // A feed gets no deliveries.
             Self::Published(_) => Ok(Confirmation { is_skipped: true, ..Confirmation::default() }),
-            Self::Folder(it) => it.deliver(attempt).await,
+            Self::Folder(folder) => folder.deliver(attempt).await,
         }
     }
 
     pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
         match self {
-            Self::Webhook(it) => it.test(subscription).await,
-            Self::Broker(it) => it.test().await,
-            Self::Calendar(it) => it.test(subscription.id).await,
-            Self::Mail(it) => it.test().await,
-            Self::Published(it) => it.test().await,
-            Self::Folder(it) => it.test().await,
+            Self::Webhook(webhook) => webhook.test(subscription).await,
+            Self::Broker(broker) => broker.test().await,
+            Self::Calendar(mirror) => mirror.test(subscription.id).await,
+            Self::Mail(mail) => mail.test().await,
+            Self::Published(feed) => feed.test().await,
+            Self::Folder(folder) => folder.test().await,
         }
     }
 
-    /// Tries all that is asked of it; gives each step, and what came of it.
+    /// Tests the connection and, for a synced calendar, the operations that sync needs. Returns each step and its result.
     pub(crate) async fn check(
         &self,
         subscription: &Subscription,
     ) -> Vec<(String, Result<(), DeliveryError>)> {
-        let answers = self.test(subscription).await;
-        let mut steps = vec![(
-            "it is reachable and accepts this node's credentials".to_owned(),
-            answers.map(drop),
-        )];
-        if let (Self::Calendar(it), Ok(())) = (self, &steps[0].1) {
-            steps.extend(it.check().await);
+        let result = self.test(subscription).await.map(drop);
+        let is_reachable = result.is_ok();
+        let mut steps =
+            vec![("it is reachable and accepts this node's credentials".to_owned(), result)];
+        if is_reachable && let Self::Calendar(mirror) = self {
+            steps.extend(mirror.check().await);
         }
         steps
     }
 
-    /// Reads what people change or answer there, for as long as it runs; none of systems that are only written to.
+    /// The endless task that imports edits or replies from the system. `None` if the system is only written to.
     pub(crate) fn importer(
         &self,
         subscription: &Arc<Subscription>,
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-        let (subscription, reports) = (Arc::clone(subscription), reports.clone());
+        let subscription = Arc::clone(subscription);
+        let reports = reports.clone();
         match self {
-            Self::Calendar(it) if !it.is_read() => None,
-            Self::Calendar(it) => {
-                Some(Box::pin(Importer::new(Arc::clone(it), subscription, reports).run()))
+            Self::Calendar(mirror) if !mirror.is_read() => None,
+            Self::Calendar(mirror) => {
+                Some(Box::pin(Importer::new(Arc::clone(mirror), subscription, reports).run()))
             }
-            Self::Mail(it) => {
-                Some(Box::pin(Replies::new(Arc::clone(it), subscription, reports).run()))
+            Self::Mail(mail) => {
+                Some(Box::pin(Replies::new(Arc::clone(mail), subscription, reports).run()))
             }
-            Self::Published(it) => {
-                Some(Box::pin(Follower::new(Arc::clone(it), subscription, reports).run()))
+            Self::Published(feed) => {
+                Some(Box::pin(Follower::new(Arc::clone(feed), subscription, reports).run()))
             }
             Self::Webhook(_) | Self::Broker(_) | Self::Folder(_) => None,
         }
     }
 
-    /// Why it can't be read.
+    /// The current error or warning from importing or mailing.
     pub(crate) fn problem(&self) -> Option<String> {
         match self {
-            Self::Calendar(it) => it.problem(),
-            Self::Mail(it) => it.problem(),
-            Self::Published(it) => it.problem(),
+            Self::Calendar(mirror) => mirror.problem(),
+            Self::Mail(mail) => mail.problem(),
+            Self::Published(feed) => feed.problem(),
             Self::Webhook(_) | Self::Broker(_) | Self::Folder(_) => None,
         }
     }
 
     pub(crate) fn shown(&self) -> Value {
         match self {
-            Self::Webhook(it) => it.shown(),
-            Self::Broker(it) => it.shown(),
-            Self::Calendar(it) => it.shown(),
-            Self::Mail(it) => it.shown(),
-            Self::Published(it) => it.shown(),
+            Self::Webhook(webhook) => webhook.shown(),
+            Self::Broker(broker) => broker.shown(),
+            Self::Calendar(mirror) => mirror.shown(),
+            Self::Mail(mail) => mail.shown(),
+            Self::Published(feed) => feed.shown(),
             Self::Folder(_) => json!({}),
         }
     }

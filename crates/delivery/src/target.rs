@@ -63,7 +63,10 @@ where
     let invalid = |problem: String| TargetError::new("options", problem);
     let mut options: Map<String, Value> =
         serde_json::from_str(&target.options).map_err(|error| invalid(error.to_string()))?;
-    let (own, common) = (json!(T::default()), common_options(target));
+
+    // The serialized defaults show which options the connector has. Each option is parsed alone, so that an error names it.
+    let own = json!(T::default());
+    let common = common_options(target);
     for (name, value) in &options {
         let option = json!({ name: value });
         if common.contains(&name.as_str()) {
@@ -79,10 +82,12 @@ where
             return Err(invalid(format!("unknown field `{name}`; this target accepts: {names}")));
         }
     }
+
     options.retain(|name, _| own.get(name).is_some());
     T::deserialize(Value::Object(options)).map_err(|error| invalid(error.to_string()))
 }
 
+/// The names of the options that the core, and not the connector, reads for this kind of target.
 pub(crate) fn common_options(target: &Target) -> &'static [&'static str] {
     target.kind().map(|kind| kind.capabilities().options).unwrap_or_default()
 }

@@ -14,7 +14,7 @@ use crate::TargetError;
 /// that a newly installed authority needs no restart.
 const SYSTEM_ROOTS_TTL: Duration = Duration::from_secs(10);
 
-/// With authorities of the target's own (PEM), or those of the system.
+/// A client configuration that trusts the PEM certificates in `ca`, or else the system's authorities.
 pub(crate) fn config(ca: Option<&str>) -> Result<ClientConfig, TargetError> {
     let roots = match ca {
         Some(pem) => Arc::new(own_roots(pem)?),
@@ -29,15 +29,17 @@ pub(crate) fn config(ca: Option<&str>) -> Result<ClientConfig, TargetError> {
 fn own_roots(pem: &str) -> Result<RootCertStore, TargetError> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-        let added = certificate.map_err(|it| it.to_string());
-        let added = added.and_then(|it| roots.add(it).map_err(|it| it.to_string()));
-        added
-            .map_err(|error| TargetError::new("ca", format!("invalid PEM certificate: {error}")))?;
+        let certificate = certificate.map_err(invalid_certificate)?;
+        roots.add(certificate).map_err(invalid_certificate)?;
     }
     if roots.is_empty() {
         return Err(TargetError::new("ca", "expected certificates in PEM format"));
     }
     Ok(roots)
+}
+
+fn invalid_certificate(error: impl std::fmt::Display) -> TargetError {
+    TargetError::new("ca", format!("invalid PEM certificate: {error}"))
 }
 
 fn system_roots(now: Instant) -> Arc<RootCertStore> {
@@ -52,7 +54,7 @@ fn system_roots(now: Instant) -> Arc<RootCertStore> {
     Arc::clone(roots)
 }
 
-/// For clients that make their configuration of TLS by themselves.
+/// Sets the process's default provider, for clients that build their own TLS configuration.
 #[cfg(feature = "brokers")]
 pub(crate) fn choose_cryptography() {
     // Fails if it was chosen before.

@@ -30,7 +30,7 @@ use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::{TargetError, Timeout, parse_options};
 
-/// How much of an answer is read: what it says is one line.
+/// The limit on a response, which normally has one line.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const HEADERS_MAX: usize = 16;
 /// For the whole probe, including redirects.
@@ -39,14 +39,14 @@ const PROBE_REDIRECTS_MAX: usize = 5;
 /// Enough for the first line of a calendar.
 const PROBE_BYTES: usize = 64;
 
-/// How a webhook is called, as the subscription says it.
+/// A webhook subscription's options.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
     timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
-    /// To be sent as well; they may hold secrets.
+    /// Extra headers. They may hold secrets.
     headers: BTreeMap<String, String>,
     #[serde(flatten)]
     authentication: Authentication,
@@ -72,7 +72,8 @@ impl Webhook {
         let options: Options = parse_options(target)?;
         let timeout = options.timeout_s.checked()?;
         let (uri, login) = http::parse(&target.url)?;
-        let mut headers = named(&options.headers)?;
+
+        let mut headers = parse_headers(&options.headers)?;
         if let Some(login) = login {
             headers.insert(AUTHORIZATION, login);
         }
@@ -81,6 +82,7 @@ impl Webhook {
             HeaderValue::from_static(envelope::content_type(target.format())),
         );
         headers.insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
+
         options.authentication.check(&uri, &headers)?;
         let tls = options.authentication.tls(options.ca.as_deref())?;
         let http = Http::with_tls(reach, proxy, tls, timeout);
@@ -111,13 +113,14 @@ impl Webhook {
                            Edit the subscription with --kind feed or --kind webhook";
             return Err(TargetError::new("kind", problem).into());
         }
+
         let confirmed =
             confirmation(&self.post(subscription, &envelope::id(delivery), body).await?)?;
         self.is_unchecked.store(false, Ordering::Relaxed);
         Ok(confirmed)
     }
 
-    /// With an event that no calendar has.
+    /// Posts a test message, which is about no event.
     pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
         let id = format!("test-{}-{}", subscription.id, jiff::Timestamp::now().as_second());
         let mut body = envelope::test_event(&id);
@@ -131,21 +134,24 @@ impl Webhook {
     /// Whether a GET returns iCalendar, possibly after redirects. `None` if the server is down or denies access.
     pub(crate) async fn serves_calendar(&self) -> Option<bool> {
         let response = tokio::time::timeout(PROBE_TIMEOUT, self.get_following_redirects());
-        let answer = response
-            .await
-            .ok()?
-            .filter(|answer| !matches!(answer.status.as_u16(), 401 | 403 | 429 | 502..=504))?;
+        let Ok(Some(answer)) = response.await else { return None };
+        if matches!(answer.status.as_u16(), 401 | 403 | 429 | 502..=504) {
+            return None;
+        }
+
         let is_labeled = answer.headers.get(CONTENT_TYPE).is_some_and(|value| {
             value.as_bytes().to_ascii_lowercase().starts_with(b"text/calendar")
         });
         let text = String::from_utf8_lossy(&answer.body).to_ascii_uppercase();
         let text = text.trim_start_matches('\u{feff}').trim_start();
-        Some(answer.status.is_success() && (is_labeled || text.starts_with("BEGIN:VCALENDAR")))
+        let is_calendar = is_labeled || text.starts_with("BEGIN:VCALENDAR");
+        Some(answer.status.is_success() && is_calendar)
     }
 
     /// The first response that is not a redirect. The client checks the address of every request.
     async fn get_following_redirects(&self) -> Option<Answer> {
-        let (mut uri, mut headers) = (self.uri.clone(), self.headers.clone());
+        let mut uri = self.uri.clone();
+        let mut headers = self.headers.clone();
         headers.remove(CONTENT_TYPE);
         for _ in 0..=PROBE_REDIRECTS_MAX {
             headers.insert(ACCEPT, HeaderValue::from_static("text/calendar, */*"));
@@ -157,6 +163,7 @@ impl Webhook {
             if !answer.status.is_redirection() {
                 return Some(answer);
             }
+
             let from = Url::parse(&uri.to_string()).ok()?;
             let to = from.join(answer.headers.get(LOCATION)?.to_str().ok()?).ok()?;
             if to.origin() != from.origin() {
@@ -166,7 +173,10 @@ impl Webhook {
                 // Any configured header may be a credential.
                 headers.clear();
             }
-            uri = matches!(to.scheme(), "http" | "https").then(|| to.as_str().parse().ok())??;
+            if !matches!(to.scheme(), "http" | "https") {
+                return None;
+            }
+            uri = to.as_str().parse().ok()?;
         }
         None
     }
@@ -235,24 +245,25 @@ fn applied(body: &Value) -> Option<String> {
     }
 }
 
-fn named(headers: &BTreeMap<String, String>) -> Result<HeaderMap, TargetError> {
-    let wrong = |problem: String| TargetError::new("headers", problem);
+fn parse_headers(headers: &BTreeMap<String, String>) -> Result<HeaderMap, TargetError> {
+    let invalid = |problem: String| TargetError::new("headers", problem);
     if headers.len() > HEADERS_MAX {
-        return Err(wrong(format!("expected at most {HEADERS_MAX} headers")));
+        return Err(invalid(format!("expected at most {HEADERS_MAX} headers")));
     }
     let mut map = HeaderMap::new();
     for (name, value) in headers {
         let header: HeaderName =
-            name.parse().map_err(|_| wrong(format!("{name:?} is not a valid header name")))?;
+            name.parse().map_err(|_| invalid(format!("{name:?} is not a valid header name")))?;
         let ours = ["content-type", "content-length", "host", "transfer-encoding", "connection"];
         if ours.contains(&header.as_str()) || header.as_str().starts_with("webhook-") {
-            return Err(wrong(format!("{name:?} is set by Fasti")));
+            return Err(invalid(format!("{name:?} is set by Fasti")));
         }
         let value = HeaderValue::from_str(value);
         map.insert(
             header,
-            value
-                .map_err(|_| wrong(format!("the value of {name:?} is not a valid header value")))?,
+            value.map_err(|_| {
+                invalid(format!("the value of {name:?} is not a valid header value"))
+            })?,
         );
     }
     Ok(map)

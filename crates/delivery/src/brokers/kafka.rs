@@ -26,23 +26,23 @@ use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
 use crate::error::{BrokerError, Cause, DeliveryError};
 use crate::reach::Reach;
-use crate::remote::Asked;
+use crate::remote::Pending;
 use crate::target::example::KAFKA as EXAMPLE;
 use crate::target::{Timeout, parse_options};
 use crate::{TargetError, tls};
 
-/// Longest name of a topic, as Kafka has it.
+/// Kafka's limit on a topic's name.
 const TOPIC_BYTES_MAX: usize = 249;
 /// A producer that is unused between two checks is closed.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// A busy producer is replaced after this many checks.
 const IDLE_CHECKS_MAX: usize = 60;
 
-/// How it is produced, as the subscription says it.
+/// A Kafka subscription's options.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
-    /// How user and password are shown to the brokers.
+    /// How the user and password are sent to the brokers.
     sasl: Sasl,
     timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
@@ -75,7 +75,7 @@ struct Cluster {
     producer: Arc<Producer>,
     /// Whether it was used since the last idle check.
     is_used: AtomicBool,
-    /// Brokers tell the client where others are, which may be anywhere.
+    /// Checks each address, because brokers refer the client to others, which may be anywhere.
     tunnel: Tunnel,
 }
 
@@ -93,12 +93,12 @@ impl Broker for Kafka {
         json!({ "sasl": self.sasl, "timeout_s": self.timeout.as_secs(), "ca": self.ca })
     }
 
-    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Pending<'a, ()> {
         Box::pin(self.produce(attempt))
     }
 
-    /// Whether the topic is there.
-    fn test(&self) -> Asked<'_, String> {
+    /// Checks that the topic exists.
+    fn test(&self) -> Pending<'_, String> {
         Box::pin(within(self.timeout, async {
             let cluster = self.cluster().await?;
             match cluster.producer.partitions_for(&self.topic).await {
@@ -116,12 +116,13 @@ impl Kafka {
     pub(crate) fn new(target: &Target, reach: Reach) -> Result<Self, TargetError> {
         let options: Options = parse_options(target)?;
         let Address { login, hosts, path: topic } = Address::parse(&target.url, 9092, EXAMPLE)?;
-        let is_name = |it: char| it.is_ascii_alphanumeric() || ".-_".contains(it);
+        let is_name = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
         if !(1..=TOPIC_BYTES_MAX).contains(&topic.len()) || !topic.chars().all(is_name) {
             let problem = format!("expected the name of a topic after the host, as in {EXAMPLE}");
             return Err(TargetError::url(problem));
         }
-        // Said here, where it is asked for, and not when it is first delivered.
+
+        // Reports an invalid certificate now, and not at the first delivery.
         tls::config(options.ca.as_deref())?;
         let secured = (target.scheme() == "kafka+tls").then(|| match &options.ca {
             Some(pem) => TlsConfig::new().with_ca_cert_pem(pem.as_bytes()),
@@ -139,14 +140,23 @@ impl Kafka {
             (None, Some(secured)) => AuthConfig::ssl(secured),
             (None, None) => AuthConfig::plaintext(),
         };
+
         let servers = hosts.iter().map(|(host, port)| match host.contains(':') {
             true => format!("[{host}]:{port}"),
             false => format!("{host}:{port}"),
         });
         let servers = servers.collect::<Vec<_>>().join(",");
         let timeout = options.timeout_s.checked()?;
-        let (ca, link) = (options.ca, Arc::default());
-        Ok(Self { servers, topic, auth, sasl, ca, timeout, reach, link })
+        Ok(Self {
+            servers,
+            topic,
+            auth,
+            sasl,
+            ca: options.ca,
+            timeout,
+            reach,
+            link: Arc::default(),
+        })
     }
 
     async fn produce(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
@@ -158,6 +168,7 @@ impl Kafka {
             .header("content-type", CONTENT_TYPE)
             .header("fasti-id", message.id)
             .header("fasti-version", delivery.version.to_string());
+
         let cluster = within(self.timeout, self.cluster()).await?;
         // The client's own deadlines add up to less, but it can lose a request whose connection closes.
         let deadline = 2 * self.timeout;
@@ -166,6 +177,7 @@ impl Kafka {
             close(&cluster.producer).await;
             return Err(DeliveryError::Timeout(deadline));
         };
+
         match result {
             Ok(_) => Ok(()),
             Err(KrafkaError::Broker { code: ErrorCode::MessageTooLarge, .. }) => {
@@ -187,6 +199,7 @@ impl Kafka {
         }
     }
 
+    /// The open connection, or a new one with a task that retires it.
     async fn cluster(&self) -> Result<Arc<Cluster>, DeliveryError> {
         let is_new = AtomicBool::new(false);
         let connect = async || {
@@ -212,7 +225,7 @@ impl Kafka {
                 .proxy(ProxyConfig::with_credentials(&*tunnel.address, key, key))
                 .connect_timeout(self.timeout / 3)
                 .request_timeout(self.timeout / 2)
-                // A name that was mistyped is to be seen.
+                // A mistyped name must give an error.
                 .allow_auto_create_topics(false)
                 .connect()
                 .await?
@@ -220,7 +233,7 @@ impl Kafka {
                 .acks(Acks::All)
                 .idempotent(true)
                 .linger(Duration::ZERO)
-                // So long it looks for the topic, before it says that there is none.
+                // The time to look for the topic before reporting that it is missing.
                 .max_block(self.timeout / 2)
                 .delivery_timeout(self.timeout)
                 .build()

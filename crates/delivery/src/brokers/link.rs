@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 use crate::envelope;
 use crate::error::DeliveryError;
 
-/// A connection. The target's own client never redials behind our back: what is tried, and when, is the core's to say.
+/// A cached connection. The broker's client never reconnects by itself, because the core decides when to retry.
 pub(crate) struct Link<T>(Mutex<Option<Arc<T>>>);
 
 impl<T> Default for Link<T> {
@@ -20,17 +20,17 @@ impl<T> Default for Link<T> {
 }
 
 impl<T> Link<T> {
-    /// The connection, which is made if there is none that `works`. Those who want one at the same time wait for it.
+    /// The cached connection if it `works`, or else a new one. Concurrent callers wait for the same one.
     pub(crate) async fn get(
         &self,
         works: impl Fn(&T) -> bool,
         connect: impl AsyncFnOnce() -> Result<T, DeliveryError>,
     ) -> Result<Arc<T>, DeliveryError> {
         let mut link = self.0.lock().await;
-        if let Some(known) = link.as_ref().filter(|it| works(it)) {
+        if let Some(known) = link.as_ref().filter(|connection| works(connection)) {
             return Ok(Arc::clone(known));
         }
-        // What is broken is let go first, so that a server's limit doesn't count it.
+        // Drop the broken connection first, so that it does not count against the server's limit.
         *link = None;
         let new = Arc::new(connect().await?);
         *link = Some(Arc::clone(&new));
@@ -42,7 +42,7 @@ impl<T> Link<T> {
         self.0.try_lock().is_ok_and(|link| link.as_deref().is_some_and(test))
     }
 
-    /// Makes it anew for the next who wants it.
+    /// Drops this connection, unless it has already been replaced. The next caller opens a new one.
     pub(crate) async fn forget(&self, broken: &Arc<T>) {
         let mut link = self.0.lock().await;
         if link.as_ref().is_some_and(|known| Arc::ptr_eq(known, broken)) {
@@ -51,7 +51,7 @@ impl<T> Link<T> {
     }
 }
 
-/// What is sent of a delivery.
+/// A delivery as a broker's message.
 pub(crate) struct Message {
     /// The same at every attempt.
     pub(crate) id: String,
@@ -65,7 +65,7 @@ impl Message {
     }
 }
 
-/// What comes of it, within a time.
+/// Applies a timeout.
 pub(crate) async fn within<T>(
     timeout: Duration,
     work: impl Future<Output = Result<T, DeliveryError>>,

@@ -17,16 +17,19 @@ use fasti_core::outbox::{Attempt, Target, TargetKind};
 use serde_json::Value;
 
 use crate::reach::Reach;
-use crate::remote::Asked;
+use crate::remote::Pending;
 use crate::target::TargetError;
 
+/// A subscription's connector to one broker.
 pub(crate) trait Broker: Send + Sync {
     /// Its options, without secrets.
     fn shown(&self) -> Value;
 
-    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()>;
+    /// Publishes a delivery, and waits until the broker has stored it.
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Pending<'a, ()>;
 
-    fn test(&self) -> Asked<'_, String>;
+    /// Checks the connection and the destination, and describes the result.
+    fn test(&self) -> Pending<'_, String>;
 }
 
 #[cfg(feature = "brokers")]

@@ -27,20 +27,20 @@ use crate::address::Address;
 use crate::envelope::{self, CONTENT_TYPE};
 use crate::error::{BrokerError, Cause, DeliveryError};
 use crate::reach::Reach;
-use crate::remote::{Asked, hashed};
+use crate::remote::{Pending, hashed};
 use crate::target::example::NATS as EXAMPLE;
 use crate::target::{Timeout, parse_options};
 use crate::{TargetError, tls};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// So often it is asked whether the server is there; after two that it didn't answer it is not.
+/// The connection counts as broken after two unanswered pings.
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// The limit on unread permission errors. An attempt that misses its own times out.
 const DENIALS_MAX: usize = 256;
 /// A test message expects this stream. No stream's name can contain a dot, so it is never stored.
 const NO_STREAM: &str = "fasti.test";
 
-/// How it is published, as the subscription says it.
+/// A NATS subscription's options.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
@@ -77,20 +77,23 @@ impl Broker for Nats {
         })
     }
 
-    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Pending<'a, ()> {
         Box::pin(within(self.timeout, self.publish(attempt)))
     }
 
     /// Checks that the user may publish to the subject, and that a stream takes it.
-    fn test(&self) -> Asked<'_, String> {
+    fn test(&self) -> Pending<'_, String> {
         Box::pin(within(self.timeout, async {
-            let (subject, server) = (self.subject.sample(), self.server().await?);
-            let (client, mut headers) = (server.streams.client(), HeaderMap::new());
+            let subject = self.subject.sample();
+            let server = self.server().await?;
+            let client = server.streams.client();
+            let mut headers = HeaderMap::new();
             headers.insert(NATS_EXPECTED_STREAM, NO_STREAM);
             // Plain subscribers of the subject receive it.
             let id = format!("test-{}", jiff::Timestamp::now().as_millisecond());
             let body = envelope::test_event(&id).to_string();
             let request = client.request_with_headers(subject.clone(), headers, body.into());
+
             let reply: Value = match server.response(&subject, request).await? {
                 Ok(reply) => serde_json::from_slice(&reply.payload).unwrap_or_default(),
                 // With such a subscriber and no stream, the request times out.
@@ -117,8 +120,16 @@ impl Nats {
         let is_tls = target.scheme() == "tls";
         let tls = tls::config(options.ca.as_deref())?;
         let timeout = options.timeout_s.checked()?;
-        let (ca, link) = (options.ca, Link::default());
-        Ok(Self { address, subject, is_tls, ca, tls, timeout, reach, link })
+        Ok(Self {
+            address,
+            subject,
+            is_tls,
+            ca: options.ca,
+            tls,
+            timeout,
+            reach,
+            link: Link::default(),
+        })
     }
 
     async fn publish(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
@@ -135,6 +146,7 @@ impl Nats {
             .header("fasti-uid", &*uid)
             .header("fasti-version", &*delivery.version.to_string())
             .payload(message.body.into());
+
         let server = self.server().await?;
         let acknowledged =
             async { server.streams.send_publish(subject.clone(), publish).await?.await };
@@ -189,6 +201,7 @@ impl Nats {
         let (failed, failure) = watch::channel(None);
         let denials = broadcast::Sender::new(DENIALS_MAX);
         let denied = denials.clone();
+
         let mut options = ConnectOptions::new()
             .name("fasti")
             .connection_timeout(CONNECT_TIMEOUT.min(share))
@@ -198,20 +211,7 @@ impl Nats {
             // The first connection counts each address against this limit. A broken connection is never used again.
             .max_reconnects(addresses.len())
             .event_callback(move |event| {
-                match event {
-                    Event::ServerError(ServerError::Other(reason))
-                        if reason.starts_with("Permissions Violation for Publish") =>
-                    {
-                        drop(denied.send(reason));
-                    }
-                    Event::ServerError(ServerError::Other(reason)) => {
-                        failed.send_replace(Some(BrokerError::NatsRefused(reason)));
-                    }
-                    Event::Disconnected | Event::Closed if failed.borrow().is_none() => {
-                        failed.send_replace(Some(BrokerError::Disconnected));
-                    }
-                    _ => {}
-                }
+                note_event(event, &failed, &denied);
                 async {}
             })
             .require_tls(self.is_tls);
@@ -224,6 +224,7 @@ impl Nats {
                 false => options.user_and_password(user, password),
             };
         }
+
         let client = options.connect(addresses).await.map_err(|error| match error.kind() {
             ConnectErrorKind::AuthorizationViolation | ConnectErrorKind::Authentication => {
                 BrokerError::NatsLogin.into()
@@ -237,8 +238,8 @@ impl Nats {
         Ok(Server { streams, failure, denials })
     }
 
-    /// Addresses that were checked are the ones that are dialled. Only with TLS the client needs the name; whoever
-    /// answers then has to prove that it is his before anything is told him.
+    /// The URLs to dial: the addresses that were checked, so that no second lookup can lead elsewhere. Only TLS needs the name.
+    /// The server must then prove that name before anything is sent.
     fn addresses(
         &self,
         host: &str,
@@ -248,7 +249,7 @@ impl Nats {
         let urls = match self.is_tls {
             true if host.contains(':') => vec![format!("tls://[{host}]:{port}")],
             true => vec![format!("tls://{host}:{port}")],
-            false => found.iter().map(|it| format!("nats://{it}")).collect(),
+            false => found.iter().map(|address| format!("nats://{address}")).collect(),
         };
         urls.iter().map(|url| url.parse().map_err(DeliveryError::request)).collect()
     }
@@ -261,7 +262,8 @@ impl Server {
         subject: &str,
         request: impl Future<Output = T>,
     ) -> Result<T, BrokerError> {
-        let (mut failure, mut denials) = (self.failure.clone(), self.denials.subscribe());
+        let mut failure = self.failure.clone();
+        let mut denials = self.denials.subscribe();
         let denial = async {
             loop {
                 if let Ok(reason) = denials.recv().await
@@ -279,6 +281,28 @@ impl Server {
                 Err(failure.ok().and_then(|error| error.clone()).unwrap_or(BrokerError::Disconnected))
             }
         }
+    }
+}
+
+/// Passes the server's errors and a lost connection to the requests that wait in [`Server::response`].
+fn note_event(
+    event: Event,
+    failed: &watch::Sender<Option<BrokerError>>,
+    denied: &broadcast::Sender<String>,
+) {
+    match event {
+        Event::ServerError(ServerError::Other(reason))
+            if reason.starts_with("Permissions Violation for Publish") =>
+        {
+            drop(denied.send(reason));
+        }
+        Event::ServerError(ServerError::Other(reason)) => {
+            failed.send_replace(Some(BrokerError::NatsRefused(reason)));
+        }
+        Event::Disconnected | Event::Closed if failed.borrow().is_none() => {
+            failed.send_replace(Some(BrokerError::Disconnected));
+        }
+        _ => {}
     }
 }
 

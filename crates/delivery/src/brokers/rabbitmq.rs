@@ -25,23 +25,23 @@ use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
 use crate::error::{BrokerError, Cause, DeliveryError};
 use crate::reach::Reach;
-use crate::remote::Asked;
+use crate::remote::Pending;
 use crate::target::example::RABBITMQ as EXAMPLE;
 use crate::target::{Timeout, parse_options};
 use crate::{TargetError, dial, tls};
 
-/// So often, in seconds, both sides show that they are there.
+/// The time between heartbeats, in seconds.
 const HEARTBEAT_S: u16 = 10;
-/// Delivery mode of messages that outlive the broker, in queues that do.
+/// The delivery mode with which a message in a durable queue survives a broker's restart.
 const PERSISTENT: u8 = 2;
 
-/// How it is published, as the subscription says it.
+/// A RabbitMQ subscription's options.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
-    /// The exchange; the default exchange, if empty, which takes the name of a queue for the routing key.
+    /// Empty for the default exchange, which takes a queue's name as the routing key.
     exchange: String,
-    /// With `{uid}`, `{type}` and `{calendar}` to be filled in.
+    /// May have the placeholders `{uid}`, `{type}` and `{calendar}`.
     routing_key: Option<String>,
     timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
@@ -61,8 +61,8 @@ pub(crate) struct RabbitMq {
 
 struct Server {
     connection: Connection,
-    /// Idle ones. Each has one message under way at most: a confirmation for several at once may hand
-    /// the client a message that came back in another one's place.
+    /// The idle channels. Each carries one message at a time, because with a confirmation for several messages the client may
+    /// attribute a returned message to the wrong one.
     channels: Mutex<Vec<Channel>>,
 }
 
@@ -76,7 +76,7 @@ impl Broker for RabbitMq {
         })
     }
 
-    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Pending<'a, ()> {
         Box::pin(async {
             // A broker announces its alarm only after a publish, which it then leaves unanswered.
             within(self.timeout, self.publish(attempt)).await.map_err(|error| match error {
@@ -88,33 +88,38 @@ impl Broker for RabbitMq {
         })
     }
 
-    /// Whether the exchange, or the queue, is there.
-    fn test(&self) -> Asked<'_, String> {
+    /// Checks that the exchange, or the queue, exists.
+    fn test(&self) -> Pending<'_, String> {
         Box::pin(within(self.timeout, async {
             let broker = self.broker().await?;
             let channel = broker.connection.create_channel().await;
             let channel = channel.map_err(|error| self.classify(&error))?;
+
+            // A passive declaration only checks.
             let exchange = self.exchange.as_str();
             let key = self.routing_key.fixed();
-            let (asked, said) = match (exchange, key) {
+            let (declared, success) = match (exchange, key) {
                 ("", None) => return Ok("connected; queues cannot be checked in advance".into()),
                 ("", Some(queue)) => {
                     let queue = ShortString::try_new(queue).map_err(DeliveryError::request)?;
                     let options = QueueDeclareOptions { passive: true, ..Default::default() };
-                    let said = format!("queue {queue} exists");
-                    let asked = channel.queue_declare(queue, options, FieldTable::default()).await;
-                    (asked.map(drop), said)
+                    let success = format!("queue {queue} exists");
+                    let declared =
+                        channel.queue_declare(queue, options, FieldTable::default()).await;
+                    (declared.map(drop), success)
                 }
                 _ => {
                     let options = ExchangeDeclareOptions { passive: true, ..Default::default() };
-                    let (name, table) = (self.exchange.clone(), FieldTable::default());
-                    // Asked so, the broker doesn't look at the kind.
-                    let asked = channel.exchange_declare(name, ExchangeKind::Topic, options, table);
-                    (asked.await, format!("exchange {exchange} exists"))
+                    let name = self.exchange.clone();
+                    let table = FieldTable::default();
+                    // The broker ignores the kind of a passive declaration.
+                    let declared =
+                        channel.exchange_declare(name, ExchangeKind::Topic, options, table);
+                    (declared.await, format!("exchange {exchange} exists"))
                 }
             };
-            asked.map_err(|error| self.classify(&error))?;
-            Ok(said)
+            declared.map_err(|error| self.classify(&error))?;
+            Ok(success)
         }))
     }
 }
@@ -137,6 +142,7 @@ impl RabbitMq {
         let query = AMQPQueryString { heartbeat: Some(HEARTBEAT_S), ..Default::default() };
         let authority = AMQPAuthority { userinfo, host, port };
         let uri = AMQPUri { scheme, authority, vhost, query };
+
         let exchange = ShortString::try_new(options.exchange)
             .map_err(|error| TargetError::new("exchange", error.to_string()))?;
         let routing_key = match (&options.routing_key, exchange.as_str()) {
@@ -149,8 +155,16 @@ impl RabbitMq {
         };
         let tls = RustlsConnector::from(tls::config(options.ca.as_deref())?);
         let timeout = options.timeout_s.checked()?;
-        let (ca, link) = (options.ca, Link::default());
-        Ok(Self { uri, exchange, routing_key, ca, tls, timeout, reach, link })
+        Ok(Self {
+            uri,
+            exchange,
+            routing_key,
+            ca: options.ca,
+            tls,
+            timeout,
+            reach,
+            link: Link::default(),
+        })
     }
 
     async fn publish(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
@@ -159,6 +173,7 @@ impl RabbitMq {
         let filled = self.routing_key.fill(delivery);
         let key = ShortString::try_new(&*filled)
             .map_err(|_| BrokerError::RoutingKeyTooLong(filled.clone()))?;
+
         let mut headers = FieldTable::default();
         headers.insert("fasti-uid".into(), AMQPValue::LongString(delivery.uid.as_str().into()));
         let version = i64::try_from(delivery.version).unwrap_or(i64::MAX);
@@ -169,6 +184,7 @@ impl RabbitMq {
             .with_delivery_mode(PERSISTENT)
             .with_headers(headers)
             .with_message_id(ShortString::try_new(message.id).map_err(DeliveryError::request)?);
+
         let broker = self.broker().await?;
         let channel = broker.channel().await.map_err(|error| self.classify(&error))?;
         let options = BasicPublishOptions { mandatory: true, ..Default::default() };
@@ -176,20 +192,25 @@ impl RabbitMq {
             let exchange = self.exchange.clone();
             channel.basic_publish(exchange, key, options, &message.body, properties).await?.await
         };
-        // Whoever stops waiting leaves no channel behind whose confirmation is still to come.
+        // The channel is reused only after its confirmation. An error or a timeout drops it.
         let confirmation = confirmed.await.map_err(|error| match self.classify(&error) {
             // The code is the same for every failed precondition.
             DeliveryError::Broker(BrokerError::Amqp { code: 406, reply })
                 if reply.contains("message size") =>
             {
-                let (bytes, setting) = (message.body.len(), "max_message_size in rabbitmq.conf");
-                BrokerError::MessageTooLarge { bytes, setting }.into()
+                BrokerError::MessageTooLarge {
+                    bytes: message.body.len(),
+                    setting: "max_message_size in rabbitmq.conf",
+                }
+                .into()
             }
             other => other,
         })?;
         broker.put_back(channel);
+
         match confirmation {
             Confirm::Ack(None) => Ok(()),
+            // The broker returned the message.
             Confirm::Ack(Some(_)) | Confirm::Nack(Some(_)) => Err(self.unroutable(filled).into()),
             Confirm::Nack(None) => Err(BrokerError::Nack.into()),
             Confirm::NotRequested => Err(BrokerError::NoConfirms.into()),
@@ -211,7 +232,8 @@ impl RabbitMq {
 
     async fn connect(&self) -> Result<Server, DeliveryError> {
         let runtime = lapin::runtime::default_runtime().map_err(DeliveryError::transport)?;
-        let (reach, tls) = (self.reach, self.tls.clone());
+        let reach = self.reach;
+        let tls = self.tls.clone();
         let dial = async move |uri: AMQPUri, runtime: async_rs::TokioRuntime| {
             let AMQPAuthority { host, port, .. } = &uri.authority;
             let stream = dial(reach, &runtime, host, *port).await?;
@@ -247,9 +269,9 @@ impl Server {
     }
 
     async fn channel(&self) -> lapin::Result<Channel> {
-        let known = || self.channels.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        // The broker closes those that asked for what it hasn't.
-        while let Some(channel) = known() {
+        let next_idle = || self.channels.lock().unwrap_or_else(PoisonError::into_inner).pop();
+        // The broker closes a channel after an error, such as a missing exchange.
+        while let Some(channel) = next_idle() {
             if channel.status().connected() {
                 return Ok(channel);
             }

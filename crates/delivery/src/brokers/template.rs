@@ -5,10 +5,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::TargetError;
 
-/// What stays as it is in a name that is filled in: `.`, `*`, `#` and `>` have a meaning in the names of brokers.
-const FILLED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'@');
+/// The characters that are percent-encoded in a placeholder's value. `.`, `*`, `#` and `>` are special in brokers' names.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'@');
 
-/// A name with parts that are other for each delivery: `{uid}`, `{type}` and `{calendar}`.
+/// A routing key or subject with the placeholders `{uid}`, `{type}` and `{calendar}`.
 #[derive(Debug)]
 pub(crate) struct Template(String);
 
@@ -20,7 +20,7 @@ impl Template {
             let problem = format!("expected no placeholders other than {}", known.join(", "));
             return Err(TargetError::new(field, problem));
         }
-        if rest.chars().any(|it| it.is_control() || it.is_whitespace()) {
+        if rest.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return Err(TargetError::new(field, "expected no spaces and no control characters"));
         }
         Ok(Self(text.to_owned()))
@@ -30,23 +30,23 @@ impl Template {
         &self.0
     }
 
-    /// Itself, if it is the same for all deliveries.
+    /// The text, if it has no placeholders.
     pub(crate) fn fixed(&self) -> Option<&str> {
         (!self.0.contains('{')).then_some(&self.0)
     }
 
     pub(crate) fn fill(&self, delivery: &Delivery) -> String {
-        let calendar = delivery.event.get("fasti:calendar").and_then(|it| it.as_str());
+        let calendar = delivery.event.get("fasti:calendar").and_then(|name| name.as_str());
         self.filled(&delivery.uid, &delivery.kind, calendar.unwrap_or("none"))
     }
 
-    /// As it could be for a delivery: to ask whether anything would take it.
+    /// A possible result, for testing whether the broker would accept it.
     pub(crate) fn sample(&self) -> String {
         self.filled("test", "event_update", "test")
     }
 
     fn filled(&self, uid: &str, kind: &str, calendar: &str) -> String {
-        // In one pass: what is filled in may look like a placeholder itself.
+        // One pass, because a value may itself look like a placeholder.
         let mut filled = String::new();
         let mut rest = &*self.0;
         while let Some((before, after)) = rest.split_once('{') {
@@ -57,7 +57,7 @@ impl Template {
                 _ => calendar,
             };
             filled.push_str(before);
-            filled.extend(utf8_percent_encode(value, FILLED));
+            filled.extend(utf8_percent_encode(value, ESCAPED));
             rest = after;
         }
         filled + rest

@@ -14,7 +14,7 @@ use crate::dial;
 use crate::error::{Cause, DeliveryError};
 use crate::reach::Reach;
 
-/// Whoever else on this machine finds the port doesn't stay for longer.
+/// Limits how long another process that finds the port can hold a connection.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
 
 const VERSION: u8 = 5;
@@ -24,13 +24,20 @@ const CONNECT: u8 = 1;
 const SUCCEEDED: u8 = 0;
 const FAILED: u8 = 1;
 const UNACCEPTABLE: u8 = 0xff;
+// The types of address in a request.
+const IPV4: u8 = 1;
+const DOMAIN: u8 = 3;
+const IPV6: u8 = 4;
+
+/// Why the last connection failed, if it did.
+type LastProblem = Arc<Mutex<Option<DeliveryError>>>;
 
 /// Closes all connections when it is dropped.
 pub(crate) struct Tunnel {
     pub(crate) address: String,
-    /// Known to our client alone; user and password are the same.
+    /// The user and also the password. Only Fasti's own client knows it.
     pub(crate) key: String,
-    problem: Arc<Mutex<Option<DeliveryError>>>,
+    problem: LastProblem,
     task: JoinHandle<()>,
 }
 
@@ -47,27 +54,29 @@ impl Tunnel {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(io::Error::other)?;
         let key = data_encoding::HEXLOWER.encode(&random);
-        let problem = Arc::<Mutex<Option<DeliveryError>>>::default();
-        let (known, said) = (key.clone(), Arc::clone(&problem));
-        let task = tokio::spawn(async move {
-            // They end with this task.
-            let mut streams = JoinSet::new();
-            loop {
-                let Ok((stream, _)) = listener.accept().await else {
-                    // As with too many open files, which may pass.
-                    tokio::time::sleep(Duration::from_millis(100)).await;
-                    continue;
-                };
-                while streams.try_join_next().is_some() {}
-                streams.spawn(serve(stream, reach, known.clone(), Arc::clone(&said)));
-            }
-        });
+
+        let problem = LastProblem::default();
+        let task = tokio::spawn(accept(listener, reach, key.clone(), Arc::clone(&problem)));
         Ok(Self { address, key, problem, task })
     }
 
-    /// Why the last connection could not be made: the client doesn't hear it.
+    /// Why the last connection failed. SOCKS5 does not pass the reason to the client.
     pub(crate) fn problem(&self) -> Option<DeliveryError> {
         self.problem.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+/// Serves each connection in a task, which ends with this one.
+async fn accept(listener: TcpListener, reach: Reach, key: String, problem: LastProblem) {
+    let mut streams = JoinSet::new();
+    loop {
+        let Ok((stream, _)) = listener.accept().await else {
+            // An error such as too many open files may pass.
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            continue;
+        };
+        while streams.try_join_next().is_some() {}
+        streams.spawn(serve(stream, reach, key.clone(), Arc::clone(&problem)));
     }
 }
 
@@ -75,17 +84,19 @@ async fn serve(
     mut client: TcpStream,
     reach: Reach,
     key: String,
-    said: Arc<Mutex<Option<DeliveryError>>>,
+    problem: LastProblem,
 ) -> io::Result<()> {
     client.set_nodelay(true)?;
-    let (host, port) = tokio::time::timeout(GREETING_TIMEOUT, greet(&mut client, &key)).await??;
-    let dialled = dial(reach, &host, port).await;
-    let problem = dialled.as_ref().err().cloned();
-    let result = if problem.is_some() { FAILED } else { SUCCEEDED };
-    *said.lock().unwrap_or_else(PoisonError::into_inner) = problem;
-    // The address that it was dialled from, which nobody asks about.
-    client.write_all(&[VERSION, result, 0, 1, 0, 0, 0, 0, 0, 0]).await?;
-    if let Ok(mut server) = dialled {
+    let request = tokio::time::timeout(GREETING_TIMEOUT, greet(&mut client, &key)).await?;
+    let (host, port) = request?;
+
+    let dialed = dial(reach, &host, port).await;
+    *problem.lock().unwrap_or_else(PoisonError::into_inner) = dialed.as_ref().err().cloned();
+    let result = if dialed.is_ok() { SUCCEEDED } else { FAILED };
+    // The reply ends with the bound address and port, which the client does not use.
+    client.write_all(&[VERSION, result, 0, IPV4, 0, 0, 0, 0, 0, 0]).await?;
+
+    if let Ok(mut server) = dialed {
         tokio::io::copy_bidirectional(&mut client, &mut server).await?;
     }
     Ok(())
@@ -110,44 +121,47 @@ async fn dial(reach: Reach, host: &str, port: u16) -> Result<TcpStream, Delivery
     Ok(stream)
 }
 
-/// Where the client wants to go.
+/// Authenticates the client, and returns the host and port that it requests.
 async fn greet(client: &mut TcpStream, key: &str) -> io::Result<(String, u16)> {
-    let wrong = |what: &str| io::Error::new(io::ErrorKind::InvalidData, what.to_owned());
+    let invalid = |what: &str| io::Error::new(io::ErrorKind::InvalidData, what.to_owned());
     if client.read_u8().await? != VERSION {
-        return Err(wrong("not SOCKS5"));
+        return Err(invalid("not SOCKS5"));
     }
-    let ways = short(client).await?;
-    if !ways.contains(&LOGIN) {
+    let methods = read_counted(client).await?;
+    if !methods.contains(&LOGIN) {
         client.write_all(&[VERSION, UNACCEPTABLE]).await?;
-        return Err(wrong("no log-in"));
+        return Err(invalid("no log-in"));
     }
     client.write_all(&[VERSION, LOGIN]).await?;
+
     let version = client.read_u8().await?;
-    let (user, password) = (short(client).await?, short(client).await?);
+    let user = read_counted(client).await?;
+    let password = read_counted(client).await?;
     if version != LOGIN_VERSION || user != key.as_bytes() || password != key.as_bytes() {
         client.write_all(&[LOGIN_VERSION, FAILED]).await?;
-        return Err(wrong("not our client"));
+        return Err(invalid("not our client"));
     }
     client.write_all(&[LOGIN_VERSION, SUCCEEDED]).await?;
+
     let mut request = [0; 4];
     client.read_exact(&mut request).await?;
     let host = match request {
-        [VERSION, CONNECT, _, 1] => {
+        [VERSION, CONNECT, _, IPV4] => {
             IpAddr::from(Ipv4Addr::from_bits(client.read_u32().await?)).to_string()
         }
-        [VERSION, CONNECT, _, 3] => {
-            String::from_utf8(short(client).await?).map_err(|_| wrong("no name"))?
+        [VERSION, CONNECT, _, DOMAIN] => {
+            String::from_utf8(read_counted(client).await?).map_err(|_| invalid("no name"))?
         }
-        [VERSION, CONNECT, _, 4] => {
+        [VERSION, CONNECT, _, IPV6] => {
             IpAddr::from(Ipv6Addr::from_bits(client.read_u128().await?)).to_string()
         }
-        _ => return Err(wrong("not to connect")),
+        _ => return Err(invalid("not to connect")),
     };
     Ok((host, client.read_u16().await?))
 }
 
-/// Bytes after their number.
-async fn short(client: &mut TcpStream) -> io::Result<Vec<u8>> {
+/// Reads a length byte, and then that many bytes.
+async fn read_counted(client: &mut TcpStream) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; usize::from(client.read_u8().await?)];
     client.read_exact(&mut bytes).await?;
     Ok(bytes)

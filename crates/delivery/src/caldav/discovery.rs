@@ -19,17 +19,20 @@ struct Found {
 }
 
 impl CalDav {
-    /// The path of the calendar that has the name that is wanted; else of the one that was used before, or of the only one.
+    /// The path of the calendar with the configured name. Without a name, that of the one used `before`, or else of the only one.
     pub(super) async fn discover(&self, before: Option<&str>) -> Result<String, DeliveryError> {
-        let whose = "d:current-user-principal";
-        let principal = match self.link("/.well-known/caldav", whose).await {
+        let property = "d:current-user-principal";
+        let principal = match self.link("/.well-known/caldav", property).await {
             Ok(principal) => principal,
-            Err(first) => self.link("/", whose).await.map_err(|_| first)?,
+            Err(first) => self.link("/", property).await.map_err(|_| first)?,
         };
-        let all = self.calendars(&self.link(&principal, "c:calendar-home-set").await?).await?;
-        let is_wanted = |it: &&Found| match &self.name {
-            Some(name) => it.name == *name || it.path.ends_with(&format!("/{name}/")),
-            None => before.map_or(all.len() == 1, |before| before == it.path),
+        let home = self.link(&principal, "c:calendar-home-set").await?;
+        let all = self.calendars(&home).await?;
+
+        let is_wanted = |found: &&Found| match (&self.name, before) {
+            (Some(name), _) => found.name == *name || found.path.ends_with(&format!("/{name}/")),
+            (None, Some(before)) => found.path == before,
+            (None, None) => all.len() == 1,
         };
         let names = all.iter().map(|found| found.name.clone());
         match all.iter().filter(is_wanted).collect::<Vec<_>>()[..] {
@@ -43,14 +46,16 @@ impl CalDav {
         let wanted = "<d:resourcetype/><d:displayname/><c:supported-calendar-component-set/>";
         let text = self.properties(home, "1", wanted).await?;
         let document = Document::parse(&text).map_err(DeliveryError::response)?;
+
         let mut all = Vec::new();
         for response in named(document.root(), "response") {
             let is_calendar =
-                named(response, "resourcetype").any(|it| named(it, "calendar").count() > 0);
+                named(response, "resourcetype").any(|kind| named(kind, "calendar").count() > 0);
             let kinds: Vec<_> =
-                named(response, "comp").filter_map(|it| it.attribute("name")).collect();
+                named(response, "comp").filter_map(|kind| kind.attribute("name")).collect();
+            let takes_events = kinds.is_empty() || kinds.contains(&"VEVENT");
             if is_calendar
-                && (kinds.is_empty() || kinds.contains(&"VEVENT"))
+                && takes_events
                 && let Some(href) = text_of(response, "href")
             {
                 let path = as_collection(&self.path(home, href)?)?;
@@ -59,25 +64,25 @@ impl CalDav {
             }
         }
         // DAViCal lists its inbox and outbox as calendars.
-        all.retain(|it| !it.path.ends_with("/.in/") && !it.path.ends_with("/.out/"));
+        all.retain(|found| !found.path.ends_with("/.in/") && !found.path.ends_with("/.out/"));
         Ok(all)
     }
 
-    /// Where a property points to.
+    /// The path that a property points to. `property` has a namespace prefix, `d:` or `c:`.
     async fn link(&self, path: &str, property: &str) -> Result<String, DeliveryError> {
         let text = self.properties(path, "0", &format!("<{property}/>")).await?;
-        let (document, name) =
-            (Document::parse(&text).map_err(DeliveryError::response)?, &property[2..]);
-        let href = named(document.root(), name).find_map(|it| text_of(it, "href"));
-        self.path(
-            path,
-            href.ok_or_else(|| CalendarError::MissingProperty {
-                path: path.to_owned(),
-                property: name.to_owned(),
-            })?,
-        )
+        let document = Document::parse(&text).map_err(DeliveryError::response)?;
+
+        let name = &property[2..];
+        let href = named(document.root(), name).find_map(|node| text_of(node, "href"));
+        let href = href.ok_or_else(|| CalendarError::MissingProperty {
+            path: path.to_owned(),
+            property: name.to_owned(),
+        })?;
+        self.path(path, href)
     }
 
+    /// The XML response to a PROPFIND for the `wanted` elements. Follows redirects on the same host.
     async fn properties(
         &self,
         path: &str,
@@ -98,7 +103,8 @@ impl CalDav {
                 .client
                 .send(request.map_err(DeliveryError::request)?, ANSWER_BYTES_MAX)
                 .await?;
-            match (answer.status, answer.headers.get(LOCATION).and_then(|it| it.to_str().ok())) {
+            let location = answer.headers.get(LOCATION).and_then(|value| value.to_str().ok());
+            match (answer.status, location) {
                 (StatusCode::MULTI_STATUS, _) => {
                     return Ok(String::from_utf8_lossy(&answer.body).into());
                 }
@@ -114,23 +120,26 @@ impl CalDav {
         Err(CalendarError::TooManyRedirects.into())
     }
 
-    /// The path that a reference means. Scheme and port stay ours: a server behind a proxy seldom knows them.
+    /// Resolves a reference to a path. Its scheme and port are ignored, because a server behind a proxy seldom knows them.
     fn path(&self, from: &str, reference: &str) -> Result<String, DeliveryError> {
         if reference.starts_with('/') {
             return Ok(reference.to_owned());
         }
-        match reference.parse::<Uri>().ok().filter(|it| it.scheme().is_some()) {
+        match reference.parse::<Uri>().ok().filter(|uri| uri.scheme().is_some()) {
             Some(uri) if uri.host() == self.base.host() => Ok(uri.path().to_owned()),
             Some(uri) => Err(CalendarError::OtherHost(uri.to_string()).into()),
-            None => Ok(format!("{}/{reference}", from.rsplit_once('/').map_or("", |it| it.0))),
+            None => {
+                let (folder, _) = from.rsplit_once('/').unwrap_or_default();
+                Ok(format!("{folder}/{reference}"))
+            }
         }
     }
 }
 
 fn named<'a, 'b>(node: Node<'a, 'b>, name: &'a str) -> impl Iterator<Item = Node<'a, 'b>> {
-    node.descendants().filter(move |it| it.tag_name().name() == name)
+    node.descendants().filter(move |node| node.tag_name().name() == name)
 }
 
 fn text_of<'a>(node: Node<'a, '_>, name: &'a str) -> Option<&'a str> {
-    named(node, name).find_map(|it| it.text()).map(str::trim).filter(|it| !it.is_empty())
+    named(node, name).find_map(|node| node.text()).map(str::trim).filter(|text| !text.is_empty())
 }

@@ -28,7 +28,8 @@ pub(super) fn claim(text: &str, invited: &BTreeMap<String, bool>) -> String {
 /// Reverses [`claim`]. Also returns the addresses that the server invites, and whether it has.
 pub(super) fn split(text: String) -> (String, BTreeMap<String, bool>) {
     let mut calendars = ical::components_of(text.as_bytes());
-    let (mut invited, mut is_claimed) = (BTreeMap::new(), false);
+    let mut invited = BTreeMap::new();
+    let mut is_claimed = false;
     for line in calendars.iter_mut().flat_map(|all| &mut all.components).flat_map(attendees) {
         if is_left_to_server(line) {
             // Section 3.2.9: the codes of failures begin with 3 or 5.
@@ -40,5 +41,7 @@ pub(super) fn split(text: String) -> (String, BTreeMap<String, bool>) {
             is_claimed = true;
         }
     }
-    (if is_claimed { calendars.iter().map(Component::text).collect() } else { text }, invited)
+
+    let text = if is_claimed { calendars.iter().map(Component::text).collect() } else { text };
+    (text, invited)
 }

@@ -53,7 +53,8 @@ impl Signer {
             json!({ "aud": endpoint.to_string(), "iat": now, "exp": now + LIFETIME_S });
         match self {
             Self::ServiceAccount(key) => {
-                (claims["iss"], claims["scope"]) = (json!(credentials.client_email), json!(scope));
+                claims["iss"] = json!(credentials.client_email);
+                claims["scope"] = json!(scope);
                 if let Some(subject) = &credentials.subject {
                     claims["sub"] = json!(subject);
                 }
@@ -61,9 +62,10 @@ impl Signer {
             }
             // Microsoft identity platform, "Certificate credentials".
             Self::Client { key, thumbprint } => {
-                let client = json!(credentials.client_id);
-                (claims["iss"], claims["sub"]) = (client.clone(), client);
-                (claims["nbf"], claims["jti"]) = (json!(now), json!(random_guid()?));
+                claims["iss"] = json!(credentials.client_id);
+                claims["sub"] = json!(credentials.client_id);
+                claims["nbf"] = json!(now);
+                claims["jti"] = json!(random_guid()?);
                 let header = json!({ "alg": "PS256", "typ": "JWT", "x5t#S256": thumbprint });
                 encode(key, &RSA_PSS_SHA256, [header, claims])
             }
@@ -82,6 +84,7 @@ fn rsa_key(pem: &str) -> Result<RsaKeyPair, TargetError> {
     })
 }
 
+/// A signed token. `parts` are its header and its claims.
 fn encode(
     key: &RsaKeyPair,
     padding: &'static dyn RsaEncoding,

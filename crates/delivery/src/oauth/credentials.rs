@@ -109,9 +109,8 @@ impl Credentials {
 
     /// Only the v1 endpoint, which needs `token_uri`, takes `resource` in place of a scope.
     pub(crate) fn lacks_scope_for_microsoft(&self) -> bool {
-        self.tenant.is_some()
-            && self.scope.is_none()
-            && (self.resource.is_none() || self.token_uri.is_none())
+        let has_v1_resource = self.resource.is_some() && self.token_uri.is_some();
+        self.tenant.is_some() && self.scope.is_none() && !has_v1_resource
     }
 
     /// Whether the TLS client certificate is the client's only credential (RFC 8705, section 2).
@@ -124,10 +123,12 @@ impl Credentials {
 
     /// The token request's `Authorization` header, if the secret goes there (RFC 6749, section 2.3.1).
     pub(super) fn basic_authorization(&self) -> Option<String> {
-        let (id, secret) = (self.client_id.as_deref()?, self.client_secret.as_deref()?);
-        let login = format!("{}:{}", http::escaped(id), http::escaped(secret));
-        (self.token_endpoint_auth_method.as_deref()? == "client_secret_basic")
-            .then(|| format!("Basic {}", BASE64.encode(login.as_bytes())))
+        if self.token_endpoint_auth_method.as_deref() != Some("client_secret_basic") {
+            return None;
+        }
+        let id = http::escaped(self.client_id.as_deref()?);
+        let secret = http::escaped(self.client_secret.as_deref()?);
+        Some(format!("Basic {}", BASE64.encode(format!("{id}:{secret}").as_bytes())))
     }
 
     pub(super) fn is_service_account(&self) -> bool {
@@ -150,21 +151,22 @@ impl Credentials {
 
     /// `None` leaves the scope to the provider.
     pub(super) fn scope(&self, service: Service) -> Option<String> {
+        if self.scope.is_some() {
+            return self.scope.clone();
+        }
         let (google, resource) = match service {
             Service::Calendar => ("https://www.googleapis.com/auth/calendar", self.cloud().graph()),
             Service::Mail => ("https://mail.google.com/", self.cloud().exchange()),
-            Service::Webhook => return self.scope.clone(),
+            Service::Webhook => return None,
         };
-        let google = || google.to_owned();
-        let microsoft = || {
-            // Entra documents a new refresh token only for requests with this scope.
-            let offline = if self.refresh_token.is_some() { " offline_access" } else { "" };
-            format!("{resource}/.default{offline}")
-        };
+
+        if self.is_service_account() {
+            return Some(google.to_owned());
+        }
         let is_microsoft = self.tenant.is_some() || self.cloud.is_some();
-        let default =
-            || self.is_service_account().then(google).or_else(|| is_microsoft.then(microsoft));
-        self.scope.clone().or_else(default)
+        // Entra documents a new refresh token only for requests with this scope.
+        let offline = if self.refresh_token.is_some() { " offline_access" } else { "" };
+        is_microsoft.then(|| format!("{resource}/.default{offline}"))
     }
 }
 

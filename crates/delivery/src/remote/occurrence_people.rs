@@ -27,12 +27,13 @@ pub(crate) fn add(event: &mut Object, id: &str, people: Object) {
 /// Gives an event's occurrences the participants that they have in `source`.
 pub(crate) fn replace(event: &mut Object, source: &Object) {
     if let Some(Value::Object(all)) = event.get_mut(OVERRIDES) {
-        all.retain(|_, patch| {
-            // An empty patch adds a date.
-            patch.as_object_mut().filter(|patch| !patch.is_empty()).is_none_or(|patch| {
+        all.retain(|_, patch| match patch.as_object_mut() {
+            Some(patch) if !patch.is_empty() => {
                 patch.retain(|path, _| !is_of_people(path));
                 !patch.is_empty()
-            })
+            }
+            // A patch that was already empty adds a date.
+            _ => true,
         });
         if all.is_empty() {
             event.shift_remove(OVERRIDES);

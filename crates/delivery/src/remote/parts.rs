@@ -1,4 +1,7 @@
 //! Divides an item into the parts that a seal covers separately.
+//!
+//! An *item* is an event as a remote calendar stores it. Each of Fasti's writes carries a *seal* with a digest of every part.
+//! A part that no longer matches its digest was edited by a user.
 
 use std::collections::BTreeMap;
 
@@ -26,6 +29,7 @@ pub(crate) fn of(event: &Object) -> Parts {
         match name.as_str() {
             "@type" | "uid" => {}
             OVERRIDES => parts.extend(members.map(|(id, patch)| (occurrence(id), of_patch(patch)))),
+            // Of the preserved iCalendar lines, only the `X-` properties count.
             ical::KEPT => {
                 let custom = Vec::from_iter(members.filter(|(group, _)| group.starts_with("#X-")));
                 parts.insert(name.clone(), json!((!custom.is_empty()).then_some(custom)));

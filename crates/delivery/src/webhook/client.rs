@@ -72,8 +72,12 @@ impl Authentication {
         let mut config = tls::config(ca)?;
         if let Some(chain) = &self.client_cert {
             // A renewed file with its own key overrides the stored key.
-            let key = self.client_key.as_deref().filter(|_| !chain.contains("PRIVATE KEY-----"));
-            let key = certified_key(chain, key.unwrap_or(chain))?;
+            let key = match &self.client_key {
+                Some(key) if !chain.contains("PRIVATE KEY-----") => key,
+                _ => chain,
+            };
+            let key = certified_key(chain, key)?;
+
             config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(key));
         }
         Ok(config)
