@@ -48,6 +48,7 @@ impl<'a> Archive<'a> {
         let mut entries: Vec<_> =
             names.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate().collect();
         entries.retain(|(_, name)| select(name));
+
         let mut left = bytes_max;
         for (index, _) in &entries {
             let entry = self.0.by_index(*index).map_err(Error::damaged)?;
@@ -86,30 +87,41 @@ impl<'a> Archive<'a> {
 ///
 /// Some programs write two different times. Excel accepts that, and the zip library does not.
 pub(crate) fn with_consistent_times(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let number = |at: usize, size: usize| {
-        Some(
-            bytes
-                .get(at..)?
-                .get(..size)?
-                .iter()
-                .rfold(0, |sum, byte| sum << 8 | usize::from(*byte)),
-        )
-    };
-    let header = |at: usize, signature: &[u8]| {
-        bytes.get(at..)?.get(..16).filter(|header| header.starts_with(signature))
-    };
-    let mut repaired = Cow::Borrowed(bytes);
-    let mut repair = |at: usize| {
-        let (time, local) = (&header(at, b"PK\x01\x02")?[12..], number(at + 42, 4)?);
-        if header(local, b"PK\x03\x04")?[10..14] != *time {
-            repaired.to_mut()[local + 10..local + 14].copy_from_slice(time);
-        }
-        Some(at + 46 + number(at + 28, 2)? + number(at + 30, 2)? + number(at + 32, 2)?)
-    };
     let end = bytes.windows(4).rposition(|signature| signature == b"PK\x05\x06");
-    let mut next = end.and_then(|end| number(end + 16, 4));
+    // The end record has the position of the central directory's first entry.
+    let mut next = end.and_then(|end| number(bytes, end + 16, 4));
+
+    let mut repaired = Cow::Borrowed(bytes);
     while let Some(at) = next {
-        next = repair(at);
+        next = repair_entry(bytes, at, &mut repaired);
     }
     repaired
+}
+
+/// Repairs the entry at this position of the central directory, and returns the position of the next.
+fn repair_entry(bytes: &[u8], at: usize, repaired: &mut Cow<'_, [u8]>) -> Option<usize> {
+    const FIXED_BYTES: usize = 46;
+
+    let time = &header(bytes, at, b"PK\x01\x02")?[12..];
+    let local = number(bytes, at + 42, 4)?;
+    let local_time = &header(bytes, local, b"PK\x03\x04")?[10..14];
+    if local_time != time {
+        repaired.to_mut()[local + 10..local + 14].copy_from_slice(time);
+    }
+
+    let name_bytes = number(bytes, at + 28, 2)?;
+    let extra_bytes = number(bytes, at + 30, 2)?;
+    let comment_bytes = number(bytes, at + 32, 2)?;
+    Some(at + FIXED_BYTES + name_bytes + extra_bytes + comment_bytes)
+}
+
+/// The first 16 bytes of a header, if it has this signature.
+fn header<'a>(bytes: &'a [u8], at: usize, signature: &[u8]) -> Option<&'a [u8]> {
+    bytes.get(at..)?.get(..16).filter(|header| header.starts_with(signature))
+}
+
+/// A little-endian number of `size` bytes.
+fn number(bytes: &[u8], at: usize, size: usize) -> Option<usize> {
+    let digits = bytes.get(at..)?.get(..size)?;
+    Some(digits.iter().rfold(0, |sum, byte| sum << 8 | usize::from(*byte)))
 }

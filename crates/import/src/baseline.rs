@@ -46,14 +46,17 @@ impl Baseline {
         if let Some(digests) = self.0.get(&key) {
             return Some(digests.clone());
         }
-        self.0.get(&(key.0, None))?.split(' ').next().map(str::to_owned)
+
+        let (policy_id, _) = key;
+        let export_id = self.0.get(&(policy_id, None))?.split(' ').next()?;
+        Some(export_id.to_owned())
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Each row in the form of a source's earlier rows, and the name by which the node finds it.
+    /// Each row in the form of [`Options::earlier_rows`](crate::Options::earlier_rows), and the name by which the node finds it.
     pub(crate) fn rows(&self) -> impl Iterator<Item = ([String; 3], String)> {
         self.0.keys().map(|(id, day)| {
             let policy = fingerprint(&[id.as_str()]);

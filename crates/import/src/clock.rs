@@ -33,6 +33,8 @@ pub(crate) fn time(text: &str) -> Option<Clock> {
     let compact = compact(text).replace("uhr", "h");
     let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     let digits = compact.trim_end_matches('h');
+
+    // Convert the forms that `Written` does not know.
     let usual = match (compact.as_str(), digits.split_once(['h', '.', ':'])) {
         ("noon" | "12noon" | "midi", _) => "12:00".into(),
         ("midnight" | "minuit", _) => "00:00".into(),
@@ -52,14 +54,18 @@ pub(crate) fn time(text: &str) -> Option<Clock> {
 /// Like [`Written::parse`], but `11:00-01:00` and `9:00-11` never have an offset.
 pub(crate) fn written(text: &str) -> Option<Written> {
     let written = Written::parse(text)?;
-    let is_range = text.rsplit_once('-').is_some_and(|(start, end)| {
-        // A T belongs to ISO 8601, UTC or GMT.
-        let word = start.split_whitespace().last().unwrap_or_default();
-        start.matches(':').count() == 1
-            && !word.contains(['T', 't'])
-            && (end.len() < 4 || end.contains(':'))
-    });
-    (written.offset.is_none() || !is_range).then_some(written)
+    if written.offset.is_some() && is_range(text) { None } else { Some(written) }
+}
+
+/// Whether the text after the last hyphen is more likely an end time than an offset.
+fn is_range(text: &str) -> bool {
+    let Some((start, end)) = text.rsplit_once('-') else { return false };
+    // A T belongs to ISO 8601, UTC or GMT.
+    let word = start.split_whitespace().last().unwrap_or_default();
+    let is_plain_time = start.matches(':').count() == 1 && !word.contains(['T', 't']);
+    // An offset such as -0500 has four digits and no colon.
+    let may_be_time = end.len() < 4 || end.contains(':');
+    is_plain_time && may_be_time
 }
 
 /// Reads `9:00 AM - 11:00 AM`, `9:00-11` and `1 to 3 pm`.
@@ -69,6 +75,7 @@ pub(crate) fn range(text: &str) -> Option<(Clock, Clock)> {
         ["-", "–", "—", "to", "bis", "à"].iter().find_map(|dash| text.split_once(dash))?;
     let read = |text: &str| time(text).or_else(|| time(&format!("{text}h")));
     let last = read(end)?;
+
     // The start shares the end's half of the day, unless that would put it after the end.
     let half = ["am", "pm"].into_iter().find(|half| end.ends_with(half));
     let shared = half.and_then(|half| time(&format!("{start}{half}")));
@@ -104,9 +111,11 @@ pub(crate) fn duration(text: &str, unit: Option<&str>) -> Option<SignedDuration>
     const MINUTES_MIN: f64 = 10.0;
     let lower = text.to_lowercase();
     let usual = match lower.parse::<f64>() {
-        Ok(number) => {
-            format!("{number} {}", unit.or((number >= MINUTES_MIN).then_some("m"))?.to_lowercase())
-        }
+        Ok(number) => match unit {
+            Some(unit) => format!("{number} {}", unit.to_lowercase()),
+            None if number >= MINUTES_MIN => format!("{number} m"),
+            None => return None,
+        },
         Err(_) if lower.matches(':').count() == 1 => format!("{lower}:00"),
         Err(_) if lower.contains('h') && lower.ends_with(|c: char| c.is_ascii_digit()) => {
             format!("{lower}m")

@@ -113,14 +113,16 @@ impl Written {
         let text = text.trim();
         let written = iso(text)
             .or_else(|| free_form(&text.to_lowercase().replace(char::is_whitespace, " ")))?;
-        let is_range = written.time.zip(written.offset).is_some_and(|(time, offset)| {
-            let is_iso =
-                text.get(10..11).is_some_and(|separator| separator.eq_ignore_ascii_case("T"));
-            let has_colon = text.rsplit('-').next().is_some_and(|end| end.contains(':'));
-            let seconds = time.duration_since(Time::midnight()).as_secs();
-            !is_iso && has_colon && i64::from(-offset.seconds()) > seconds
-        });
-        (!is_range).then_some(written)
+        if written.may_be_range(text) { None } else { Some(written) }
+    }
+
+    /// Whether the offset could be an end time: it has a colon, and would be later than the time, as in `09:00-11:00`.
+    fn may_be_range(&self, text: &str) -> bool {
+        let Some((time, offset)) = self.time.zip(self.offset) else { return false };
+        let is_iso = text.get(10..11).is_some_and(|separator| separator.eq_ignore_ascii_case("T"));
+        let has_colon = text.rsplit('-').next().is_some_and(|end| end.contains(':'));
+        let seconds = time.duration_since(Time::midnight()).as_secs();
+        !is_iso && has_colon && i64::from(-offset.seconds()) > seconds
     }
 }
 
@@ -137,45 +139,60 @@ fn iso(text: &str) -> Option<Written> {
     Some(Written { day: Some(pieces.date().into()), time: pieces.time(), offset })
 }
 
+/// Reads a lowercase text with an optional date, an optional time, and an optional offset after that time.
 fn free_form(text: &str) -> Option<Written> {
     let text = text.replace("a.m.", "am").replace("p.m.", "pm");
-    let meridiem = text.strip_suffix("am").or_else(|| text.strip_suffix("pm"));
-    let time_start = match (text.find(':'), meridiem) {
-        (Some(colon), _) => {
-            Some(text[..colon].trim_end_matches(|c: char| c.is_ascii_digit()).len())
-        }
-        (None, Some(rest)) => {
-            Some(rest.trim_end().trim_end_matches(|c: char| c.is_ascii_digit() || c == '.').len())
-        }
-        (None, None) => None,
-    };
-    let Some((date, clock)) = time_start.map(|start| text.split_at(start)) else {
+    let Some(start) = time_start(&text) else {
         return Some(Written { day: Some(day(&text)?), time: None, offset: None });
     };
+
+    let (date, clock) = text.split_at(start);
+    // A zone is an offset, Z, UTC or GMT.
     let (clock, zone) =
         clock.split_at(clock.find(['+', '-', 'z', 'u', 'g']).unwrap_or(clock.len()));
-    let offset = match zone.trim_start_matches("utc").trim_start_matches("gmt") {
-        _ if zone.is_empty() => None,
-        "" | "z" => Some(Offset::UTC),
-        numeric => iso(&format!("2000-01-01T00:00{numeric}"))?.offset.map(Some)?,
-    };
+    let offset = if zone.is_empty() { None } else { Some(utc_offset(zone)?) };
     let day = if date.trim().is_empty() { None } else { Some(day(date)?) };
     Some(Written { day, time: Some(time_of_day(clock.trim())?), offset })
+}
+
+/// The position of the hour: the number before the first colon, or else before a final AM or PM.
+fn time_start(text: &str) -> Option<usize> {
+    if let Some(colon) = text.find(':') {
+        return Some(text[..colon].trim_end_matches(|c: char| c.is_ascii_digit()).len());
+    }
+    let rest = text.strip_suffix("am").or_else(|| text.strip_suffix("pm"))?;
+    Some(rest.trim_end().trim_end_matches(|c: char| c.is_ascii_digit() || c == '.').len())
+}
+
+fn utc_offset(zone: &str) -> Option<Offset> {
+    match zone.trim_start_matches("utc").trim_start_matches("gmt") {
+        "" | "z" => Some(Offset::UTC),
+        numeric => iso(&format!("2000-01-01T00:00{numeric}"))?.offset,
+    }
 }
 
 fn time_of_day(text: &str) -> Option<Time> {
     let half = [("am", 0), ("pm", 12)].into_iter().find(|(name, _)| text.ends_with(name));
     let digits = half.map_or(text, |(name, _)| text[..text.len() - name.len()].trim_end());
+
     let mut parts = digits.splitn(4, [':', '.']);
     let mut hour: i8 = parts.next()?.parse().ok()?;
-    let mut next =
-        || parts.next().map_or(Some(0), |part| part.parse().ok().filter(|_| part.len() == 2));
-    let (minute, second) = (next()?, next()?);
+    let two_digits = |part: Option<&str>| match part {
+        None => Some(0),
+        Some(part) if part.len() == 2 => part.parse().ok(),
+        Some(_) => None,
+    };
+    let minute = two_digits(parts.next())?;
+    let second = two_digits(parts.next())?;
     if parts.next().is_some_and(|fraction| fraction.parse::<u32>().is_err()) {
         return None;
     }
+
     if let Some((_, shift)) = half {
-        hour = Some(hour).filter(|hour| (1..=12).contains(hour))? % 12 + shift;
+        if !(1..=12).contains(&hour) {
+            return None;
+        }
+        hour = hour % 12 + shift;
     }
     Time::new(hour, minute, second, 0).ok()
 }
@@ -187,38 +204,47 @@ fn day(text: &str) -> Option<Day> {
     }
     let numbers: Vec<&str> =
         text.split(|c: char| !c.is_ascii_digit()).filter(|part| !part.is_empty()).collect();
-    let abbreviates = |word: &str, names: &str| {
-        word.len() >= 3 && names.split(' ').any(|name| name.starts_with(word))
-    };
+
+    // The only word that may remain is the month.
     let mut words = text.split(|c: char| !c.is_alphabetic()).filter(|word| {
-        !word.is_empty()
-            && !FILLERS.split(' ').any(|filler| filler == *word)
-            && weekday(word).is_none()
+        let is_filler = FILLERS.split(' ').any(|filler| filler == *word);
+        !word.is_empty() && !is_filler && weekday(word).is_none()
     });
     let month = match (words.next(), words.next()) {
         (None, _) => None,
-        (Some(word), None) => {
-            let mut months = (1..=12).filter(|month| abbreviates(word, MONTHS[month - 1]));
-            Some(months.next().filter(|_| months.next().is_none())?.to_string())
-        }
+        (Some(word), None) => Some(month_number(word)?.to_string()),
         _ => return None,
     };
+
     let day = match (month.as_deref(), numbers.as_slice()) {
         (Some(month), [year, day]) if year.len() == 4 => date(year, month, day)?.into(),
         (Some(_), [_, year]) if year.len() == 2 && is_range(text) => return None,
         (Some(month), [day, year]) => date(year, month, day)?.into(),
         (None, [year, month, day]) if year.len() == 4 => date(year, month, day)?.into(),
+        // One reading for each of `DateOrder::ALL`.
         (None, [a, b, c]) => Day([date(c, b, a), date(c, a, b), date(a, b, c)]),
         _ => return None,
     };
     day.0.iter().any(Option::is_some).then_some(day)
 }
 
+/// The month whose name begins with this word. `None` if several do, as with `jui`.
+fn month_number(word: &str) -> Option<usize> {
+    if word.len() < 3 {
+        return None;
+    }
+    let mut months =
+        (1..=12).filter(|month| MONTHS[month - 1].split(' ').any(|name| name.starts_with(word)));
+    match (months.next(), months.next()) {
+        (Some(month), None) => Some(month),
+        _ => None,
+    }
+}
+
 /// Whether a text such as `jan 12-13` or `12/13 jan` has two days, and not a day and a year as `jan-12-13` does.
 fn is_range(text: &str) -> bool {
-    let (first, last) =
-        (text.find(|c: char| c.is_ascii_digit()), text.rfind(|c: char| c.is_ascii_digit()));
-    let Some((first, last)) = first.zip(last) else { return false };
+    let Some(first) = text.find(|c: char| c.is_ascii_digit()) else { return false };
+    let Some(last) = text.rfind(|c: char| c.is_ascii_digit()) else { return false };
     let between = text[first..last].trim_matches(|c: char| c.is_ascii_digit());
     let between = ["st", "nd", "rd", "th"]
         .iter()
@@ -233,7 +259,9 @@ pub(crate) fn weekday(text: &str) -> Option<Weekday> {
     let position = text.to_lowercase().split(|c: char| !c.is_alphabetic()).find_map(|word| {
         let mut names = WEEKDAYS.split(' ').enumerate();
         names.position(|(at, name)| {
-            name == word || at < 7 && word.len() >= 3 && name.starts_with(word)
+            let is_english = at < 7;
+            let is_abbreviation = is_english && word.len() >= 3 && name.starts_with(word);
+            name == word || is_abbreviation
         })
     })?;
     Weekday::from_monday_zero_offset(i8::try_from(position % 7).ok()?).ok()
@@ -247,6 +275,6 @@ fn date(year: &str, month: &str, day: &str) -> Option<Date> {
         2 => number + if number < 69 { 2000 } else { 1900 },
         _ => return None,
     };
-    let short = |text: &str| text.parse().ok().filter(|_| text.len() <= 2);
+    let short = |text: &str| if text.len() <= 2 { text.parse().ok() } else { None };
     Date::new(year, short(month)?, short(day)?).ok()
 }

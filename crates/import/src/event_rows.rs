@@ -99,25 +99,25 @@ impl<'a> Reader<'a> {
         let mut event = self.event(row, &mut |cell, problem| {
             warnings.push((format!("{} {problem}", cell.text), cell.error(problem)));
         })?;
-        for (_, warning) in
-            warnings.into_iter().filter(|(value, _)| self.reported.insert(value.clone()))
-        {
-            findings.push(Finding::warning(row.number(), warning.to_string()));
+        for (value, warning) in warnings {
+            if self.reported.insert(value) {
+                findings.push(Finding::warning(row.number(), warning.to_string()));
+            }
         }
+
         let uid = self.uid(row, &event)?;
         if let Some(first) = self.rows.get(&uid) {
             findings.push(repetition(*row, *first));
             return Ok(None);
         }
         self.rows.insert(uid.clone(), *row);
-        let raw_title = row.get("title").and_then(Cell::raw).filter(|_| row.get("uid").is_none());
-        let former_uid = raw_title
-            .zip(event["start"].as_str())
-            .map(|(title, start)| fingerprint(&[title, start]) + NO_UID);
+
+        let former_uid = former_uid(row, &event);
         event.insert("uid".into(), json!(uid));
         Ok(Some(Item { content: event, former_uid, ..Item::default() }))
     }
 
+    /// A row's event, without its UID. `warn` gets each cell whose value was guessed, and the problem.
     fn event(
         &self,
         row: &Row<'_>,
@@ -131,19 +131,7 @@ impl<'a> Reader<'a> {
         {
             warn(cell, &format!("is read as local time in {region}"));
         }
-        let links =
-            row.cells().filter_map(|cell| Some(json!({"@type": "Link", "href": cell.link()?})));
-        let links = Object::from_iter(links.zip(1..).map(|(link, id)| (format!("{id}"), link)));
-        let categories = text("categories").map(|names| {
-            let names = names.split([';', ',']).map(str::trim).filter(|name| !name.is_empty());
-            Value::from_iter(names.map(|name| (name, true)))
-        });
-        // Outlook numbers the choices, and 3 is "free".
-        let is_free = text("show_as")
-            .is_some_and(|choice| choice == "3" || choice.eq_ignore_ascii_case("free"));
-        let states_privacy = ["private", "sensitivity"]
-            .into_iter()
-            .any(|field| row.get(field).is_some_and(|cell| !cell.is_placeholder()));
+
         let members = [
             ("title", text("title").map(Value::from)),
             ("description", text("description").map(Value::from)),
@@ -151,18 +139,17 @@ impl<'a> Reader<'a> {
                 "locations",
                 text("location").map(|name| json!({"1": {"@type": "Location", "name": name}})),
             ),
-            ("keywords", categories),
-            ("links", (!links.is_empty()).then(|| links.into())),
+            ("keywords", text("categories").map(keywords)),
+            ("links", links(row)),
             ("status", row.get("status").and_then(|cell| status(cell, warn)).map(Value::from)),
-            (
-                "privacy",
-                privacy(row, warn)?.map(Value::from).or(states_privacy.then_some(Value::Null)),
-            ),
-            ("freeBusyStatus", is_free.then(|| json!("free"))),
+            ("privacy", privacy_value(row, warn)?),
+            ("freeBusyStatus", text("show_as").is_some_and(is_free).then(|| json!("free"))),
         ];
-        event.extend(
-            members.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))),
-        );
+        for (name, value) in members {
+            if let Some(value) = value {
+                event.insert(name.to_owned(), value);
+            }
+        }
         Ok(event)
     }
 
@@ -174,9 +161,12 @@ impl<'a> Reader<'a> {
             || fingerprint(&[member("title"), member("start")]),
             |cell| cell.text.into(),
         );
+
+        // Different events with one identity are numbered in the order of their rows. Equal ones get the same number.
         let twins = self.twins.entry(identity.clone()).or_default();
         let count = twins.len();
-        match (*twins.entry(fingerprint(&[&json!(event).to_string()])).or_insert(count), given) {
+        let number = *twins.entry(fingerprint(&[&json!(event).to_string()])).or_insert(count);
+        match (number, given) {
             (0, Some(_)) => Ok(identity),
             (_, Some(cell)) => Err(cell.error("is also the UID of an earlier row")),
             (0, None) => Ok(format!("{identity}{NO_UID}")),
@@ -185,15 +175,44 @@ impl<'a> Reader<'a> {
     }
 }
 
+/// The UID that an earlier release generated for the row, if it read another title from the cell.
+fn former_uid(row: &Row<'_>, event: &Object) -> Option<String> {
+    if row.get("uid").is_some() {
+        return None;
+    }
+    let title = row.get("title")?.raw()?;
+    let start = event["start"].as_str()?;
+    Some(fingerprint(&[title, start]) + NO_UID)
+}
+
+/// The hyperlinks of a row's cells, numbered from 1.
+fn links(row: &Row<'_>) -> Option<Value> {
+    let mut links = Object::new();
+    for (address, id) in row.cells().filter_map(Cell::link).zip(1..) {
+        links.insert(format!("{id}"), json!({"@type": "Link", "href": address}));
+    }
+    (!links.is_empty()).then(|| links.into())
+}
+
+fn keywords(categories: &str) -> Value {
+    let names = categories.split([';', ',']).map(str::trim).filter(|name| !name.is_empty());
+    Value::from_iter(names.map(|name| (name, true)))
+}
+
+/// Outlook numbers the choices, and 3 is "free".
+fn is_free(show_as: &str) -> bool {
+    show_as == "3" || show_as.eq_ignore_ascii_case("free")
+}
+
 /// Reports a row that gives the same event as an earlier one. It is an error if it may be another event.
 fn repetition(row: Row<'_>, first: Row<'_>) -> Finding {
     let mut place = format!("row {}", first.number());
     if first.table.name() != row.table.name() {
         place = format!("{place} of sheet {:?}", first.table.name());
     }
-    let [own, other] = [row, first].map(|row| {
-        BTreeMap::from_iter(row.omitted().map(|cell| ((cell.column_name(), cell.text), cell)))
-    });
+
+    let own = omitted_cells(row);
+    let other = omitted_cells(first);
     let only_in_one = own.iter().chain(&other);
     let only_in_one =
         only_in_one.filter(|(key, _)| own.contains_key(key) != other.contains_key(key));
@@ -202,6 +221,7 @@ fn repetition(row: Row<'_>, first: Row<'_>) -> Finding {
     if names.is_empty() {
         return Finding::warning(row.number(), format!("skipped: this row repeats {place}"));
     }
+
     let reason = format!(
         "skipped: this row differs from {place} only in columns that are not imported: {}",
         listed(&Vec::from_iter(names))
@@ -217,6 +237,11 @@ fn repetition(row: Row<'_>, first: Row<'_>) -> Finding {
             ),
         ),
     }
+}
+
+/// The cells that are not imported, by their column's name and their text.
+fn omitted_cells(row: Row<'_>) -> BTreeMap<(String, &str), Cell<'_>> {
+    row.omitted().map(|cell| ((cell.column_name(), cell.text), cell)).collect()
 }
 
 fn status(cell: Cell<'_>, warn: &mut dyn FnMut(Cell<'_>, &str)) -> Option<&'static str> {
@@ -237,12 +262,26 @@ fn status(cell: Cell<'_>, warn: &mut dyn FnMut(Cell<'_>, &str)) -> Option<&'stat
     None
 }
 
+/// The event's `privacy`. Null states that it is not private, and `None` that the row does not say.
+fn privacy_value(
+    row: &Row<'_>,
+    warn: &mut dyn FnMut(Cell<'_>, &str),
+) -> Result<Option<Value>, RowError> {
+    if let Some(privacy) = privacy(row, warn)? {
+        return Ok(Some(privacy.into()));
+    }
+    let is_filled = |field: &str| row.get(field).is_some_and(|cell| !cell.is_placeholder());
+    let is_stated = is_filled("private") || is_filled("sensitivity");
+    Ok(is_stated.then_some(Value::Null))
+}
+
 /// The stricter of the two columns, with the meanings of iCalendar's CLASS.
 fn privacy(
     row: &Row<'_>,
     warn: &mut dyn FnMut(Cell<'_>, &str),
 ) -> Result<Option<&'static str>, RowError> {
-    let flag = (row.get("private").map(Cell::flag).transpose()? == Some(true)).then_some("private");
+    let is_private = row.get("private").map(Cell::flag).transpose()? == Some(true);
+    let flag = is_private.then_some("private");
     let Some(cell) = row.get("sensitivity").filter(|cell| !cell.is_any("normal|normale")) else {
         return Ok(flag);
     };

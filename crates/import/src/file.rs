@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fasti_calendar::Object;
 use fasti_calendar::encoding::{self, Decoded};
 use fasti_calendar::ical::ReadOptions;
 use fasti_calendar::reader::{self, Finding};
@@ -38,16 +39,24 @@ pub fn read(
     Ok(read_items(bytes, options, take)?.messages)
 }
 
+/// Like [`read`], with the whole summary.
 pub(crate) fn read_items(
     bytes: &[u8],
     options: &Options,
     mut take: impl FnMut(Item) -> bool,
 ) -> Result<Summary, Error> {
-    let (mut earlier, mut found) = (Twins::default(), Twins::default());
-    options.earlier_rows.iter().for_each(|[.., traits]| earlier.add(traits));
-    if !earlier.is_empty() {
-        read_once(bytes, options, Keys::Collect(&mut found), &mut |_| true).1?;
+    // Events without a UID get generated keys. If earlier imports had such events, a first pass collects the file's own, so
+    // that each can take the key of the earlier one that it resembles.
+    let mut earlier = Twins::default();
+    for [.., traits] in &options.earlier_rows {
+        earlier.add(traits);
     }
+    let mut found = Twins::default();
+    if !earlier.is_empty() {
+        let (_, result) = read_once(bytes, options, Keys::Collect(&mut found), &mut |_| true);
+        result?;
+    }
+
     let keys = found.match_with(&earlier);
     let keys = Keys::Replace { keys: &keys, earlier: &earlier };
     let (summary, result) = read_once(bytes, options, keys, &mut take);
@@ -70,50 +79,50 @@ pub(crate) fn read_once<'a>(
 
 fn read_any(bytes: &[u8], options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
     if format::is_zip(bytes) {
-        let bytes = &*archive::with_consistent_times(bytes);
-        let mut archive = Archive::open(bytes)?;
-        if archive.is_workbook() {
-            archive.entries(|_| true, options.unpacked_bytes_max.min(TABLE_BYTES_MAX)).map_err(
-                |error| match error {
-                    Error::TooLarge { max, .. } => Error::TooLarge { max, unit: WORKBOOK_BYTES },
-                    other => other,
-                },
-            )?;
-            spreadsheet::read(
-                table::xlsx::sheets(bytes, &mut archive, options.include_hidden)?,
-                options,
-                output,
-            )?;
-        } else {
-            read_archive(&mut archive, options, output)?;
-        }
-        return Ok(());
+        return read_zip(bytes, options, output);
     }
+
     format::check_signature(bytes)?;
+    // If decoding fails, a known format such as a web page explains more than the encoding.
     let text = encoding::decode(bytes, options.encoding.as_deref())
         .map_err(|error| format::check_text(bytes).err().unwrap_or(error.into()))?;
     match (format::is_icalendar(&text.bytes), options.subject) {
-        (true, Subject::Events) => read_icalendar(&text, None, options, output)?,
+        (true, Subject::Events) => read_icalendar(&text, None, options, output),
         (true, Subject::Policies) => {
-            return Err(Error::Unsupported {
-                found: "an iCalendar file",
-                remedy: "import it as events",
-            });
+            Err(Error::Unsupported { found: "an iCalendar file", remedy: "import it as events" })
         }
-        (false, _) => {
-            format::check_text(&text.bytes)?;
-            if text.bytes.len() as u64 > TABLE_BYTES_MAX {
-                return Err(Error::TooLarge { max: TABLE_BYTES_MAX, unit: "bytes" });
-            }
-            let sheet = table::delimited::sheet(
-                &text.bytes,
-                &[&policy_rows::LAYOUT, &event_rows::LAYOUT],
-                options,
-            )?;
-            spreadsheet::read(vec![sheet], options, output)?;
-            output.report(None, Vec::from_iter(reader::encoding_warning(&text)));
-        }
+        (false, _) => read_csv(&text, options, output),
     }
+}
+
+/// Reads a workbook, or an archive of iCalendar files.
+fn read_zip(bytes: &[u8], options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
+    let bytes = &*archive::with_consistent_times(bytes);
+    let mut archive = Archive::open(bytes)?;
+    if !archive.is_workbook() {
+        return read_archive(&mut archive, options, output);
+    }
+
+    // This only checks the unpacked size.
+    let bytes_max = options.unpacked_bytes_max.min(TABLE_BYTES_MAX);
+    archive.entries(|_| true, bytes_max).map_err(|error| match error {
+        Error::TooLarge { max, .. } => Error::TooLarge { max, unit: WORKBOOK_BYTES },
+        other => other,
+    })?;
+    let sheets = table::xlsx::sheets(bytes, &mut archive, options.include_hidden)?;
+    spreadsheet::read(sheets, options, output)
+}
+
+fn read_csv(text: &Decoded<'_>, options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
+    format::check_text(&text.bytes)?;
+    if text.bytes.len() as u64 > TABLE_BYTES_MAX {
+        return Err(Error::TooLarge { max: TABLE_BYTES_MAX, unit: "bytes" });
+    }
+
+    let layouts = [&policy_rows::LAYOUT, &event_rows::LAYOUT];
+    let sheet = table::delimited::sheet(&text.bytes, &layouts, options)?;
+    spreadsheet::read(vec![sheet], options, output)?;
+    output.report(None, Vec::from_iter(reader::encoding_warning(text)));
     Ok(())
 }
 
@@ -134,6 +143,7 @@ fn read_archive(
             remedy: "unpack it first",
         });
     }
+
     for (index, name) in entries {
         let bytes = archive.unpack(index)?;
         let text = encoding::decode(&bytes, options.encoding.as_deref()).map_err(Error::from);
@@ -158,34 +168,17 @@ fn read_icalendar(
     options: &Options,
     output: &mut Output<'_>,
 ) -> Result<(), Error> {
-    let lines_max = options.unpacked_bytes_max / BYTES_PER_LINE;
-    let count = |end: u8| text.bytes.iter().filter(|byte| **byte == end).count() as u64;
-    if count(b'\n').max(count(b'\r')) > lines_max {
-        return Err(Error::TooLarge { max: lines_max, unit: "lines" });
-    }
-    // A parameter takes as much memory as a line, and an item of a list a quarter of that.
-    if count(b'\n').max(count(b'\r')) + count(b';') + count(b',') / 4 > lines_max {
-        return Err(Error::TooLarge { max: lines_max, unit: "lines and parameters" });
-    }
-    let (mut parts, mut policies) = (Vec::new(), BTreeSet::new());
+    check_line_count(&text.bytes, options.unpacked_bytes_max / BYTES_PER_LINE)?;
+
+    let mut parts = Vec::new();
+    let mut policies = BTreeSet::new();
     let read_options = ReadOptions { zone: options.zone.as_deref(), messages: true };
     let summary = reader::read(text, &read_options, |entry| {
-        let id = |member: &str, name: &str| {
-            Some(
-                entry
-                    .event
-                    .get(member)?
-                    .get(name)
-                    .and_then(Value::as_str)
-                    .unwrap_or_default()
-                    .to_owned(),
-            )
-        };
-        if let Some(policy) = id("fasti:partOf", "policy") {
+        if let Some(policy) = policy_id(&entry.event, "fasti:partOf", "policy") {
             parts.push((entry.line, policy));
             return true;
         }
-        policies.extend(id("fasti:policy", "id"));
+        policies.extend(policy_id(&entry.event, "fasti:policy", "id"));
         let item = Item {
             content: entry.event,
             line: entry.line,
@@ -200,6 +193,7 @@ fn read_icalendar(
         output.summary.note_row(None);
     }
     output.report(source, summary.findings);
+
     let orphans =
         parts.into_iter().filter(|(_, policy)| !policies.contains(policy)).map(|(line, policy)| {
             Finding::error(
@@ -211,4 +205,23 @@ fn read_icalendar(
         });
     output.report(source, reader::limit(orphans.collect()));
     Ok(())
+}
+
+fn check_line_count(text: &[u8], lines_max: u64) -> Result<(), Error> {
+    let count = |wanted: u8| text.iter().filter(|byte| **byte == wanted).count() as u64;
+    let lines = count(b'\n').max(count(b'\r'));
+    if lines > lines_max {
+        return Err(Error::TooLarge { max: lines_max, unit: "lines" });
+    }
+    // A parameter takes as much memory as a line, and an item of a list a quarter of that.
+    if lines + count(b';') + count(b',') / 4 > lines_max {
+        return Err(Error::TooLarge { max: lines_max, unit: "lines and parameters" });
+    }
+    Ok(())
+}
+
+/// The policy ID under `name` in one of an event's members. `None` if the event lacks that member.
+fn policy_id(event: &Object, member: &str, name: &str) -> Option<String> {
+    let id = event.get(member)?.get(name).and_then(Value::as_str);
+    Some(id.unwrap_or_default().to_owned())
 }

@@ -55,13 +55,16 @@ fn read_grouped(
     if !is_grouped {
         return read_items(bytes, options, |item| take(vec![item]));
     }
+
+    // The first pass finds the keys that repeat.
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     read_items(bytes, options, |item| {
         *counts.entry(recognition.group(&item)).or_default() += 1;
         true
     })?;
     counts.retain(|_, count| *count > 1);
-    // JSON text takes a fraction of an item's memory.
+
+    // The second holds back their items until the last one. JSON text takes a fraction of an item's memory.
     let mut waiting: BTreeMap<String, Vec<Vec<u8>>> = BTreeMap::new();
     read_items(bytes, options, |item| {
         let key = recognition.group(&item);

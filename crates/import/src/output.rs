@@ -1,4 +1,6 @@
-//! Collects a file's items and messages.
+//! Collects a file's items and messages, and notes in the summary which rows the file has.
+//!
+//! An item's *key* is its UID or policy ID. The keys later show which of an earlier import's rows are missing.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +12,7 @@ use crate::summary::Summary;
 use crate::twins::Twins;
 
 pub(crate) struct Output<'a> {
+    /// Gets each item, and returns false to stop.
     pub(crate) take: &'a mut dyn FnMut(Item) -> bool,
     pub(crate) subject: Subject,
     pub(crate) summary: Summary,
@@ -17,9 +20,11 @@ pub(crate) struct Output<'a> {
     pub(crate) keys: Keys<'a>,
 }
 
-/// How one pass over a file treats generated keys.
+/// How one pass over a file treats the keys that are generated for events without a UID. See [`Twins`].
 pub(crate) enum Keys<'a> {
+    /// Records them, to match them with those of earlier imports.
     Collect(&'a mut Twins),
+    /// Replaces each with its match in `keys`.
     Replace { keys: &'a BTreeMap<String, String>, earlier: &'a Twins },
 }
 
@@ -40,14 +45,18 @@ impl Output<'_> {
         }
     }
 
+    /// Passes on an item. Returns whether to continue.
     pub(crate) fn emit(&mut self, source: Option<&str>, item: Item) -> bool {
         let item = self.identify(item);
         // A scheduling message is not a list of events.
         let is_listed =
             item.method.as_ref().is_none_or(|name| name.eq_ignore_ascii_case("PUBLISH"));
         self.summary.note_row(is_listed.then(|| item.row_key(self.subject)).as_deref());
-        self.is_stopped =
-            self.is_stopped || !(self.take)(Item { source: source.map(str::to_owned), ..item });
+
+        if !self.is_stopped {
+            let wants_more = (self.take)(Item { source: source.map(str::to_owned), ..item });
+            self.is_stopped = !wants_more;
+        }
         !self.is_stopped
     }
 
@@ -60,6 +69,7 @@ impl Output<'_> {
         messages.extend(findings.into_iter().map(|finding| Message::new(source, finding)));
     }
 
+    /// Collects or replaces an item's generated key.
     fn identify(&mut self, mut item: Item) -> Item {
         match (&mut self.keys, item.traits()) {
             (_, None) => {}

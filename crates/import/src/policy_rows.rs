@@ -1,4 +1,8 @@
 //! Turns spreadsheet rows into the payloads of policies.
+//!
+//! A *payload* has a policy's fields by name. Its *terms* are the fields that Fasti interprets, such as `start_date`; any
+//! other column becomes a custom field. A row with a day under [`FROM`] is an *amendment*, which changes its policy from that
+//! day on. A register's *lifecycle* columns, a status and a day of repeal, say whether a row is in force.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +56,9 @@ const LIFECYCLE: [(&str, &str); 2] = [
 /// The names of the terms that are days, and [`REPEALED`].
 const DAYS: &[&str] = {
     const FOUND: ([&str; TERMS.len()], usize) = {
-        let (mut names, mut count, mut index) = ([REPEALED; TERMS.len()], 1, 0);
+        let mut names = [REPEALED; TERMS.len()];
+        let mut count = 1;
+        let mut index = 0;
         while index < TERMS.len() {
             if TERMS[index].is_day() {
                 names[count] = TERMS[index].name;
@@ -67,7 +73,9 @@ const DAYS: &[&str] = {
 
 pub(crate) const LAYOUT: Layout = Layout {
     fields: &{
-        let (mut columns, mut index) = ([LIFECYCLE[1]; TERMS.len() + 2], 0);
+        // The terms, followed by both lifecycle columns. Iterators are not available in a constant.
+        let mut columns = [LIFECYCLE[1]; TERMS.len() + 2];
+        let mut index = 0;
         while index < TERMS.len() {
             columns[index] = (TERMS[index].name, TERMS[index].columns);
             index += 1;
@@ -103,17 +111,26 @@ pub(crate) fn is_day(field: &str) -> bool {
 
 /// Reads the rows of one file.
 pub(crate) struct Reader {
+    /// Goes before each ID that lacks it.
     prefix: String,
     /// The user's meanings of statuses. `None` for an exported workbook, in which a status is only text.
     statuses: Option<BTreeMap<String, Status>>,
-    /// For each ID: the number of its amendments that are still to be read, and whether its own row is a current one.
-    ids: BTreeMap<String, (usize, bool)>,
+    /// What the whole file has for each ID.
+    ids: BTreeMap<String, RowsOfPolicy>,
     /// The unknown statuses that already have a warning.
     reported: BTreeSet<String>,
     /// The number and fingerprint of each row, by its ID and its amendment's day.
     rows_by_id: BTreeMap<(String, Option<String>), (usize, String)>,
     /// The first spelling of each ID, by its lowercase form.
     spellings: BTreeMap<String, String>,
+}
+
+#[derive(Default)]
+struct RowsOfPolicy {
+    /// The amendments that are still to be read.
+    amendments_left: usize,
+    /// Whether a row other than an amendment is current.
+    has_current: bool,
 }
 
 impl Reader {
@@ -123,21 +140,26 @@ impl Reader {
         is_export: bool,
         rows: impl Iterator<Item = Row<'a>>,
     ) -> Self {
+        // An exported workbook already has the full IDs.
+        let prefix = if is_export { None } else { mapping.id_prefix.clone() };
         let mut reader = Self {
-            prefix: mapping.id_prefix.clone().filter(|_| !is_export).unwrap_or_default(),
+            prefix: prefix.unwrap_or_default(),
             statuses: (!is_export).then(|| mapping.statuses.clone()),
             ids: BTreeMap::new(),
             reported: BTreeSet::new(),
             rows_by_id: BTreeMap::new(),
             spellings: BTreeMap::new(),
         };
+
         for row in rows.filter(|row| !row.is_hidden()) {
             let Ok(id) = reader.id(&row) else { continue };
-            let is_current = row.get(FROM).is_none()
-                && reader.status(&row).ok().is_none_or(|it| it == Status::Current);
-            let (count, has_current) = reader.ids.entry(id).or_default();
-            (*count, *has_current) =
-                (*count + usize::from(row.get(FROM).is_some()), *has_current || is_current);
+            if is_amendment(&row) {
+                reader.ids.entry(id).or_default().amendments_left += 1;
+            } else {
+                // An unknown status counts as current.
+                let is_current = matches!(reader.status(&row), Ok(Status::Current) | Err(_));
+                reader.ids.entry(id).or_default().has_current |= is_current;
+            }
         }
         reader
     }
@@ -157,12 +179,21 @@ impl Reader {
         row: &Row<'_>,
         findings: &mut Vec<Finding>,
     ) -> Result<Option<Item>, RowError> {
-        let (status, id) = (self.status(row), self.id(row));
-        let rest = id.as_ref().ok().and_then(|id| self.ids.get_mut(id));
-        let (is_followed, has_current) = rest.map_or((false, false), |(count, has_current)| {
-            *count = count.saturating_sub(usize::from(row.get(FROM).is_some()));
-            (*count > 0, *has_current && row.get(FROM).is_none())
-        });
+        let status = self.status(row);
+        let id = self.id(row);
+        let mut is_followed = false;
+        let mut has_current = false;
+        if let Ok(id) = &id
+            && let Some(rows) = self.ids.get_mut(id)
+        {
+            if is_amendment(row) {
+                rows.amendments_left = rows.amendments_left.saturating_sub(1);
+            } else {
+                has_current = rows.has_current;
+            }
+            is_followed = rows.amendments_left > 0;
+        }
+
         let mut warn = |reason: String| findings.push(Finding::warning(row.number(), reason));
         match status {
             Ok(Status::Skip) => return Ok(None),
@@ -182,30 +213,31 @@ impl Reader {
             }
             _ => {}
         }
+
         let mut item = match self.read_terms(row, findings) {
+            Ok(Some(item)) => item,
+            Ok(None) => return Ok(None),
             // Drafts often have no number or date yet.
             Err(error) if matches!(status, Ok(Status::Draft)) => {
                 findings
                     .push(Finding::warning(row.number(), format!("skipped this draft: {error}")));
                 return Ok(None);
             }
-            other => other?,
+            Err(error) => return Err(error),
         };
-        let repeal = self.repeal(row).filter(|_| row.get(FROM).is_none());
-        if let Some(item) = &mut item {
-            let has_status =
-                self.statuses.is_some() && row.table.columns.list.iter().any(is_lifecycle);
-            item.is_followed = is_followed;
-            item.status = match status {
-                Ok(Status::Current) if has_status => Some(RowStatus::Current),
-                Ok(Status::Draft) => Some(RowStatus::Draft),
-                // The day of a repeal decides, even if it is still to come.
-                Ok(Status::Ended) if repeal.is_none() => Some(RowStatus::Ended),
-                _ => None,
-            };
-            self.end_with_repeal(row, repeal, item)?;
-        }
-        Ok(item)
+
+        let repeal = self.repeal(row);
+        let has_status = self.statuses.is_some() && row.table.columns.list.iter().any(is_lifecycle);
+        item.is_followed = is_followed;
+        item.status = match status {
+            Ok(Status::Current) if has_status => Some(RowStatus::Current),
+            Ok(Status::Draft) => Some(RowStatus::Draft),
+            // The day of a repeal decides, even if it is still to come.
+            Ok(Status::Ended) if repeal.is_none() => Some(RowStatus::Ended),
+            _ => None,
+        };
+        self.end_with_repeal(row, repeal, &mut item)?;
+        Ok(Some(item))
     }
 
     fn id(&self, row: &Row<'_>) -> Result<String, RowError> {
@@ -214,24 +246,29 @@ impl Reader {
         Ok(if id.starts_with(&self.prefix) { id } else { format!("{}{id}", self.prefix) })
     }
 
-    /// The error is a cell whose meaning is unknown.
+    /// The status that a row's lifecycle columns and export marks give it. The error is a cell whose meaning is unknown.
     fn status<'a>(&self, row: &Row<'a>) -> Result<Status, Cell<'a>> {
         let Some(chosen) = &self.statuses else { return Ok(Status::Current) };
         if is_earlier_version(row) {
             return Ok(Status::Skip);
         }
+
+        let mut statuses = Vec::new();
         let mut unknown = None;
-        let cells = row.cells().chain(row.omitted()).filter_map(|cell| {
-            let column =
-                cell.column().filter(|column| is_lifecycle(column) || is_mark(&column.name))?;
-            (!cell.is_placeholder()).then_some((cell, column))
-        });
-        let statuses = Vec::from_iter(cells.filter_map(|(cell, column)| {
+        for cell in row.cells().chain(row.omitted()) {
+            let Some(column) = cell.column() else { continue };
+            let has_status = is_lifecycle(column) || is_mark(&column.name);
+            if !has_status || cell.is_placeholder() {
+                continue;
+            }
             let own = chosen.iter().find(|(value, _)| is_same_name(value, cell.text));
-            let status = own.map(|(_, status)| *status).or_else(|| stated_status(cell, column));
-            unknown = unknown.or(status.is_none().then_some(cell));
-            status
-        }));
+            match own.map(|(_, status)| *status).or_else(|| stated_status(cell, column)) {
+                Some(status) => statuses.push(status),
+                None => unknown = unknown.or(Some(cell)),
+            }
+        }
+
+        // If the columns disagree, the first of these wins.
         let decisive = [Status::Skip, Status::Draft, Status::Ended];
         match decisive.into_iter().find(|status| statuses.contains(status)) {
             Some(status) => Ok(status),
@@ -239,9 +276,13 @@ impl Reader {
         }
     }
 
+    /// The day on which a row's policy was repealed. It does not count in an amendment or an exported workbook.
     fn repeal(&self, row: &Row<'_>) -> Option<Date> {
-        self.statuses.as_ref()?;
-        Some(row.get(REPEALED)?.date().ok()?.0)
+        if self.statuses.is_none() || is_amendment(row) {
+            return None;
+        }
+        let (day, ..) = row.get(REPEALED)?.date().ok()?;
+        Some(day)
     }
 
     /// Makes the day of a repeal the last day, unless the row has an earlier one.
@@ -252,7 +293,8 @@ impl Reader {
         item: &mut Item,
     ) -> Result<(), RowError> {
         let day = |field: &str| item.content.get(field)?.as_str()?.parse::<Date>().ok();
-        let (first, last) = (day("start_date"), day("end_date"));
+        let first = day("start_date");
+        let last = day("end_date");
         match repeal.filter(|repeal| last.is_none_or(|last| *repeal < last)) {
             Some(repeal) if first.is_some_and(|first| repeal < first) => {
                 return Err(row.require(REPEALED)?.error("is before the start"));
@@ -261,6 +303,7 @@ impl Reader {
                 item.content.insert("end_date".into(), json!(repeal.to_string()));
                 item.empty.retain(|name| name != "end_date");
             }
+            // Only a repeal can set the last day in this file, and the row has none.
             None if self.statuses.is_some()
                 && row.table.column(REPEALED).is_some()
                 && row.table.column("end_date").is_none() =>
@@ -272,80 +315,121 @@ impl Reader {
         Ok(())
     }
 
-    /// `None` if an export repeats a policy for another office.
+    /// The row's item, without its status. `None` if an export repeats a policy for another office.
     fn read_terms(
         &mut self,
         row: &Row<'_>,
         findings: &mut Vec<Finding>,
     ) -> Result<Option<Item>, RowError> {
-        let (id, columns) = (self.id(row)?, &row.table.columns);
-        let name = |column: &Column| name(column, row.table);
+        let id = self.id(row)?;
         let mut payload = self.identity(row)?;
         let day = payload.get(FROM).map(Value::to_string);
-        for cell in row.cells() {
-            let Some(column) = cell.column() else { continue };
-            let is_removed = day.is_some() && cell.is_any(REMOVED);
-            payload.entry(name(column)).or_insert(if is_removed {
-                Value::Null
-            } else {
-                value(column.meaning, cell)?
-            });
-        }
-        if let Some(cell) = row.get(SUSPENDED).filter(|_| day.is_none())
-            && payload.shift_remove(SUSPENDED) != Some(json!(false))
-        {
-            return Err(
-                cell.error("needs its own row, with the stay's first day under \"Amended from\"")
-            );
-        }
-        for (column, link) in row.cells().filter_map(|cell| cell.column().zip(cell.link())) {
-            payload.entry(format!("{}_url", name(column))).or_insert_with(|| json!(link));
-        }
-        if let (Some(start), Some(end)) = (row.get("start_date"), row.get("end_date"))
-            && let (Ok((first, ..)), Ok((last, ..))) = (start.date(), end.date())
-            && last < first
-        {
-            return Err(end.error(&format!("is before the start, {first}")));
-        }
-        let first = self.spellings.entry(id.to_lowercase()).or_insert_with(|| id.clone());
-        if *first != id {
-            let reason =
-                format!("{id:?} and {first:?} differ only in letter case, and are two policies");
-            let title = Some(id.chars().take(80).collect());
-            findings.push(Finding { title, ..Finding::warning(row.number(), reason) });
-        }
+        add_fields(row, &mut payload)?;
+        check_period(row)?;
+        findings.extend(self.check_spelling(row, &id));
+
+        let columns = &row.table.columns;
         let hash = fingerprint(&[&json!(payload).to_string()]);
         let key = (id, day);
         match self.rows_by_id.get(&key) {
             Some((_, earlier)) if columns.is_export && *earlier == hash => return Ok(None),
             // Two rows would overwrite each other in every import.
             Some((first, _)) => {
-                return Err(row.require("policy_id")?.error(&format!(
-                    "is also the ID in row {first}; keep one row per policy or amendment"
-                )));
+                let problem =
+                    format!("is also the ID in row {first}; keep one row per policy or amendment");
+                return Err(row.require("policy_id")?.error(&problem));
             }
             None => self.rows_by_id.insert(key, (row.number(), hash)),
         };
-        let names = columns.list.iter().filter(|column| column.meaning != SKIP).map(name);
-        let mut unlinked = BTreeSet::new();
-        if row.table.can_have_links() {
-            unlinked.extend(names.clone().take(EMPTY_MAX).map(|name| name + "_url"));
-            unlinked.retain(|name| !payload.contains_key(name));
-            for column in &columns.list {
-                unlinked.remove(&field_name(&column.name));
-            }
-        }
-        let empty = names.filter(|name| !payload.contains_key(name)).take(EMPTY_MAX).collect();
+
+        let unlinked = unlinked_fields(row.table, &payload);
+        let empty = field_names(row.table)
+            .filter(|name| !payload.contains_key(name))
+            .take(EMPTY_MAX)
+            .collect();
         payload.retain(|_, value| value != OMITTED);
         Ok(Some(Item {
             content: payload,
             empty,
-            unlinked: unlinked.into_iter().collect(),
+            unlinked,
             former_fields: former_fields(row),
             update_only: columns.is_export,
             ..Item::default()
         }))
     }
+
+    /// A warning if an earlier row's ID differs from this one only in letter case.
+    fn check_spelling(&mut self, row: &Row<'_>, id: &str) -> Option<Finding> {
+        let first = self.spellings.entry(id.to_lowercase()).or_insert_with(|| id.to_owned());
+        if first == id {
+            return None;
+        }
+        let reason =
+            format!("{id:?} and {first:?} differ only in letter case, and are two policies");
+        let title = Some(id.chars().take(80).collect());
+        Some(Finding { title, ..Finding::warning(row.number(), reason) })
+    }
+}
+
+pub(crate) fn is_amendment(row: &Row<'_>) -> bool {
+    row.get(FROM).is_some()
+}
+
+/// Adds the values and links of a row's cells to its payload.
+fn add_fields(row: &Row<'_>, payload: &mut Object) -> Result<(), RowError> {
+    let is_amendment = is_amendment(row);
+    for cell in row.cells() {
+        let Some(column) = cell.column() else { continue };
+        let is_removed = is_amendment && cell.is_any(REMOVED);
+        let value = if is_removed { Value::Null } else { value(column.meaning, cell)? };
+        payload.entry(name(column, row.table)).or_insert(value);
+    }
+
+    // Only an amendment can suspend a policy. Another row may only say that it is not suspended.
+    if !is_amendment && let Some(cell) = row.get(SUSPENDED) {
+        let suspended = payload.shift_remove(SUSPENDED);
+        if suspended != Some(json!(false)) {
+            return Err(
+                cell.error("needs its own row, with the stay's first day under \"Amended from\"")
+            );
+        }
+    }
+
+    for (column, link) in row.cells().filter_map(|cell| cell.column().zip(cell.link())) {
+        payload.entry(format!("{}_url", name(column, row.table))).or_insert_with(|| json!(link));
+    }
+    Ok(())
+}
+
+/// Refuses a row whose last day precedes its first.
+fn check_period(row: &Row<'_>) -> Result<(), RowError> {
+    if let (Some(start), Some(end)) = (row.get("start_date"), row.get("end_date"))
+        && let (Ok((first, ..)), Ok((last, ..))) = (start.date(), end.date())
+        && last < first
+    {
+        return Err(end.error(&format!("is before the start, {first}")));
+    }
+    Ok(())
+}
+
+/// The payload fields of a table's imported columns.
+fn field_names(table: &Table) -> impl Iterator<Item = String> {
+    let imported = table.columns.list.iter().filter(|column| column.meaning != SKIP);
+    imported.map(|column| name(column, table))
+}
+
+/// The fields that would hold the links of cells that have none, unless a column has such a name itself.
+fn unlinked_fields(table: &Table, payload: &Object) -> Vec<String> {
+    if !table.can_have_links() {
+        return Vec::new();
+    }
+    let mut unlinked: BTreeSet<_> =
+        field_names(table).take(EMPTY_MAX).map(|name| name + "_url").collect();
+    unlinked.retain(|name| !payload.contains_key(name));
+    for column in &table.columns.list {
+        unlinked.remove(&field_name(&column.name));
+    }
+    unlinked.into_iter().collect()
 }
 
 fn is_lifecycle(column: &Column) -> bool {
@@ -368,11 +452,13 @@ fn stated_status(cell: Cell<'_>, column: &Column) -> Option<Status> {
     } else {
         column.question()
     };
+
     let status = match (question, cell.flag()) {
         (Some(question), Ok(is_yes)) => Some(question.answer(is_yes)),
         (None | Some(Question::IsCurrent | Question::IsAdopted | Question::IsDraft), _) => {
             Status::of(cell.text)
         }
+        // From here on, the column is one such as Repealed or Superseded By.
         _ if cell.is_any(NO_END) => Some(Status::Current),
         (Some(Question::EndedBy), _) => Status::of(&format!("replaced by {}", cell.text)),
         _ => match (Status::of(cell.text), cell.text.contains(char::is_numeric)) {
@@ -382,10 +468,14 @@ fn stated_status(cell: Cell<'_>, column: &Column) -> Option<Status> {
             (status, _) => status,
         },
     };
+
     // Only the column of repeals turns a coming day into the last day.
     let today = TimeZone::UTC.to_datetime(Timestamp::now()).date();
     let is_coming = !is_repeal && cell.date().is_ok_and(|(day, ..)| day >= today);
-    status.filter(|status| *status != Status::Ended || !(is_coming || may_end_later(cell)))
+    match status {
+        Some(Status::Ended) if is_coming || may_end_later(cell) => None,
+        other => other,
+    }
 }
 
 /// Whether a cell names a coming year without being a date, as "Repealed effective July 2090" does.
@@ -398,36 +488,44 @@ fn may_end_later(cell: Cell<'_>) -> bool {
     cell.date().is_err() && numbers.any(|year| (now + 1..now + 100).contains(&year))
 }
 
-/// See [`Item::former_fields`].
+/// The text of the cells that now set a term, by the custom field in which release 0.2 stored it.
 fn former_fields(row: &Row<'_>) -> BTreeMap<String, String> {
-    let columns = &row.table.columns;
-    let terms = columns.list.iter().filter(|column| match column.meaning {
+    let columns = &row.table.columns.list;
+    let terms = columns.iter().filter(|column| match column.meaning {
         SKIP | TEXT | STATUS | REPEALED | DESCRIPTION | FROM | "policy_id" => false,
-        "start_date" | "end_date" => row.get(FROM).is_none(),
+        "start_date" | "end_date" => !is_amendment(row),
         _ => true,
     });
-    let fields = terms.filter_map(|column| {
-        let (field, header) = (field_name(&column.name), key(&column.name));
-        let is_taken = field == "description"
+
+    let mut fields = BTreeMap::new();
+    for column in terms {
+        let field = field_name(&column.name);
+        let header = key(&column.name);
+        let is_named_literally = |other: &Column| {
+            other.name.strip_prefix("payload[").and_then(|rest| rest.strip_suffix(']'))
+                == Some(field.as_str())
+        };
+        let is_taken = field == DESCRIPTION
             || TERMS.iter().any(|term| term.name == field)
             || COLUMNS_OF_0_2.split(' ').any(|known| known == header)
-            || columns.list.iter().any(|other| {
-                other.name.strip_prefix("payload[").and_then(|rest| rest.strip_suffix(']'))
-                    == Some(field.as_str())
-            });
-        let text = row
-            .get(column.meaning)
-            .map_or("", |cell| cell.raw().filter(|raw| !raw.is_empty()).unwrap_or(cell.text));
-        (!is_taken && text != OMITTED).then(|| (field, text.to_owned()))
-    });
-    fields.collect()
+            || columns.iter().any(is_named_literally);
+
+        let text = match row.get(column.meaning) {
+            Some(cell) => cell.raw().filter(|raw| !raw.is_empty()).unwrap_or(cell.text),
+            None => "",
+        };
+        if !is_taken && text != OMITTED {
+            fields.insert(field, text.to_owned());
+        }
+    }
+    fields
 }
 
 /// The payload field of a column. A text column never takes the name of a field that Fasti interprets.
 fn name(column: &Column, table: &Table) -> String {
-    let is_taken = |name: &str| {
-        TERMS.iter().any(|term| term.name == name)
-            || name == DESCRIPTION && table.column(DESCRIPTION).is_some()
+    let is_taken = |name: &str| match name {
+        DESCRIPTION if table.column(DESCRIPTION).is_some() => true,
+        _ => TERMS.iter().any(|term| term.name == name),
     };
     match (column.meaning, field_name(&column.name)) {
         (TEXT | STATUS | REPEALED, name) if is_taken(&name) => name + "_text",
@@ -436,6 +534,7 @@ fn name(column: &Column, table: &Table) -> String {
     }
 }
 
+/// A cell's value in the form that its field has in a payload.
 fn value(field: &str, cell: Cell<'_>) -> Result<Value, RowError> {
     Ok(match field {
         "end_date" if cell.is_placeholder() || cell.is_any(NO_END) => json!(""),

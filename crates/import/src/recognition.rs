@@ -1,4 +1,9 @@
 //! Decides which source a file continues: the one with its name, or else one with its columns and rows.
+//!
+//! A *source* is a list that is imported repeatedly under one name. It remembers the user's *choices* (a [`Mapping`]), such as
+//! a column to skip, and a *sample* of its rows. If `March.xlsx` was imported without its Salary column, `April.xlsx` must not
+//! publish that column only because it has another name. So a file that has another source's rows borrows the choices of that
+//! source, its *lender*. If the match is doubtful and a choice matters, the import stops and asks.
 
 use std::cmp::Reverse;
 
@@ -18,6 +23,7 @@ const CLASHES_MIN: usize = 3;
 /// The most different choices with which a file is read on trial.
 const TRIALS_MAX: usize = 16;
 
+/// What a trial reading has shown about a file.
 pub(crate) struct Recognition {
     /// With the choices of the source that the file continues.
     pub(crate) options: Options,
@@ -25,6 +31,7 @@ pub(crate) struct Recognition {
     list: Option<u32>,
     namesakes: Namesakes,
     continues: Option<Continued>,
+    /// Higher than that of every other source. See [`Mapping::sequence`].
     sequence: u64,
     warnings: Vec<String>,
 }
@@ -38,7 +45,9 @@ struct Candidate {
 
 /// A source's choice that would change how the file is read.
 struct Choice {
+    /// The command-line flag that makes it.
     flag: String,
+    /// Whether it keeps data from other offices.
     is_private: bool,
 }
 
@@ -49,7 +58,8 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
     let sample = std::mem::take(&mut options.remembered.sample);
     let sequence =
         others.iter().filter_map(|other| other.sequence).max().unwrap_or(0).saturating_add(1);
-    let is_known = !(options.earlier_rows.is_empty() && options.remembered.last_read.is_empty());
+
+    let is_known = !options.earlier_rows.is_empty() || !options.remembered.last_read.is_empty();
     let continues =
         is_known.then(|| Continued { source: options.source.clone(), by_content: false });
     let mut found = Recognition {
@@ -60,25 +70,16 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         sequence,
         warnings: Vec::new(),
     };
+
     let mut survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
-    let checked =
-        found.check_own(&survey, &sample).and_then(|is_certain| match survey.summary.is_export {
-            true => Ok(()),
-            false => found.check_others(bytes, &survey, &others, is_certain),
-        });
-    if let Err(problem) = checked {
+    if let Err(problem) = found.check(bytes, &survey, &sample, &others) {
         return Err(Error::Unsure { problem, sheets: std::mem::take(&mut survey.summary.sheets) });
     }
-    let lender = &found.options.remembered.lender;
-    let lender = others.iter().find(|other| lender.is_some() && other.name == *lender);
-    let has_more = lender.is_some_and(|lender| survey.compare(&lender.sample).absent > 0);
-    let is_lent = found.continues.as_ref().is_some_and(|source| source.by_content);
-    if found.options.cancels_missing && (is_lent || has_more) {
-        let (name, flag) = describe(lender.and_then(|lender| lender.name.as_ref()));
-        found.warnings.push(format!("no row of {name} is canceled, because this file has another name; to cancel its missing rows, add {flag}"));
-    }
+    found.warn_of_uncanceled_rows(&survey, &others);
+
     // The lender's choices can change each row's key, title and start.
-    if is_lent && (!survey.summary.sheets.is_empty() || !survey.is_readable) {
+    let depends_on_choices = !survey.summary.sheets.is_empty() || !survey.is_readable;
+    if found.has_borrowed() && depends_on_choices {
         survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
     }
     found.namesakes = survey.namesakes();
@@ -86,10 +87,14 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
 }
 
 impl Recognition {
+    /// Adds what the node needs to find an item's earlier import.
     pub(crate) fn mark(&self, item: &mut Item) {
         item.list = self.list;
         item.namesakes = self.namesakes.of(item, self.options.subject);
-        item.first_source = self.options.remembered.lender.clone().filter(|_| self.list.is_none());
+        item.first_source = match self.list {
+            None => self.options.remembered.lender.clone(),
+            Some(_) => None,
+        };
     }
 
     /// Equal for the items that can affect each other: those with one key, and those that may be one stored item.
@@ -99,28 +104,66 @@ impl Recognition {
     }
 
     pub(crate) fn complete(self, summary: &mut Summary) {
-        (summary.mapping.name, summary.mapping.sequence) =
-            (self.options.source, Some(self.sequence));
-        (summary.continues, summary.is_same_list) = (self.continues, self.options.is_same_list);
+        summary.mapping.name = self.options.source;
+        summary.mapping.sequence = Some(self.sequence);
+        summary.continues = self.continues;
+        summary.is_same_list = self.options.is_same_list;
         summary.messages.extend(self.warnings.into_iter().map(Message::about_file));
+    }
+
+    /// Compares the file with its own source's `sample`, and with the other sources. The error is a doubt for the user.
+    fn check(
+        &mut self,
+        bytes: &[u8],
+        survey: &Survey,
+        sample: &[String],
+        others: &[Mapping],
+    ) -> Result<(), String> {
+        let is_certain = self.check_own(survey, sample)?;
+        if survey.summary.is_export {
+            return Ok(());
+        }
+        self.check_others(bytes, survey, others, is_certain)
+    }
+
+    /// Whether this import has borrowed another source's choices.
+    fn has_borrowed(&self) -> bool {
+        self.continues.as_ref().is_some_and(|source| source.by_content)
+    }
+
+    /// Warns that canceling the missing rows does not reach those of the lender.
+    fn warn_of_uncanceled_rows(&mut self, survey: &Survey, others: &[Mapping]) {
+        let name = &self.options.remembered.lender;
+        let lender = others.iter().find(|other| name.is_some() && other.name == *name);
+        let lacks_rows = lender.is_some_and(|lender| survey.compare(&lender.sample).absent > 0);
+        let may_miss_rows = self.has_borrowed() || lacks_rows;
+        if self.options.cancels_missing && may_miss_rows {
+            let (name, flag) = describe(lender.and_then(|lender| lender.name.as_ref()));
+            self.warnings.push(format!("no row of {name} is canceled, because this file has another name; to cancel its missing rows, add {flag}"));
+        }
     }
 
     /// Compares the file with the source of its name. Returns whether it continues that one for certain.
     fn check_own(&mut self, survey: &Survey, sample: &[String]) -> Result<bool, String> {
         let Options { earlier_rows, remembered, mapping, is_same_list, overwrites, .. } =
             &self.options;
+        // The file belongs to the list of a row that it shares. Otherwise it starts the next list, unless the user says that it
+        // is the same.
+        let list_of = |row: &[String; 3]| sheet_and_list(row).1;
         let shared = earlier_rows.iter().find(|[key, ..]| survey.has(key));
-        let last = earlier_rows.iter().map(|row| sheet_and_list(row).1).max();
+        let last = earlier_rows.iter().map(list_of).max();
         let next = last.map(|last| last.saturating_add(u32::from(!is_same_list)));
-        self.list = shared.map(|row| sheet_and_list(row).1).or(next).filter(|list| *list > 0);
-        if *is_same_list && self.continues.is_some()
-            || self.continues.is_some() && !survey.is_readable
-        {
+        self.list = shared.map(list_of).or(next).filter(|list| *list > 0);
+
+        let skips_comparison = *is_same_list || !survey.is_readable;
+        if self.continues.is_some() && skips_comparison {
             return Ok(true);
         }
-        let (Overlap { shared: same, retitled, .. }, is_table) =
-            (survey.compare(sample), !survey.summary.sheets.is_empty());
-        if is_table && retitled > same && sample.len() > 1 && !(*is_same_list || *overwrites) {
+
+        let overlap = survey.compare(sample);
+        let is_table = !survey.summary.sheets.is_empty();
+        let reuses_ids = overlap.retitled > overlap.shared && sample.len() > 1;
+        if is_table && reuses_ids && !is_same_list && !overwrites {
             return Err(format!(
                 "the file reuses the IDs of its source's earlier rows for other titles; if it is another list, add --source NAME{}; if it replaces those rows, add --same-list",
                 if self.options.subject == Subject::Policies {
@@ -130,14 +173,18 @@ impl Recognition {
                 }
             ));
         }
+
+        if !is_table || shared.is_some() {
+            return Ok(shared.is_some());
+        }
         let is_lost = |name: &&String| {
             !survey.summary.names.contains(&name_key(name)) && mapping.column(name).is_none()
         };
-        match remembered.columns.keys().find(is_lost).filter(|_| is_table && shared.is_none()) {
+        match remembered.columns.keys().find(is_lost) {
             Some(name) => Err(format!(
                 "the file shares no row with the source of its name, and lacks that source's column {name:?}; if it is another list, add --source NAME; otherwise add --same-list"
             )),
-            None => Ok(shared.is_some()),
+            None => Ok(false),
         }
     }
 
@@ -157,30 +204,49 @@ impl Recognition {
         let mut candidates =
             candidates(bytes, &self.options, survey, others.iter().filter(matters));
         candidates.retain(|other| !is_certain || other.overlap.shared > 0);
-        let lender = candidates.iter().position(|other| other.overlap.is_same_list());
-        if let Some(at) = lender.filter(|_| self.continues.is_none()) {
-            let Candidate { mut mapping, overlap, .. } = candidates.remove(at);
-            // Known rows keep their privacy, so only new ones depend on the columns that the source had.
-            if overlap.shared == survey.len()
-                && mapping.columns.is_empty()
-                && mapping.sheets.is_empty()
-            {
-                mapping.last_read.clear();
-            }
-            self.continues = Some(Continued { source: mapping.name.clone(), by_content: true });
-            let first =
-                mapping.lender.take().filter(|name| !name.is_empty()).or(mapping.name.clone());
-            self.options.remembered =
-                Mapping { lender: Some(first.unwrap_or_default()), sample: Vec::new(), ..mapping };
+
+        if self.continues.is_none()
+            && let Some(at) = candidates.iter().position(|other| other.overlap.is_same_list())
+        {
+            self.borrow_choices(candidates.remove(at), survey);
         }
-        let is_certain =
-            is_certain || self.continues.as_ref().is_some_and(|source| source.by_content);
+
+        let is_certain = is_certain || self.has_borrowed();
+        self.check_choices(&candidates, survey, is_certain)?;
+        if is_certain { Ok(()) } else { self.check_clashes(survey, others) }
+    }
+
+    /// Makes the file continue another source, with that source's choices.
+    fn borrow_choices(&mut self, lender: Candidate, survey: &Survey) {
+        let Candidate { mut mapping, overlap, .. } = lender;
+        // Known rows keep their privacy, so only new ones depend on the columns that the source had.
+        let has_only_known_rows = overlap.shared == survey.len();
+        if has_only_known_rows && mapping.columns.is_empty() && mapping.sheets.is_empty() {
+            mapping.last_read.clear();
+        }
+
+        self.continues = Some(Continued { source: mapping.name.clone(), by_content: true });
+        // The lender may have borrowed from an earlier source itself.
+        let first = mapping.lender.take().filter(|name| !name.is_empty()).or(mapping.name.clone());
+        self.options.remembered =
+            Mapping { lender: Some(first.unwrap_or_default()), sample: Vec::new(), ..mapping };
+    }
+
+    /// Stops if a similar source has a choice that this import lacks, and that is private or comes with shared rows. Any other
+    /// such choice gives a warning, if the file has all of that source's columns.
+    fn check_choices(
+        &mut self,
+        candidates: &[Candidate],
+        survey: &Survey,
+        is_certain: bool,
+    ) -> Result<(), String> {
         let mut doubt = None;
-        for Candidate { mapping, has_all_columns, overlap } in &candidates {
+        for Candidate { mapping, has_all_columns, overlap } in candidates {
             let (name, source_flag) = describe(mapping.name.as_ref());
             let mut open =
                 open_choices(mapping, overlap.shared > 0, &self.options, &survey.summary);
             open.retain(|choice| choice.is_private || !is_certain);
+
             let flags = Vec::from_iter(open.iter().map(|choice| &*choice.flag)).join(" ");
             let problem = format!(
                 "the file may continue {name}, whose choices would mean {flags}; if it does, add {source_flag}; if it is another list, add those flags or your own choices (such as --column NAME=auto or --sheet NAME)"
@@ -188,14 +254,23 @@ impl Recognition {
             if open.iter().any(|choice| choice.is_private || overlap.shared > 0) {
                 return Err(problem);
             }
-            doubt = doubt.or((!open.is_empty() && *has_all_columns).then_some(problem));
+            if doubt.is_none() && !open.is_empty() && *has_all_columns {
+                doubt = Some(problem);
+            }
         }
         self.warnings.extend(doubt);
-        let can_clash =
-            self.options.subject == Subject::Policies && !(is_certain || self.options.overwrites);
+        Ok(())
+    }
+
+    /// Stops a list of policies that would overwrite another source's policies with the same IDs.
+    fn check_clashes(&self, survey: &Survey, others: &[Mapping]) -> Result<(), String> {
+        if self.options.subject != Subject::Policies || self.options.overwrites {
+            return Ok(());
+        }
+
         let clashes = |other: &&Mapping| {
             let overlap = survey.compare(&other.sample);
-            can_clash && overlap.retitled >= CLASHES_MIN.max(overlap.shared + 1)
+            overlap.retitled >= CLASHES_MIN && overlap.retitled > overlap.shared
         };
         others.iter().find(clashes).map_or(Ok(()), |other| {
             Err(format!(
@@ -215,10 +290,13 @@ fn candidates<'a>(
 ) -> Vec<Candidate> {
     let names = &survey.summary.names;
     let similar = others.filter_map(|other| {
-        let (own, overlap) = (other.names(), survey.compare(&other.sample));
+        let own = other.names();
+        let overlap = survey.compare(&other.sample);
         let present = own.intersection(names).count();
-        let is_similar =
-            own.is_empty() == names.is_empty() && (present * 2 >= own.len() || overlap.shared > 0);
+        // An iCalendar file has no columns, and resembles only sources without any.
+        let is_same_kind = own.is_empty() == names.is_empty();
+        let has_much_in_common = present * 2 >= own.len() || overlap.shared > 0;
+        let is_similar = is_same_kind && has_much_in_common;
         is_similar.then(|| Candidate {
             mapping: other.clone(),
             has_all_columns: present == own.len(),
@@ -229,74 +307,121 @@ fn candidates<'a>(
     candidates.sort_by_key(|other| {
         Reverse((other.mapping.sequence, other.has_all_columns, other.overlap.shared))
     });
-    let mut choices = Vec::new();
-    for other in candidates.iter().map(|other| other.mapping.choices()) {
-        choices.extend((!choices.contains(&other)).then_some(other));
-    }
-    choices.retain(|choices| *choices != options.remembered.choices());
-    for choices in choices.into_iter().take(TRIALS_MAX) {
-        let trial = Survey::take(bytes, options, choices.clone());
-        for other in candidates
-            .iter_mut()
-            .filter(|other| trial.is_readable && other.mapping.choices() == choices)
-        {
-            other.overlap = trial.compare(&other.mapping.sample);
-        }
-    }
+
+    compare_on_trial(bytes, options, &mut candidates);
     candidates
 }
 
-/// A source's choices about this file's columns and sheets that the import has not made for itself.
+/// Reads the file with each candidate's own choices, which can change its rows, and updates that candidate's overlap.
+fn compare_on_trial(bytes: &[u8], options: &Options, candidates: &mut [Candidate]) {
+    let surveyed = options.remembered.choices();
+    let mut distinct = Vec::new();
+    for choices in candidates.iter().map(|other| other.mapping.choices()) {
+        if choices != surveyed && !distinct.contains(&choices) {
+            distinct.push(choices);
+        }
+    }
+
+    for choices in distinct.into_iter().take(TRIALS_MAX) {
+        let trial = Survey::take(bytes, options, choices.clone());
+        if !trial.is_readable {
+            continue;
+        }
+        for other in candidates.iter_mut().filter(|other| other.mapping.choices() == choices) {
+            other.overlap = trial.compare(&other.mapping.sample);
+        }
+    }
+}
+
+/// A source's choices about this file that the import has not made for itself.
 fn open_choices(
     other: &Mapping,
     shares_rows: bool,
     options: &Options,
     file: &Summary,
 ) -> Vec<Choice> {
-    let (chosen, known) = (&options.mapping, &options.remembered);
-    let (settled, others_names) = (&chosen.names() | &known.names(), other.names());
-    // A list that has lost such a column may have it under a new name.
-    let lost =
-        other.columns.iter().chain(other.last_read.values().flatten()).find(|(name, meaning)| {
-            shares_rows
-                && PRIVACY.contains(&meaning.as_str())
-                && !file.names.contains(&name_key(name))
-        });
-    let columns = file.sheets.iter().flat_map(|sheet| &sheet.columns).filter_map(|column| {
+    let Options { mapping: chosen, remembered, .. } = options;
+    let mut open = open_columns(other, shares_rows, options, file);
+    open.extend(open_sheets(other, options, file));
+
+    let has_zone =
+        options.zone.is_some() || chosen.time_zone.is_some() || remembered.time_zone.is_some();
+    if let Some(zone) = &other.time_zone
+        && !has_zone
+        && *zone != options.default_zone
+    {
+        open.push(Choice { flag: format!("--time-zone {zone}"), is_private: false });
+    }
+
+    let has_prefix = chosen.id_prefix.is_some() || remembered.id_prefix.is_some();
+    if let Some(text) = &other.id_prefix
+        && shares_rows
+        && !has_prefix
+    {
+        open.push(Choice { flag: format!("--id-prefix {text:?}"), is_private: false });
+    }
+    open
+}
+
+/// The file's columns to which the other source would give another meaning.
+fn open_columns(
+    other: &Mapping,
+    shares_rows: bool,
+    options: &Options,
+    file: &Summary,
+) -> Vec<Choice> {
+    let settled = &options.mapping.names() | &options.remembered.names();
+    let others_names = other.names();
+    // A list that has lost a private column may have it under a new name.
+    let lost = if shares_rows { lost_private_meaning(other, file) } else { None };
+
+    let mut open = Vec::new();
+    for column in file.sheets.iter().flat_map(|sheet| &sheet.columns) {
         let name = name_key(&column.name);
-        let renamed =
-            lost.filter(|_| !others_names.contains(&name)).map(|(_, meaning)| meaning.as_str());
+        let is_new = !others_names.contains(&name);
         // A renamed private column is no longer recognized, unlike a new one such as Notes.
-        let renamed = renamed.filter(|meaning| *meaning == SKIP || column.meaning == SKIP);
-        let meaning = other.column(&column.name).or(renamed)?;
+        let renamed = match lost {
+            Some(meaning) if meaning == SKIP || column.meaning == SKIP => is_new.then_some(meaning),
+            _ => None,
+        };
+        let Some(meaning) = other.column(&column.name).or(renamed) else { continue };
+
         let is_made = column.meaning == meaning
             || settled.contains(&name)
-            || chosen.column(&column.letter).is_some();
-        let flag = format!("--column \"{}={}\"", column.name, typed_name(meaning));
-        (!is_made).then(|| Choice { flag, is_private: PRIVACY.contains(&meaning) })
-    });
-    let has_sheets = other.sheets.keys().any(|name| file.names.contains(&name_key(name)));
-    let sheets = file.sheets.iter().filter(|sheet| {
-        let is_chosen = |own: &Mapping| {
-            own.selects_sheets() || own.sheets.keys().any(|own| is_same_name(own, &sheet.name))
+            || options.mapping.column(&column.letter).is_some();
+        if !is_made {
+            let flag = format!("--column \"{}={}\"", column.name, typed_name(meaning));
+            open.push(Choice { flag, is_private: PRIVACY.contains(&meaning) });
+        }
+    }
+    open
+}
+
+/// The meaning of the first of a source's private columns that the file lacks.
+fn lost_private_meaning<'a>(other: &'a Mapping, file: &Summary) -> Option<&'a str> {
+    let mut columns = other.columns.iter().chain(other.last_read.values().flatten());
+    let (_, meaning) = columns.find(|(name, meaning)| {
+        PRIVACY.contains(&meaning.as_str()) && !file.names.contains(&name_key(name))
+    })?;
+    Some(meaning)
+}
+
+/// The sheets that this import would read, and the other source would skip.
+fn open_sheets(other: &Mapping, options: &Options, file: &Summary) -> Vec<Choice> {
+    let shares_sheet = other.sheets.keys().any(|name| file.names.contains(&name_key(name)));
+    if !shares_sheet {
+        return Vec::new();
+    }
+
+    let open = file.sheets.iter().filter(|sheet| {
+        let decides = |own: &Mapping| {
+            own.selects_sheets() || own.sheets.keys().any(|name| is_same_name(name, &sheet.name))
         };
-        has_sheets
-            && sheet.skipped.is_none()
-            && !other.reads_sheet(&sheet.name)
-            && !is_chosen(chosen)
-            && !is_chosen(known)
+        let is_decided = decides(&options.mapping) || decides(&options.remembered);
+        sheet.skipped.is_none() && !other.reads_sheet(&sheet.name) && !is_decided
     });
-    let sheets = sheets
-        .map(|sheet| Choice { flag: format!("--skip-sheet {:?}", sheet.name), is_private: true });
-    let has_zone =
-        options.zone.is_some() || chosen.time_zone.is_some() || known.time_zone.is_some();
-    let zone = other.time_zone.iter().filter(|zone| !has_zone && **zone != options.default_zone);
-    let zone = zone.map(|zone| Choice { flag: format!("--time-zone {zone}"), is_private: false });
-    let has_prefix = chosen.id_prefix.is_some() || known.id_prefix.is_some();
-    let prefix = other.id_prefix.iter().filter(|_| shares_rows && !has_prefix);
-    let prefix =
-        prefix.map(|text| Choice { flag: format!("--id-prefix {text:?}"), is_private: false });
-    columns.chain(sheets).chain(zone).chain(prefix).collect()
+    open.map(|sheet| Choice { flag: format!("--skip-sheet {:?}", sheet.name), is_private: true })
+        .collect()
 }
 
 /// A source in a message, and the flag that continues it.

@@ -126,18 +126,18 @@ impl Report {
         }
         self.former_keys.extend(other.former_keys);
         self.effects.append(other.effects);
-        let lists = [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing];
-        for (list, more) in
-            lists.into_iter().zip([other.problems, other.warnings, other.changes, other.missing])
-        {
-            list.extend(more.into_iter().take(FINDINGS_MAX.saturating_sub(list.len())));
-        }
+
+        append(&mut self.problems, other.problems);
+        append(&mut self.warnings, other.warnings);
+        append(&mut self.changes, other.changes);
+        append(&mut self.missing, other.missing);
     }
 
     /// Adds the messages from [`read`](crate::read), and sorts all messages by their place.
     pub fn finish(&mut self, messages: Vec<Message>) {
         for message in messages {
-            if message.is_error { &mut self.problems } else { &mut self.warnings }.push(message);
+            let list = if message.is_error { &mut self.problems } else { &mut self.warnings };
+            list.push(message);
         }
         for list in [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing] {
             list.sort();
@@ -148,21 +148,26 @@ impl Report {
         self.join_missing_starts();
     }
 
-    /// Only the node knows that rows are new, and so need the start column that the file lacks.
+    /// Replaces the errors of rows without a start by one error about the missing column. Only the node knows that rows are new,
+    /// and so need that column.
     fn join_missing_starts(&mut self) {
         let mut sheets = self.sheets.clone();
         sheets.retain(|sheet| {
             sheet.skipped.is_none()
                 && sheet.columns.iter().all(|column| column.meaning != "start_date")
         });
+
         let count = self.problems.len();
         self.problems.retain(|problem| {
             let is_here = |sheet: &SheetReading| {
                 problem.source.as_ref().is_none_or(|name| *name == sheet.name)
             };
-            !(problem.reason.contains("start_date") && sheets.iter().any(is_here))
+            let is_explained = problem.reason.contains("start_date") && sheets.iter().any(is_here);
+            !is_explained
         });
-        if let count @ 1.. = count - self.problems.len() {
+
+        let count = count - self.problems.len();
+        if count > 0 {
             let reason = format!(
                 "no column was recognized as start_date, which new policies need ({count} rows); the columns are {}; assign it with --column NAME=start_date",
                 column_list(&sheets)
@@ -170,4 +175,10 @@ impl Report {
             self.problems.insert(0, Message { is_error: true, ..Message::about_file(reason) });
         }
     }
+}
+
+/// Adds messages up to the limit.
+fn append(list: &mut Vec<Message>, more: Vec<Message>) {
+    let room = FINDINGS_MAX.saturating_sub(list.len());
+    list.extend(more.into_iter().take(room));
 }

@@ -1,4 +1,8 @@
 //! Compares a file's sheets and columns with those of the source's last import, so that renaming one discloses nothing.
+//!
+//! A *source* is a list that is imported repeatedly. If its user skipped the column Notes, and the next file calls it Remarks,
+//! that column is *withheld* until the user decides. A column's *meaning* is the field that it fills, and its *label* is the name
+//! under which the source remembers it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,44 +41,47 @@ impl<'a> Revision<'a> {
     /// Whether a sheet is new to a source that skips sheets, and so needs the user's choice.
     pub(crate) fn withholds(&self, sheet: &str) -> bool {
         let Options { mapping, remembered, .. } = self.options;
-        !(sheet.is_empty()
-            || remembered.sheets.is_empty()
-            || remembered.selects_sheets()
-            || mapping.selects_sheets()
-            || remembered.last_read.contains_key(&key(sheet)))
+        // If the user has named the sheets to read, a new one is skipped anyway.
+        let only_skips = !remembered.sheets.is_empty()
+            && !remembered.selects_sheets()
+            && !mapping.selects_sheets();
+        // A CSV file's sheet has no name.
+        only_skips && !sheet.is_empty() && !remembered.last_read.contains_key(&key(sheet))
     }
 
     /// Skips the new text columns of a source that skips columns.
     pub(crate) fn withhold_columns(&mut self, table: &mut Table) -> Vec<Finding> {
-        let (remembered, mut findings) = (&self.options.remembered, Vec::new());
+        let remembered = &self.options.remembered;
         let skips = skips_columns(remembered);
         let labels = labels(table);
         let present = BTreeSet::from_iter(labels.iter().map(|label| key(label)));
         let known = remembered.last_read.values().flat_map(BTreeMap::keys);
         let known = BTreeSet::from_iter(known.map(|label| key(label)));
+
+        let mut findings = Vec::new();
         for (position, label) in labels.iter().enumerate() {
             let column = &table.columns.list[position];
+            if self.is_chosen(column) {
+                continue;
+            }
+
             // A source remembers a letter only for columns that share a name.
             let letter = letters(column.index);
-            if remembered.column(&letter) == Some(SKIP)
-                && *label == column.name
-                && !present.contains(&key(&letter))
-                && remembered.column(label).is_none()
-                && !self.is_chosen(column)
-            {
+            let is_skipped_by_position =
+                remembered.column(&letter) == Some(SKIP) && !present.contains(&key(&letter));
+            let has_unique_name = *label == column.name;
+            if is_skipped_by_position && has_unique_name && remembered.column(label).is_none() {
                 let reason = format!(
                     "column {} is not imported, because an earlier import skipped the column at this position; set {letter} to a field or skip with --column",
                     column.label()
                 );
                 findings.push(Finding::warning(table.header_row, reason));
             }
+
             let is_payload = self.options.subject == Subject::Policies
                 && [STATUS, REPEALED].contains(&column.meaning);
-            if skips
-                && (is_payload || FREE_TEXT.contains(&column.meaning))
-                && !known.contains(&key(label))
-                && !self.is_chosen(column)
-            {
+            let is_published_as_text = is_payload || FREE_TEXT.contains(&column.meaning);
+            if skips && is_published_as_text && !known.contains(&key(label)) {
                 let reason = format!(
                     "column {} is not imported, because it is new and this source skips columns; set it to {} or skip with --column",
                     column.label(),
@@ -91,20 +98,10 @@ impl<'a> Revision<'a> {
     /// Records a sheet's columns, and reports those that it has lost. An error must stop the import.
     pub(crate) fn record(&mut self, sheet: &str, table: &Table) -> Vec<Finding> {
         let columns = Vec::from_iter(labels(table).into_iter().zip(&table.columns.list));
-        let (sheet, last) = (key(sheet), &self.options.remembered.last_read);
-        // A new sheet may be any of those that are gone.
-        let earlier = last.iter().filter(|(name, _)| {
-            **name == sheet || !last.contains_key(&sheet) && !self.sheets.contains(*name)
-        });
+        let sheet = key(sheet);
+
         let mut findings = Vec::new();
-        for (label, meaning) in BTreeMap::from_iter(earlier.flat_map(|(_, columns)| columns)) {
-            let is_explained = |(name, column): &(String, &Column)| {
-                is_same_name(name, label)
-                    && (meaning == TEXT
-                        || column.meaning == meaning
-                        || column.is_hidden
-                        || self.is_chosen(column))
-            };
+        for (label, meaning) in self.earlier_columns(&sheet) {
             let is_skipped = |(name, column): &(String, &Column)| {
                 is_same_name(name, label) && column.meaning == SKIP && !column.is_hidden
             };
@@ -115,26 +112,17 @@ impl<'a> Revision<'a> {
                 );
                 findings.push(Finding::warning(table.header_row, reason));
             }
-            if meaning != TEXT && table.column(meaning).is_some()
-                || self.options.mapping.column(label).is_some()
-                || columns.iter().any(is_explained)
-            {
-                continue;
-            }
-            let lost = format!(
-                "the column {label:?}, which the last import read as {}, is gone",
-                typed_name(meaning)
-            );
-            findings.push(match NEVER_HIDDEN.contains(&meaning.as_str()) {
-                true => Finding::error(
-                    table.header_row,
-                    format!(
-                        "{lost}; assign another, or import without it by adding --column \"{label}=auto\""
-                    ),
-                ),
-                false => Finding::warning(table.header_row, format!("{lost}; if it was renamed, add --column NAME={}", typed_name(meaning))),
+
+            let is_replaced = meaning != TEXT && table.column(meaning).is_some();
+            let is_reassigned = self.options.mapping.column(label).is_some();
+            let is_present = columns.iter().any(|(name, column)| {
+                is_same_name(name, label) && self.accounts_for(column, meaning)
             });
+            if !is_replaced && !is_reassigned && !is_present {
+                findings.push(lost_column(table.header_row, label, meaning));
+            }
         }
+
         let read = columns.into_iter().filter(|(_, column)| column.meaning != SKIP);
         self.read
             .insert(sheet, read.map(|(label, column)| (label, column.meaning.into())).collect());
@@ -151,9 +139,40 @@ impl<'a> Revision<'a> {
         }
     }
 
+    /// The meanings that the last import gave a sheet's columns, by label. `sheet` is its [`key`].
+    fn earlier_columns(&self, sheet: &str) -> BTreeMap<&'a String, &'a String> {
+        let last = &self.options.remembered.last_read;
+        if let Some(columns) = last.get(sheet) {
+            return columns.iter().collect();
+        }
+        // A new sheet may be any of those that are gone.
+        let gone = last.iter().filter(|(name, _)| !self.sheets.contains(*name));
+        gone.flat_map(|(_, columns)| columns).collect()
+    }
+
+    /// Whether a column still has its `earlier` meaning, or has lost it for a reason that needs no message.
+    fn accounts_for(&self, column: &Column, earlier: &str) -> bool {
+        earlier == TEXT || column.meaning == earlier || column.is_hidden || self.is_chosen(column)
+    }
+
+    /// Whether the user has given a column a meaning in this import, by name or by letter.
     fn is_chosen(&self, column: &Column) -> bool {
         let chosen = &self.options.mapping;
         chosen.column(&column.name).or(chosen.column(&letters(column.index))).is_some()
+    }
+}
+
+/// Reports a column that is gone. It is an error if importing without it could disclose, duplicate or misdate items.
+fn lost_column(row: usize, label: &str, meaning: &str) -> Finding {
+    let field = typed_name(meaning);
+    let lost = format!("the column {label:?}, which the last import read as {field}, is gone");
+    if NEVER_HIDDEN.contains(&meaning) {
+        let reason = format!(
+            "{lost}; assign another, or import without it by adding --column \"{label}=auto\""
+        );
+        Finding::error(row, reason)
+    } else {
+        Finding::warning(row, format!("{lost}; if it was renamed, add --column NAME={field}"))
     }
 }
 
@@ -180,6 +199,7 @@ fn skips_columns(mapping: &Mapping) -> bool {
     mapping.columns.values().any(|meaning| meaning == SKIP)
 }
 
+/// Identifies a sheet or column, whatever its letter case and spacing.
 fn key(name: &str) -> String {
     fingerprint(&[&name_key(name)])
 }

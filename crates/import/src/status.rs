@@ -73,6 +73,7 @@ impl Question {
         let has = |words: &str, word: &str| words.split(' ').any(|known| known == word);
         let stem = ["is", "date"].iter().find_map(|word| key.strip_prefix(word)).unwrap_or(key);
         let ends_with = |end: &str| stem.strip_suffix(end).is_some_and(|word| has(ENDED, word));
+
         if has(CURRENT, stem) {
             Some(Self::IsCurrent)
         } else if has("approved adopted enacted", stem) {
@@ -105,24 +106,29 @@ impl Status {
         let words = Vec::from_iter(
             value.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()),
         );
-        let (phrase, has) =
-            (words.join(" "), |list: &str| list.split(' ').any(|word| words.contains(&word)));
+        let phrase = words.join(" ");
         let whole =
             WORDS.iter().find(|(.., phrases)| phrases.split('|').any(|known| known == phrase));
-        let [(_, current, phrases), (_, draft, _), (_, ended, _)] = WORDS;
-        let is_current = current
-            .split(' ')
-            .chain(phrases.split('|'))
-            .any(|start| format!("{phrase} ").starts_with(&format!("{start} ")));
-        let decided = match (is_current, has(ended)) {
-            _ if has(QUALIFIERS) => None,
+        if let Some((status, ..)) = whole {
+            return Some(*status);
+        }
+
+        let has = |list: &str| list.split(' ').any(|word| words.contains(&word));
+        if has(QUALIFIERS) {
+            return None;
+        }
+
+        let [(_, current, current_phrases), (_, draft, _), (_, ended, _)] = WORDS;
+        let mut starts = current.split(' ').chain(current_phrases.split('|'));
+        let is_current = starts.any(|start| format!("{phrase} ").starts_with(&format!("{start} ")));
+        match (is_current, has(ended)) {
             // "In force (replaced A-1)" and "Adopted, since replaced" have the same form.
             (true, true) => None,
             (false, true) => Some(Self::Ended),
-            _ if has(draft) => Some(Self::Draft),
-            _ => is_current.then_some(Self::Current),
-        };
-        whole.map(|(status, ..)| *status).or(decided)
+            (_, false) if has(draft) => Some(Self::Draft),
+            (true, false) => Some(Self::Current),
+            (false, false) => None,
+        }
     }
 
     /// Like [`Self::of`], but the value may say nothing else, except when or by what, as "Repealed by Act 12" does.

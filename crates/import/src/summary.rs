@@ -1,4 +1,7 @@
-//! The facts about a file as a whole, which are known once it has been read.
+//! The facts about a file as a whole, which are known once it has been read. They show which earlier rows are missing.
+//!
+//! A *source* is a list that is imported repeatedly under one name. It remembers each row as three texts: the fingerprint
+//! of its *key* (its UID or policy ID), its sheet and [list](crate::Item::list), and its [traits](crate::Item::traits).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +45,19 @@ pub struct Summary {
     has_unknown_skipped_rows: bool,
 }
 
+/// The earlier rows that a file's imported sheets lack.
+#[derive(Default)]
+struct Absent {
+    /// The names of the rows that are gone.
+    missing: Vec<String>,
+    /// The number of rows that may now be in a skipped sheet.
+    moved: usize,
+    /// The number of rows that the exported workbook never had.
+    unlisted: usize,
+    /// Whether there are earlier rows, and none belongs to a list that the file continues.
+    is_unrelated: bool,
+}
+
 impl Summary {
     pub(crate) fn note_row(&mut self, key: Option<&str>) {
         self.has_unknown_rows |= key.is_none();
@@ -58,51 +74,11 @@ impl Summary {
     /// Adds a warning instead if the file is empty or has errors, because a refused row may be a missing one with a new key.
     /// Of the lists that share the source's name, only those count that have a row in the file.
     pub fn missing(&mut self, rows: &[[String; 3]], report: &Report) -> Vec<String> {
-        let is_skipped = BTreeMap::from_iter(
-            self.sheets.iter().map(|sheet| (fingerprint(&[&sheet.name]), sheet.skipped.is_some())),
-        );
-        let (mut missing, mut moved) = (Vec::new(), 0);
-        let known = BTreeSet::from_iter(rows.iter().map(|[key, ..]| key.as_str()));
-        let exported = Vec::from_iter(
-            self.baseline.rows().filter(|([key, ..], _)| !known.contains(key.as_str())),
-        );
-        let listed = BTreeSet::from_iter(self.baseline.rows().map(|([key, ..], _)| key));
-        let mut unlisted = 0;
-        let former = BTreeSet::from_iter(&report.former_keys);
-        let is_read = |key: &String| self.keys.contains(key) || former.contains(key);
-        let is_present = |key: &String| is_read(key) || self.skipped_keys.contains(key);
-        let lists =
-            rows.iter().filter(|[key, ..]| is_present(key)).map(|row| sheet_and_list(row).1);
-        let (lists, has_exported) = (BTreeSet::from_iter(lists), listed.iter().any(is_present));
-        let is_related = |row: &[String; 3]| {
-            self.is_same_list
-                || report.found == 0
-                || lists.contains(&sheet_and_list(row).1)
-                || has_exported && listed.contains(&row[0])
-        };
-        let is_unrelated = !(rows.is_empty() && exported.is_empty()
-            || rows.iter().chain(exported.iter().map(|entry| &entry.0)).any(is_related));
-        let all = rows
-            .iter()
-            .map(|row| (row, &row[0]))
-            .chain(exported.iter().map(|entry| (&entry.0, &entry.1)));
-        for (row, name) in all.filter(|(row, _)| !is_read(&row[0]) && is_related(row)) {
-            let ([key, _, traits], (sheet, _)) = (row, sheet_and_list(row));
-            // A policy that is missing as a whole keeps its amendments, which are its history.
-            let is_amendment = !traits.is_empty() && !traits.contains(NO_UID);
-            match is_skipped.get(sheet) {
-                Some(true) => {}
-                _ if is_amendment && !self.keys.contains(traits) => {}
-                _ if self.skipped_keys.contains(key) => moved += 1,
-                // The row's sheet may have been renamed.
-                None if self.has_unknown_skipped_rows => moved += 1,
-                // The export may be older than the source's last import.
-                _ if !listed.is_empty() && !listed.contains(key) => unlisted += 1,
-                _ => missing.push(name.clone()),
-            }
-        }
+        let Absent { missing, moved, unlisted, is_unrelated } = self.absent(rows, report);
+
         // Refused rows may be the source's own, under other IDs.
-        if is_unrelated && (report.created > 0 || report.problems.is_empty()) {
+        let is_only_refused = report.created == 0 && !report.problems.is_empty();
+        if is_unrelated && !is_only_refused {
             self.messages.push(Message::about_file(UNRELATED.into()));
         }
         if unlisted > 0 {
@@ -111,9 +87,9 @@ impl Summary {
         if moved > 0 {
             self.messages.push(Message::about_file(format!("{moved} of the rows imported earlier may now be in a skipped sheet, and do not count as gone")));
         }
-        if missing.is_empty()
-            || !self.has_unknown_rows && report.found > 0 && report.problems.is_empty()
-        {
+
+        let is_complete = !self.has_unknown_rows && report.found > 0 && report.problems.is_empty();
+        if missing.is_empty() || is_complete {
             return missing;
         }
         let reason = format!(
@@ -122,6 +98,60 @@ impl Summary {
         );
         self.messages.push(Message::about_file(reason));
         Vec::new()
+    }
+
+    fn absent(&self, rows: &[[String; 3]], report: &Report) -> Absent {
+        // An exported workbook lists its own rows, which the source may not know.
+        let known = BTreeSet::from_iter(rows.iter().map(|[key, ..]| key.as_str()));
+        let exported = Vec::from_iter(
+            self.baseline.rows().filter(|([key, ..], _)| !known.contains(key.as_str())),
+        );
+        let exported_keys = BTreeSet::from_iter(self.baseline.rows().map(|([key, ..], _)| key));
+        let imported = rows.iter().map(|row| (row, &row[0]));
+        let earlier = imported.chain(exported.iter().map(|(row, name)| (row, name)));
+
+        let former = BTreeSet::from_iter(&report.former_keys);
+        let is_read = |key: &String| self.keys.contains(key) || former.contains(key);
+        let is_present = |key: &String| is_read(key) || self.skipped_keys.contains(key);
+        let present = rows.iter().filter(|[key, ..]| is_present(key));
+        let continued_lists = BTreeSet::from_iter(present.map(|row| sheet_and_list(row).1));
+        let continues_export = exported_keys.iter().any(is_present);
+        let continues_all = self.is_same_list || report.found == 0;
+        let is_skipped = BTreeMap::from_iter(
+            self.sheets.iter().map(|sheet| (fingerprint(&[&sheet.name]), sheet.skipped.is_some())),
+        );
+
+        let has_earlier = !rows.is_empty() || !exported.is_empty();
+        let mut absent = Absent { is_unrelated: has_earlier, ..Absent::default() };
+        for (row, name) in earlier {
+            let [key, _, traits] = row;
+            let (sheet, list) = sheet_and_list(row);
+            let is_in_export = continues_export && exported_keys.contains(key);
+            let is_related = continues_all || continued_lists.contains(&list) || is_in_export;
+            if is_related {
+                absent.is_unrelated = false;
+            }
+            if !is_related || is_read(key) {
+                continue;
+            }
+
+            // An amendment's traits are its policy's key.
+            let is_amendment = !traits.is_empty() && !traits.contains(NO_UID);
+            match is_skipped.get(sheet) {
+                Some(true) => {}
+                // A policy that is missing as a whole keeps its amendments, which are its history.
+                _ if is_amendment && !self.keys.contains(traits) => {}
+                _ if self.skipped_keys.contains(key) => absent.moved += 1,
+                // The row's sheet may have been renamed.
+                None if self.has_unknown_skipped_rows => absent.moved += 1,
+                // The export may be older than the source's last import.
+                _ if !exported_keys.is_empty() && !exported_keys.contains(key) => {
+                    absent.unlisted += 1
+                }
+                _ => absent.missing.push(name.clone()),
+            }
+        }
+        absent
     }
 }
 

@@ -1,4 +1,7 @@
 //! A trial reading of a file, to compare its rows with the samples that the node keeps of each source.
+//!
+//! A *source* is a list that is imported repeatedly under one name. Each row of its *sample* has three hashes, separated by
+//! spaces: of the row's *key* (its UID or policy ID), its title and its start.
 
 use std::collections::BTreeMap;
 
@@ -49,13 +52,15 @@ pub(crate) struct Overlap {
 impl Survey {
     /// Reads the file as if its source had these choices.
     pub(crate) fn take(bytes: &[u8], options: &Options, remembered: Mapping) -> Self {
-        let (options, mut rows) = (Options { remembered, ..options.clone() }, BTreeMap::new());
+        let options = Options { remembered, ..options.clone() };
+        let mut rows = BTreeMap::new();
         let mut take = |item: Item| {
             rows.extend(marks(&item, options.subject));
             true
         };
         let keys = Keys::Replace { keys: &BTreeMap::new(), earlier: &Twins::default() };
         let (mut summary, result) = read_once(bytes, &options, keys, &mut take);
+
         let is_readable = result.is_ok();
         if let Err(Error::Columns { sheets, .. }) = result {
             summary.sheets = sheets;
@@ -86,21 +91,27 @@ impl Survey {
     }
 
     pub(crate) fn compare(&self, sample: &[String]) -> Overlap {
-        let (mut overlap, mut last) = (Overlap::default(), 0);
+        let mut overlap = Overlap::default();
+        let mut last = 0;
         for row in sample {
             let [Some(key), title, start] = Vec::from_iter(row.split(' ').map(hash))[..] else {
                 continue;
             };
             last = last.max(key);
+            let Some([new_title, new_start]) = self.rows.get(&key) else {
+                overlap.absent += 1;
+                continue;
+            };
+
+            // `None` if either row lacks the value.
             let is_same = |old: Option<u32>, new: Option<u32>| Some(old? == new?);
-            match self.rows.get(&key).map(|new| [is_same(title, new[0]), is_same(start, new[1])]) {
-                None => overlap.absent += 1,
-                Some([Some(true), _] | [None, Some(true) | None]) => overlap.shared += 1,
-                Some([Some(false), Some(is_same_start)]) => {
+            match (is_same(title, *new_title), is_same(start, *new_start)) {
+                (Some(true), _) | (None, Some(true) | None) => overlap.shared += 1,
+                (Some(false), Some(is_same_start)) => {
                     overlap.retitled += 1;
                     overlap.clashing += usize::from(!is_same_start);
                 }
-                Some(_) => {}
+                (Some(false), None) | (None, Some(false)) => {}
             }
         }
         // A sample has all of its source's keys up to the last one.

@@ -1,4 +1,7 @@
 //! A sheet whose columns are known, and typed access to its cells.
+//!
+//! A column's *meaning* is the field that it fills, such as `start_date`, or `SKIP`. A [`Layout`] lists the fields of events
+//! or of policies. Below the header, a *record* is a row of data, and a *remark* is a heading or footnote.
 
 pub(crate) mod columns;
 pub(crate) mod delimited;
@@ -53,13 +56,17 @@ impl Table {
         status_columns::recognize(&mut columns, &sheet);
         let fields: BTreeMap<_, _> =
             columns.list.iter().map(|column| (column.meaning, column.index)).collect();
+
+        // A row counts as deleted if a cell that names it is struck through.
         let names = Vec::from_iter(layout.names.iter().filter_map(|field| fields.get(field)));
         let struck = sheet.markup.iter().filter(|((row, index), markup)| {
             *row > header.number && **markup == Markup::Struck && names.contains(&index)
         });
         let struck_rows = BTreeSet::from_iter(struck.map(|((row, _), _)| *row));
         sheet.rows.retain(|row| !struck_rows.contains(&row.number));
-        let (start, key) = (fields.get("start_date"), names.first().copied());
+
+        let start = fields.get("start_date");
+        let key = names.first().copied();
         // A list without a start column only updates, and needs no more than the key.
         let is_record = |row: &Cells| match &row.cells[..] {
             [(index, cell)] if Some(index) == start => {
@@ -70,6 +77,7 @@ impl Table {
         };
         let remarks =
             sheet.rows.extract_if(.., |row| header::is_remark(row) && !is_record(row)).collect();
+
         let header_row = header.number;
         let mut table = Self {
             columns,
@@ -105,9 +113,11 @@ impl Table {
     pub(crate) fn skip(&mut self, position: usize) {
         let column = &mut self.columns.list[position];
         self.fields.remove(column.meaning);
-        (column.meaning, column.is_chosen) = (SKIP, true);
+        column.meaning = SKIP;
+        column.is_chosen = true;
     }
 
+    /// Only a workbook's cells can.
     pub(crate) fn can_have_links(&self) -> bool {
         !self.sheet.name.is_empty()
     }
@@ -134,19 +144,7 @@ impl Table {
 
     /// Warnings about the data that is left out although the user did not ask for that.
     pub(crate) fn omissions(&self) -> Vec<Finding> {
-        let filled: BTreeSet<usize> =
-            self.sheet.rows.iter().flat_map(Cells::texts).map(|(index, _)| index).collect();
-        let (mut hidden, mut unknown) = (Vec::new(), Vec::new());
-        for index in filled {
-            match self.columns.at(index) {
-                Some(column) if column.meaning != SKIP => {}
-                _ if self.sheet.hidden_columns.contains(&index) => hidden.push(self.label(index)),
-                Some(column) if column.is_chosen || self.columns.is_export => {}
-                Some(column) => unknown.push(column.name.clone()),
-                None if self.is_past_header(index) => {}
-                None => unknown.push(format!("{} (no name)", letters(index))),
-            }
-        }
+        let (hidden, unknown) = self.omitted_columns();
         let all = || self.sheet.rows.iter().map(|cells| Row { table: self, cells });
         let number = |row: Row<'_>| row.number().to_string();
         let rows = all().chain(self.remarks()).filter(|row| row.is_hidden()).map(number);
@@ -155,16 +153,8 @@ impl Table {
             self.remarks.iter().filter(|row| !row.is_hidden).map(|row| {
                 format!("{} ({:.40})", row.number, row.cells[0].1.text.replace('\n', " "))
             });
-        let marked = |is_wanted: fn(Markup) -> bool| {
-            let cells = self.sheet.markup.iter().filter(|((row, index), markup)| {
-                let is_read = self.columns.at(*index).is_some_and(|column| column.meaning != SKIP);
-                is_wanted(**markup)
-                    && is_read
-                    && *row > self.header_row
-                    && !self.struck_rows.contains(row)
-            });
-            Vec::from_iter(cells.map(|((row, index), _)| format!("{}{row}", letters(*index))))
-        };
+
+        // Each list with the text before it, and the remedy after it.
         let lists = [
             ("these columns are not imported", unknown, "; --column NAME=FIELD assigns one"),
             (
@@ -187,20 +177,52 @@ impl Table {
             ),
             (
                 "struck-through text is left out of these cells",
-                marked(|markup| markup != Markup::Footnote),
+                self.cells_with(|markup| markup != Markup::Footnote),
                 "",
             ),
             (
                 "footnote marks are left out of these cells",
-                marked(|markup| markup == Markup::Footnote),
+                self.cells_with(|markup| markup == Markup::Footnote),
                 "",
             ),
         ];
+
         let lists = lists.into_iter().filter(|(_, names, _)| !names.is_empty());
         let warning = |(text, names, remedy): (&str, Vec<String>, &str)| {
             Finding::warning(self.header_row, format!("{text}: {}{remedy}", listed(&names)))
         };
         lists.map(warning).chain(self.sheet.findings.iter().cloned()).collect()
+    }
+
+    /// The names of the filled columns that are left out: the hidden ones, and those without a known meaning.
+    fn omitted_columns(&self) -> (Vec<String>, Vec<String>) {
+        let filled: BTreeSet<usize> =
+            self.sheet.rows.iter().flat_map(Cells::texts).map(|(index, _)| index).collect();
+        let mut hidden = Vec::new();
+        let mut unknown = Vec::new();
+        for index in filled {
+            match self.columns.at(index) {
+                Some(column) if column.meaning != SKIP => {}
+                _ if self.sheet.hidden_columns.contains(&index) => hidden.push(self.label(index)),
+                Some(column) if column.is_chosen || self.columns.is_export => {}
+                Some(column) => unknown.push(column.name.clone()),
+                // Such a cell is an error in its row.
+                None if self.is_past_header(index) => {}
+                None => unknown.push(format!("{} (no name)", letters(index))),
+            }
+        }
+        (hidden, unknown)
+    }
+
+    /// The references, such as `C7`, of the imported cells that lost this kind of text.
+    fn cells_with(&self, is_wanted: fn(Markup) -> bool) -> Vec<String> {
+        let cells = self.sheet.markup.iter().filter(|((row, index), markup)| {
+            let is_read_column =
+                self.columns.at(*index).is_some_and(|column| column.meaning != SKIP);
+            let is_read_row = *row > self.header_row && !self.struck_rows.contains(row);
+            is_wanted(**markup) && is_read_column && is_read_row
+        });
+        cells.map(|((row, index), _)| format!("{}{row}", letters(*index))).collect()
     }
 
     /// The table's order, if its dates allow no other.
@@ -218,34 +240,38 @@ impl Table {
         layout: &Layout,
         fallback: Option<DateOrder>,
     ) -> Result<Option<DateOrder>, Error> {
-        let days = |is_hidden: bool| self.days(layout.dates, is_hidden);
+        let visible_days = || self.days(layout.dates, false);
         let error = |cell: Cell<'_>, is_mixed| Error::DateOrder {
             cell: format!("row {}, column {}", cell.row, self.label(cell.index)),
             value: cell.text.to_owned(),
             is_mixed,
         };
+
         let mut orders = DateOrder::ALL.to_vec();
-        for (day, cell) in days(false) {
+        for (day, cell) in visible_days() {
             orders.retain(|order| day.resolve(Some(*order)).is_some());
             if orders.is_empty() {
                 return Err(error(cell, true));
             }
         }
-        let differs = |day: Day| {
+        if let Some(order) = fallback
+            && orders.contains(&order)
+        {
+            return Ok(Some(order));
+        }
+
+        let is_ambiguous = |day: Day| {
             orders.iter().any(|order| day.resolve(Some(*order)) != day.resolve(Some(orders[0])))
         };
-        match (
-            days(false).find(|(day, _)| differs(*day)),
-            fallback.filter(|order| orders.contains(order)),
-        ) {
-            (_, Some(order)) => Ok(Some(order)),
-            (Some((_, cell)), None) => Err(error(cell, false)),
-            // A hidden row must not be identified by a guess.
-            (None, None) if orders == DateOrder::ALL || days(true).any(|(day, _)| differs(day)) => {
-                Ok(None)
-            }
-            (None, None) => Ok(Some(orders[0])),
+        if let Some((_, cell)) = visible_days().find(|(day, _)| is_ambiguous(*day)) {
+            return Err(error(cell, false));
         }
+        // A hidden row must not be identified by a guess.
+        let mut hidden_days = self.days(layout.dates, true);
+        if orders == DateOrder::ALL || hidden_days.any(|(day, _)| is_ambiguous(day)) {
+            return Ok(None);
+        }
+        Ok(Some(orders[0]))
     }
 
     /// Refuses a date that contradicts a remembered order. It may be a typo, or the whole file may have another order.
@@ -259,6 +285,7 @@ impl Table {
         Err(Error::DateOrderChanged(cell.error(&problem).to_string()))
     }
 
+    /// The days in these fields of the hidden rows, or of the visible ones.
     fn days(
         &self,
         fields: &'static [&'static str],
@@ -375,9 +402,9 @@ impl<'a> Cell<'a> {
     /// The address that the cell links to, unless the text shows it.
     pub(crate) fn link(self) -> Option<&'a str> {
         let link = self.content.details.as_ref()?.link.as_deref()?;
-        (link.trim_start_matches("mailto:").trim_end_matches('/')
-            != self.text.trim_end_matches('/'))
-        .then_some(link)
+        let address = link.trim_start_matches("mailto:").trim_end_matches('/');
+        let is_shown = address == self.text.trim_end_matches('/');
+        if is_shown { None } else { Some(link) }
     }
 
     /// Whether the text is one of these lowercase phrases, which are separated by `|`.
@@ -394,6 +421,7 @@ impl<'a> Cell<'a> {
     /// The date, with its time and offset if it has them.
     pub(crate) fn date(self) -> Result<(Date, Option<Time>, Option<Offset>), RowError> {
         let text = self.content.moment();
+        // A date cell without a date format shows its serial number.
         let serial = text.trim_end_matches(".0").parse::<i32>().ok();
         if let Some(days) = serial.filter(|days| SERIAL_DAYS.contains(days)) {
             return Ok((date(1899, 12, 30).saturating_add(days.days()), None, None));

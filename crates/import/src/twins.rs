@@ -2,6 +2,9 @@
 //!
 //! A reader numbers them by position. That changes when rows are added, removed or sorted, so each one takes the key
 //! of the earlier row that it resembles.
+//!
+//! An event's *key* is its generated UID, which begins with its *identity*: the hash of its title and start. Its *traits* are
+//! that key and three hashes, of its location, its description and its other details.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -43,25 +46,9 @@ impl Twins {
         let mut keys = BTreeMap::new();
         for (identity, mut new) in self.0 {
             let Some(old) = earlier.0.get(&identity) else { continue };
-            let mut taken = BTreeSet::new();
-            // An event without twins may change its location too, and a single one may get its first.
-            let lacks_location = |hashes: &[String; 3]| hashes[0] == traits_hash(&[None]);
-            let is_single = old.len() == 1 && (new.len() == 1 || old.values().all(lacks_location));
-            let fewest = usize::from(!is_single);
-            for count in (fewest..=3).rev() {
-                let mut free: BTreeMap<&[String], VecDeque<&String>> = BTreeMap::new();
-                for (key, hashes) in old.iter().filter(|(key, _)| !taken.contains(key)) {
-                    free.entry(&hashes[..count]).or_default().push_back(key);
-                }
-                // A shared location alone cannot decide between several events.
-                free.retain(|_, candidates| count > 1 || candidates.len() == 1);
-                new.retain(|key, hashes| {
-                    let found = free.get_mut(&hashes[..count]).and_then(VecDeque::pop_front);
-                    taken.extend(found);
-                    keys.extend(found.map(|found| (key.clone(), found.clone())));
-                    found.is_none()
-                });
-            }
+            keys.extend(take_matches(&mut new, old));
+
+            // The remaining events are new, and get numbers that no earlier one had.
             let numbered = (1..).map(|number| format!("{identity}-{number}{NO_UID}"));
             keys.extend(new.into_keys().zip(numbered.filter(|key| !old.contains_key(key))));
         }
@@ -69,6 +56,42 @@ impl Twins {
     }
 }
 
+/// Removes the events that resemble an `old` one from `new`, and returns the old key for each new one.
+///
+/// Closer matches go first: all three hashes, then the first two, then only the location.
+fn take_matches(new: &mut Group, old: &Group) -> BTreeMap<String, String> {
+    // An event without twins may change its location too, and a single one may get its first.
+    let lacks_location = |[location, ..]: &[String; 3]| *location == traits_hash(&[None]);
+    let may_change_location = match (old.len(), new.len()) {
+        (1, 1) => true,
+        (1, _) => old.values().all(lacks_location),
+        _ => false,
+    };
+    let fewest = if may_change_location { 0 } else { 1 };
+
+    let mut matches = BTreeMap::new();
+    let mut taken = BTreeSet::new();
+    for count in (fewest..=3).rev() {
+        let mut free: BTreeMap<&[String], VecDeque<&String>> = BTreeMap::new();
+        for (key, hashes) in old.iter().filter(|(key, _)| !taken.contains(key)) {
+            free.entry(&hashes[..count]).or_default().push_back(key);
+        }
+        // A shared location alone cannot decide between several events.
+        free.retain(|_, candidates| count > 1 || candidates.len() == 1);
+
+        new.retain(|key, hashes| {
+            let Some(found) = free.get_mut(&hashes[..count]).and_then(VecDeque::pop_front) else {
+                return true;
+            };
+            taken.insert(found);
+            matches.insert(key.clone(), found.clone());
+            false
+        });
+    }
+    matches
+}
+
+/// The identity, key and hashes in an event's traits.
 fn parse(traits: &str) -> Option<(&str, &str, [&str; 3])> {
     let [key, hashes @ ..] = <[&str; 4]>::try_from(Vec::from_iter(traits.split(' '))).ok()?;
     Some((key.split(['-', '@']).next()?, key, hashes))

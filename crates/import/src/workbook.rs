@@ -53,31 +53,19 @@ const STYLES: &str = r#"<numFmts count="1"><numFmt numFmtId="164" formatCode="yy
 /// # Errors
 /// If the archive cannot be written.
 pub fn policy_workbook(policies: &[Object]) -> io::Result<Vec<u8>> {
-    let root = |name: &str, space: &str, content: &str| {
-        format!(
-            r#"<?xml version="1.0" encoding="UTF-8"?><{name} xmlns="{SCHEMAS}/{space}">{content}</{name}>"#
-        )
-    };
-    let main = |name, content: &str| root(name, "spreadsheetml/2006/main", content);
+    let main = |name, content: &str| document(name, "spreadsheetml/2006/main", content);
     let related = format!("{SCHEMAS}/officeDocument/2006/relationships");
     let relation = |id: &str, kind: &str, target: &str| {
         format!(r#"<Relationship Id="{id}" Type="{related}/{kind}" Target="{target}"/>"#)
     };
     let relations =
-        |list: &[String]| root("Relationships", "package/2006/relationships", &list.concat());
-    let media = "application/vnd.openxmlformats";
-    let types = [("workbook", "sheet.main"), ("styles", "styles"), ("worksheets/sheet1", "worksheet"), ("worksheets/sheet2", "worksheet")].map(|(part, kind)| {
-        format!(r#"<Override PartName="/xl/{part}.xml" ContentType="{media}-officedocument.spreadsheetml.{kind}+xml"/>"#)
-    });
-    let types = format!(
-        r#"<Default Extension="rels" ContentType="{media}-package.relationships+xml"/>{}"#,
-        types.concat()
-    );
+        |list: &[String]| document("Relationships", "package/2006/relationships", &list.concat());
     let sheets = format!(
         r#"<sheets xmlns:r="{related}"><sheet name="{POLICY_SHEET}" sheetId="1" r:id="rId1"/><sheet name="{BASELINE_SHEET}" sheetId="2" state="hidden" r:id="rId2"/></sheets>"#
     );
+
     let parts = [
-        ("[Content_Types].xml", root("Types", "package/2006/content-types", &types)),
+        ("[Content_Types].xml", content_types()),
         ("_rels/.rels", relations(&[relation("rId1", "officeDocument", "xl/workbook.xml")])),
         ("xl/workbook.xml", main("workbook", &sheets)),
         (
@@ -92,6 +80,7 @@ pub fn policy_workbook(policies: &[Object]) -> io::Result<Vec<u8>> {
         ("xl/worksheets/sheet1.xml", main("worksheet", &sheet(policies))),
         ("xl/worksheets/sheet2.xml", main("worksheet", &baseline_sheet(policies))),
     ];
+
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in parts {
         archive.start_file(name, SimpleFileOptions::default())?;
@@ -100,6 +89,35 @@ pub fn policy_workbook(policies: &[Object]) -> io::Result<Vec<u8>> {
     Ok(archive.finish()?.into_inner())
 }
 
+/// An XML document whose root has this name and a namespace below [`SCHEMAS`].
+fn document(name: &str, space: &str, content: &str) -> String {
+    format!(
+        r#"<?xml version="1.0" encoding="UTF-8"?><{name} xmlns="{SCHEMAS}/{space}">{content}</{name}>"#
+    )
+}
+
+/// The document that lists the media type of each part.
+fn content_types() -> String {
+    let media = "application/vnd.openxmlformats";
+    let parts = [
+        ("workbook", "sheet.main"),
+        ("styles", "styles"),
+        ("worksheets/sheet1", "worksheet"),
+        ("worksheets/sheet2", "worksheet"),
+    ];
+
+    let mut types =
+        format!(r#"<Default Extension="rels" ContentType="{media}-package.relationships+xml"/>"#);
+    for (part, kind) in parts {
+        let _ = write!(
+            types,
+            r#"<Override PartName="/xl/{part}.xml" ContentType="{media}-officedocument.spreadsheetml.{kind}+xml"/>"#
+        );
+    }
+    document("Types", "package/2006/content-types", &types)
+}
+
+/// The visible sheet: a frozen header, and a row for each policy or amendment.
 fn sheet(policies: &[Object]) -> String {
     let (columns, omitted) = columns(policies);
     let mut xml = String::from(
@@ -113,6 +131,7 @@ fn sheet(policies: &[Object]) -> String {
             r#"<col min="{number}" max="{number}" width="{width}" style="{style}" customWidth="1"/>"#
         );
     }
+
     xml += r#"</cols><sheetData><row r="1">"#;
     for (index, (_, header)) in columns.iter().enumerate() {
         xml += &text_cell(&format!("{}1", letters(index)), HEADER, header);
@@ -121,20 +140,21 @@ fn sheet(policies: &[Object]) -> String {
         let note = format!("Fields not exported for lack of room ({omitted})");
         xml += &text_cell(&format!("{}1", letters(columns.len())), HEADER, &note);
     }
+
     for (policy, row) in policies.iter().zip(2..) {
         let _ = write!(xml, r#"</row><row r="{row}">"#);
         for (index, (field, _)) in columns.iter().enumerate() {
-            xml.extend(
-                policy
-                    .get(*field)
-                    .filter(|value| !value.is_null() || policy.contains_key(FROM))
-                    .map(|value| cell(&format!("{}{row}", letters(index)), field, value)),
-            );
+            let Some(value) = policy.get(*field) else { continue };
+            // Only in an amendment does null mean something: it removes the field.
+            if !value.is_null() || policy.contains_key(FROM) {
+                xml += &cell(&format!("{}{row}", letters(index)), field, value);
+            }
         }
     }
     xml + "</row></sheetData>"
 }
 
+/// The hidden sheet that lets an import tell which cells were edited. See [`Baseline`].
 fn baseline_sheet(policies: &[Object]) -> String {
     // Two exports with equal values are still separate starting points.
     let export_id = jiff::Timestamp::now().to_string();
@@ -158,6 +178,7 @@ fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
         *name != "description" && TERMS.iter().all(|term| term.name != *name) && fits(name)
     });
     let omitted = custom.len().saturating_sub(CUSTOM_COLUMNS_MAX);
+
     let custom = custom.into_iter().take(CUSTOM_COLUMNS_MAX).map(|name| {
         let is_plain = name.starts_with(char::is_alphabetic)
             && field_name(name) == name
@@ -172,6 +193,7 @@ fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
     (columns.collect(), omitted)
 }
 
+/// A field's value in the cell with the reference `at`, such as `C7`.
 fn cell(at: &str, field: &str, value: &Value) -> String {
     let day = value.as_str().and_then(|text| text.parse::<Date>().ok());
     if let Some(day) = day.filter(|day| is_day(field) && day.year() > 1900) {
@@ -180,6 +202,7 @@ fn cell(at: &str, field: &str, value: &Value) -> String {
             (day - date(1899, 12, 30)).get_days()
         );
     }
+
     let text = match value {
         Value::Null if field == OFFICES => "All".into(),
         Value::Null => REMOVED.into(),
@@ -203,9 +226,13 @@ fn cell(at: &str, field: &str, value: &Value) -> String {
 
 /// Whether spreadsheet programs keep a text as it is.
 fn fits(text: &str) -> bool {
-    let is_lost = |c: char| {
-        c.is_control() && !matches!(c, '\t'..='\r') || matches!(c, '\u{fffe}' | '\u{ffff}')
+    let is_lost = |c: char| match c {
+        '\t'..='\r' => false,
+        '\u{fffe}' | '\u{ffff}' => true,
+        _ => c.is_control(),
     };
+    // A spreadsheet would decode a text such as `_x000D_`.
+
     let has_escape = text
         .split("_x")
         .skip(1)

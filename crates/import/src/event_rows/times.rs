@@ -1,10 +1,13 @@
 //! Reads a row's start, length and time zone.
+//!
+//! A date cell can include a time, and the start time's cell can be a range such as `9:00-11:00`. The end can be a date, a
+//! time, both, or a duration. A row without times is an all-day event.
 
 use fasti_calendar::{Object, Zone};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::Offset;
-use jiff::{Timestamp, ToSpan as _, Unit};
-use serde_json::{Value, json};
+use jiff::{SignedDuration, Timestamp, ToSpan as _, Unit};
+use serde_json::json;
 
 use crate::clock::{self, Clock};
 use crate::table::{Cell, Row, RowError, Table};
@@ -22,138 +25,246 @@ struct Moment {
     offset: Option<Offset>,
 }
 
+/// A row's start and end, and the cells that they come from.
+struct Times<'a> {
+    start: Moment,
+    /// On the start's day and without a time, if the row has no end.
+    end: Moment,
+    start_date: Cell<'a>,
+    start_time: Option<Cell<'a>>,
+    end_date: Option<Cell<'a>>,
+    end_time: Option<Cell<'a>>,
+}
+
+/// Gets a cell whose value was guessed or ignored, and the problem.
+type Warn<'a> = &'a mut dyn FnMut(Cell<'_>, &str);
+
 /// The zone in a header such as `Start Time (UTC)`.
 pub(super) fn header_zone(table: &Table, fields: [&str; 2]) -> Option<Zone> {
     fields.iter().find_map(|field| clock::zone(table.column(field)?.hint()?))
 }
 
-/// `zone` applies unless the row names one.
+/// Sets an event's start, duration and time zone. `zone` applies unless the row names one.
 pub(super) fn add(
     row: &Row<'_>,
     zone: Zone,
     event: &mut Object,
-    warn: &mut dyn FnMut(Cell<'_>, &str),
+    warn: Warn<'_>,
 ) -> Result<(), RowError> {
-    let get = |field| {
-        row.get(field)
-            .filter(|cell| !cell.is_placeholder() && !cell.is_any("all day|all-day|ganztägig"))
-    };
-    let (start_cell, start_time) = (row.require("start_date")?, get("start_time"));
-    let (first, last) = match start_time.map(|cell| (cell.time(), cell)) {
-        Some((Err(error), cell)) => Some(clock::range(cell.text).ok_or(error)?).unzip(),
-        other => (other.and_then(|(clock, _)| clock.ok()), None),
-    };
-    let start = Moment::new(start_cell.date()?, first);
-    // A column named "End" may hold only a time.
-    let end_date = get("end_date").filter(|cell| cell.date().is_ok() || cell.time().is_err());
-    let end_time = get("end_time").or(get("end_date").filter(|_| end_date.is_none()));
-    let last = end_time.map(Cell::time).transpose()?.or(last);
-    let mut end = Moment::new(end_date.map_or(Ok((start.day, None, None)), Cell::date)?, last);
-    let midnight = Some(Time::midnight());
-    if last.is_some() && end.time == midnight && end.day == start.day && start.time > midnight {
-        end.day = end.day.saturating_add(1.day());
+    let times = Times::read(row, warn)?;
+    times.warn_if_half_is_unclear(warn);
+
+    let is_all_day = times.is_all_day(row)?;
+    let length = times.stated_length(row, is_all_day, warn);
+    if is_all_day {
+        times.add_days(length, event)
+    } else {
+        times.add_timed(row, zone, length, event, warn)
     }
-    if let Some(cell) = start_time.filter(|cell| clock::is_overnight(cell.text))
-        && end_time.or(end_date).is_none()
-        && end.day == start.day
-    {
-        warn(cell, "ends on the next day");
-        end.day = end.day.saturating_add(1.day());
-    }
-    let clock_cell = start_time.unwrap_or(start_cell);
-    if let Some(time) = start.time.filter(|_| clock::lacks_half(clock_cell.text)) {
-        let ends_much_later = end.day == start.day
-            && end.time > Some(time.wrapping_add(12.hours()))
-            && end_time.is_some_and(|cell| cell.text.contains(['p', 'P']));
-        if (1..=LAST_EARLY_HOUR).contains(&time.hour())
-            || (1..12).contains(&time.hour()) && ends_much_later
-        {
-            warn(clock_cell, "has no AM or PM, and is read as AM; add one, or use 24-hour times");
+}
+
+/// A field's cell, unless it is empty or only says that there is no time.
+fn filled<'a>(row: &Row<'a>, field: &str) -> Option<Cell<'a>> {
+    row.get(field)
+        .filter(|cell| !cell.is_placeholder() && !cell.is_any("all day|all-day|ganztägig"))
+}
+
+/// The time in a cell, and the end if the cell is a range.
+fn time_or_range(cell: Cell<'_>) -> Result<(Clock, Option<Clock>), RowError> {
+    match cell.time() {
+        Ok(time) => Ok((time, None)),
+        Err(error) => {
+            let (first, last) = clock::range(cell.text).ok_or(error)?;
+            Ok((first, Some(last)))
         }
     }
-    let end_cell = if end.day < start.day { end_date } else { end_time.or(end_date) };
-    let too_early = || match end_cell {
-        Some(cell) => cell.error("is before the start"),
-        None => start_time
-            .unwrap_or(start_cell)
-            .error("ends before it starts; add AM and PM, or an end date"),
-    };
-    let end_cell = end_cell.unwrap_or(start_cell);
-    // Programs write plain dates as midnight.
-    let is_date = |moment: Moment| moment.time <= midnight && moment.offset.is_none();
-    let is_all_day = match row.get("all_day").map(Cell::flag).transpose()? {
-        Some(flag) => flag || start.time.is_none() && end.time.is_none(),
-        None => first.is_none() && last.is_none() && is_date(start) && is_date(end),
-    };
-    let length =
-        get("duration").filter(|_| end.time.is_none() && end.day == start.day).and_then(|cell| {
-            let length = clock::duration(cell.text, cell.column()?.hint())
-                .filter(|length| !is_all_day || length.as_secs() % DAY_SECONDS == 0);
-            if length.is_none() {
-                warn(cell, UNCLEAR_LENGTH);
-            }
-            length
-        });
-    let mut set = |name: &str, value: Value| drop(event.insert(name.into(), value));
-    if is_all_day {
+}
+
+impl<'a> Times<'a> {
+    fn read(row: &Row<'a>, warn: Warn<'_>) -> Result<Self, RowError> {
+        let start_date = row.require("start_date")?;
+        let start_time = filled(row, "start_time");
+        let (start_clock, range_end) = start_time.map(time_or_range).transpose()?.unzip();
+        let start = Moment::new(start_date.date()?, start_clock);
+
+        // A column named "End" may hold only a time.
+        let mut end_date = filled(row, "end_date");
+        let time_only = end_date.take_if(|cell| cell.date().is_err() && cell.time().is_ok());
+        let end_time = filled(row, "end_time").or(time_only);
+        let end_clock = end_time.map(Cell::time).transpose()?.or(range_end.flatten());
+        let end_day = match end_date {
+            Some(cell) => cell.date()?,
+            None => (start.day, None, None),
+        };
+        let mut end = Moment::new(end_day, end_clock);
+
+        // 22:00 to 00:00 ends on the next day.
+        let ends_at_midnight = end_clock.is_some() && end.is_midnight();
+        if ends_at_midnight && end.day == start.day && start.is_after_midnight() {
+            end.day = end.day.saturating_add(1.day());
+        }
+        if let Some(cell) = start_time
+            && clock::is_overnight(cell.text)
+            && end_time.or(end_date).is_none()
+            && end.day == start.day
+        {
+            warn(cell, "ends on the next day");
+            end.day = end.day.saturating_add(1.day());
+        }
+        Ok(Self { start, end, start_date, start_time, end_date, end_time })
+    }
+
+    /// Warns if a start without AM or PM was probably meant as PM: `2:00`, or `8:00` with an end of `9:30 PM`.
+    fn warn_if_half_is_unclear(&self, warn: Warn<'_>) {
+        let Some(time) = self.start.time else { return };
+        if !clock::lacks_half(self.clock_cell().text) {
+            return;
+        }
+
+        let is_early = (1..=LAST_EARLY_HOUR).contains(&time.hour());
+        let ends_much_later = (1..12).contains(&time.hour())
+            && self.end.day == self.start.day
+            && self.end.time > Some(time.wrapping_add(12.hours()))
+            && self.end_time.is_some_and(|cell| cell.text.contains(['p', 'P']));
+        if is_early || ends_much_later {
+            warn(
+                self.clock_cell(),
+                "has no AM or PM, and is read as AM; add one, or use 24-hour times",
+            );
+        }
+    }
+
+    fn is_all_day(&self, row: &Row<'_>) -> Result<bool, RowError> {
+        // Programs write plain dates as midnight.
+        let is_date = |moment: Moment| !moment.is_after_midnight() && moment.offset.is_none();
+        let has_time_cell = self.start_time.is_some() || self.end_time.is_some();
+
+        Ok(match row.get("all_day").map(Cell::flag).transpose()? {
+            Some(true) => true,
+            Some(false) => self.start.time.is_none() && self.end.time.is_none(),
+            None => !has_time_cell && is_date(self.start) && is_date(self.end),
+        })
+    }
+
+    /// The value of the duration column. It counts only if the row has no end.
+    fn stated_length(
+        &self,
+        row: &Row<'_>,
+        is_all_day: bool,
+        warn: Warn<'_>,
+    ) -> Option<SignedDuration> {
+        if self.end.time.is_some() || self.end.day != self.start.day {
+            return None;
+        }
+        let cell = filled(row, "duration")?;
+
+        let length = clock::duration(cell.text, cell.column()?.hint());
+        let length = length.filter(|length| !is_all_day || length.as_secs() % DAY_SECONDS == 0);
+        if length.is_none() {
+            warn(cell, UNCLEAR_LENGTH);
+        }
+        length
+    }
+
+    /// Makes the event an all-day event.
+    fn add_days(&self, length: Option<SignedDuration>, event: &mut Object) -> Result<(), RowError> {
+        let Self { start, end, .. } = self;
         // Outlook ends at the next midnight. A date alone is the last day.
-        let is_exclusive = end.time == midnight && end.day > start.day;
-        let days = end.day.since(start.day).map_err(|_| too_early())?.get_days()
-            + i32::from(!is_exclusive);
+        let is_exclusive = end.is_midnight() && end.day > start.day;
+        let between = end.day.since(start.day).map_err(|_| self.too_early())?;
+        let days = between.get_days() + i32::from(!is_exclusive);
         if days < 1 {
-            return Err(too_early());
+            return Err(self.too_early());
         }
         let days = length.map_or(0, |length| length.as_secs() / DAY_SECONDS).max(days.into());
-        set("start", json!(DateTime::from(start.day).to_string()));
-        set("duration", json!(format!("P{days}D")));
-        set("showWithoutTime", json!(true));
-        return Ok(());
+
+        event.insert("start".into(), json!(DateTime::from(start.day).to_string()));
+        event.insert("duration".into(), json!(format!("P{days}D")));
+        event.insert("showWithoutTime".into(), json!(true));
+        Ok(())
     }
-    if start.time.is_none() {
-        return Err(end_cell.error("is an end time, but the row has no start time"));
+
+    /// Gives the event a start time, a zone and, if the row has an end or a `length`, a duration.
+    fn add_timed(
+        &self,
+        row: &Row<'_>,
+        default_zone: Zone,
+        length: Option<SignedDuration>,
+        event: &mut Object,
+        warn: Warn<'_>,
+    ) -> Result<(), RowError> {
+        let Self { start, end, .. } = self;
+        let end_cell = self.end_cell().unwrap_or(self.start_date);
+        if start.time.is_none() {
+            return Err(end_cell.error("is an end time, but the row has no start time"));
+        }
+
+        let zone = match filled(row, "zone") {
+            Some(cell) => clock::zone(cell.text).ok_or_else(|| {
+                cell.error("is not a time zone; expected one such as America/Denver")
+            })?,
+            None => default_zone,
+        };
+        // A header says how its column is written, even if the row names the zone of the event.
+        let start_zone =
+            header_zone(row.table, ["start_time", "start_date"]).unwrap_or_else(|| zone.clone());
+        let starts =
+            start.instant(&start_zone).ok_or_else(|| self.start_date.error("is out of range"))?;
+        let local = zone.to_local(starts);
+        self.warn_if_utc_date(local, &zone, warn);
+        event.insert("start".into(), json!(local.strftime("%Y-%m-%dT%H:%M:%S").to_string()));
+        event.insert("timeZone".into(), json!(zone.name()));
+
+        if end.time.is_none() && end.day != start.day {
+            return Err(end_cell.error("needs an end time, because the row has a start time"));
+        }
+        if let Some(length) = length {
+            event.insert("duration".into(), json!(length.to_string()));
+        } else if end.time.is_some() {
+            let end_zone = header_zone(row.table, ["end_time", "end_date"]).unwrap_or(start_zone);
+            let length =
+                end.instant(&end_zone).and_then(|ends| starts.until((Unit::Hour, ends)).ok());
+            let length =
+                length.filter(|length| !length.is_negative()).ok_or_else(|| self.too_early())?;
+            event.insert("duration".into(), json!(length.to_string()));
+        }
+        Ok(())
     }
-    let named = get("zone").map(|cell| {
-        clock::zone(cell.text)
-            .ok_or_else(|| cell.error("is not a time zone; expected one such as America/Denver"))
-    });
-    let zone = named.transpose()?.unwrap_or(zone);
-    // A header says how its column is written, even if the row names the zone of the event.
-    let start_zone =
-        header_zone(row.table, ["start_time", "start_date"]).unwrap_or_else(|| zone.clone());
-    let starts = start.instant(&start_zone).ok_or_else(|| start_cell.error("is out of range"))?;
-    let local = zone.to_local(starts);
-    if start.time == midnight
-        && start.offset == Some(Offset::UTC)
-        && end.time <= midnight
-        && local.time() != Time::midnight()
-    {
-        let local = local.strftime("%Y-%m-%d %H:%M");
-        warn(
-            clock_cell,
-            &format!(
+
+    /// Warns if a start such as `2027-06-17T00:00Z`, which may stand for a whole day, becomes another `local` time.
+    fn warn_if_utc_date(&self, local: DateTime, zone: &Zone, warn: Warn<'_>) {
+        let is_utc_midnight = self.start.is_midnight() && self.start.offset == Some(Offset::UTC);
+        if is_utc_midnight && !self.end.is_after_midnight() && local.time() != Time::midnight() {
+            let local = local.strftime("%Y-%m-%d %H:%M");
+            let problem = format!(
                 "is midnight in UTC, and is read as {local} in {}; for a whole day, write only the date",
                 zone.name()
-            ),
-        );
+            );
+            warn(self.clock_cell(), &problem);
+        }
     }
-    set("start", json!(local.strftime("%Y-%m-%dT%H:%M:%S").to_string()));
-    set("timeZone", json!(zone.name()));
-    if end.time.is_none() && end.day != start.day {
-        return Err(end_cell.error("needs an end time, because the row has a start time"));
+
+    /// The cell with the start's time.
+    fn clock_cell(&self) -> Cell<'a> {
+        self.start_time.unwrap_or(self.start_date)
     }
-    if let Some(length) = length {
-        set("duration", json!(length.to_string()));
-    } else if end.time.is_some() {
-        let ends =
-            end.instant(&header_zone(row.table, ["end_time", "end_date"]).unwrap_or(start_zone));
-        let length = ends.and_then(|ends| starts.until((Unit::Hour, ends)).ok());
-        let length = length.filter(|length| !length.is_negative()).ok_or_else(too_early)?;
-        set("duration", json!(length.to_string()));
+
+    /// The cell that an error about the end names.
+    fn end_cell(&self) -> Option<Cell<'a>> {
+        if self.end.day < self.start.day { self.end_date } else { self.end_time.or(self.end_date) }
     }
-    Ok(())
+
+    /// The error for an end before the start.
+    fn too_early(&self) -> RowError {
+        match self.end_cell() {
+            Some(cell) => cell.error("is before the start"),
+            None => self.clock_cell().error("ends before it starts; add AM and PM, or an end date"),
+        }
+    }
 }
 
 impl Moment {
+    /// A date cell's value. `clock`, from a separate cell, replaces its time.
     fn new(
         (day, time, offset): (Date, Option<Time>, Option<Offset>),
         clock: Option<Clock>,
@@ -166,6 +277,15 @@ impl Moment {
             },
             None => Self { day, time, offset },
         }
+    }
+
+    fn is_midnight(self) -> bool {
+        self.time == Some(Time::midnight())
+    }
+
+    /// Whether it has a time other than midnight.
+    fn is_after_midnight(self) -> bool {
+        self.time > Some(Time::midnight())
     }
 
     fn instant(self, zone: &Zone) -> Option<Timestamp> {

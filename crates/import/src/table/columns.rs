@@ -1,4 +1,7 @@
 //! The meaning of each column of a sheet.
+//!
+//! A *meaning* is the field that a column fills, such as `start_date`, or else [`TEXT`] or [`SKIP`]. It comes from the user's
+//! choice or from the column's name. If several columns *claim* one field, the best [`Claim`] wins.
 
 use std::collections::BTreeSet;
 
@@ -118,9 +121,13 @@ impl Layout {
 /// Why a column should get a field. The smallest claim wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Claim {
+    /// The user chose it in this import.
     Chosen,
+    /// The user chose it in an earlier import.
     Remembered,
+    /// The column has this meaning in one of Fasti's exports.
     Export,
+    /// The name suggests it. `rank` is the name's position among the field's names, and a hint is a text in parentheses.
     Name { holds_times: bool, rank: usize, has_hint: bool },
 }
 
@@ -134,31 +141,22 @@ impl Columns {
     ) -> Self {
         let keys = Vec::from_iter(header.texts().map(|(_, name)| key(name)));
         let export = (layout.export)(&keys);
-        let other =
+        // The meaning of the columns that get no field.
+        let default =
             if layout.keeps_others && export.is_none() && header.number > 0 { TEXT } else { SKIP };
-        let (mut list, mut claims) = (Vec::new(), Vec::new());
+
+        let mut list = Vec::new();
+        let mut claims = Vec::new();
         for (at, (index, name)) in header.texts().enumerate() {
             let chosen = choice(header, index, name, layout, options);
             let claim = chosen.or_else(|| match export {
                 Some(meanings) => Some((*meanings.get(at)?, Claim::Export)),
-                None => {
-                    let (field, rank) = layout.field(&keys[at])?;
-                    let time = layout
-                        .times
-                        .iter()
-                        .find(|(date, _)| *date == field && holds_times(sheet, index));
-                    let claim = Claim::Name {
-                        holds_times: time.is_some(),
-                        rank,
-                        has_hint: name.contains('('),
-                    };
-                    Some((time.map_or(field, |(_, time)| *time), claim))
-                }
+                None => claim_by_name(name, &keys[at], index, sheet, layout),
             });
             let is_hidden = sheet.hidden_columns.contains(&index);
             let claim = claim.filter(|(field, _)| !is_hidden || NEVER_HIDDEN.contains(field));
             claims.extend(claim.map(|(field, claim)| (field, claim, at)));
-            let meaning = if is_hidden { SKIP } else { other };
+            let meaning = if is_hidden { SKIP } else { default };
             list.push(Column {
                 index,
                 name: name.into(),
@@ -168,39 +166,55 @@ impl Columns {
                 is_hidden,
             });
         }
+
+        let mut columns =
+            Self { list, is_export: export.is_some(), conflict: None, ties: Vec::new() };
+        columns.settle(claims, default == TEXT);
+        let repeated = columns.repeated_name();
+        columns.conflict = columns.conflict.or(repeated);
+        columns
+    }
+
+    /// Gives each field to the column with the best claim. A claim comes with its field and its column's position in the list.
+    fn settle(&mut self, mut claims: Vec<(&'static str, Claim, usize)>, keeps_text: bool) {
         claims.sort_unstable();
-        let (mut conflict, mut ties) = (None, Vec::new());
-        for rivals in
-            claims.chunk_by(|one, other| one.0 == other.0 && ![SKIP, TEXT].contains(&one.0))
-        {
+        // Any number of columns can be text or skipped, so those are never rivals.
+        let by_field =
+            claims.chunk_by(|(one, ..), (other, ..)| one == other && ![SKIP, TEXT].contains(one));
+        for rivals in by_field {
             match *rivals {
                 [(field @ (STATUS | REPEALED), best, _), (_, next, _), ..]
-                    if best == next && other == TEXT =>
+                    if best == next && keeps_text =>
                 {
-                    ties.push(field);
+                    self.ties.push(field);
                 }
                 [(field, best, one), (_, next, other), ..] if best == next => {
-                    conflict = Some(format!(
-                        "two columns could be {field}: {} and {}",
-                        list[one].label(),
-                        list[other].label()
-                    ));
+                    let one = self.list[one].label();
+                    let other = self.list[other].label();
+                    self.conflict =
+                        Some(format!("two columns could be {field}: {one} and {other}"));
                 }
-                [(field, _, at), ..] => list[at].meaning = field,
+                [(field, _, at), ..] => self.list[at].meaning = field,
                 [] => {}
             }
         }
+    }
+
+    /// Describes a text column that would fill the same custom field as an earlier one.
+    fn repeated_name(&self) -> Option<String> {
         let mut names = BTreeSet::new();
-        let twice = list
-            .iter()
-            .find(|column| column.meaning == TEXT && !names.insert(field_name(&column.name)));
-        let conflict = conflict
-            .or(twice.map(|column| format!("there are two columns named {:?}, ignoring case and punctuation; rename or skip {}", column.name, letters(column.index))));
-        Self { list, is_export: export.is_some(), conflict, ties }
+        let mut texts = self.list.iter().filter(|column| column.meaning == TEXT);
+        let column = texts.find(|column| !names.insert(field_name(&column.name)))?;
+        Some(format!(
+            "there are two columns named {:?}, ignoring case and punctuation; rename or skip {}",
+            column.name,
+            letters(column.index)
+        ))
     }
 
     pub(crate) fn at(&self, index: usize) -> Option<&Column> {
-        Some(&self.list[self.list.binary_search_by_key(&index, |column| column.index).ok()?])
+        let position = self.list.binary_search_by_key(&index, |column| column.index).ok()?;
+        Some(&self.list[position])
     }
 }
 
@@ -220,7 +234,8 @@ impl Column {
     }
 
     pub(crate) fn reading(&self) -> ColumnReading {
-        let (name, meaning) = (self.name.clone(), self.meaning.into());
+        let name = self.name.clone();
+        let meaning = self.meaning.into();
         ColumnReading { letter: letters(self.index), name, meaning, hidden: self.is_hidden }
     }
 }
@@ -271,15 +286,35 @@ fn choice(
     layout: &Layout,
     options: &Options,
 ) -> Option<(&'static str, Claim)> {
+    if is_mark(name) {
+        return Some((SKIP, Claim::Export));
+    }
+
     let letters = letters(index);
     let is_name = || header.texts().any(|(_, name)| is_same_name(name, &letters));
     let mappings = [(&options.mapping, Claim::Chosen), (&options.remembered, Claim::Remembered)];
     let found = mappings.into_iter().find_map(|(mapping, claim)| {
-        let typed = mapping.column(&letters).filter(|_| !is_name()).or(mapping.column(name))?;
+        let typed = match mapping.column(&letters) {
+            Some(typed) if !is_name() => typed,
+            _ => mapping.column(name)?,
+        };
         Some((layout.meaning(typed)?, claim))
     });
-    let mark = is_mark(name).then_some((SKIP, Claim::Export));
-    mark.or(found.filter(|(meaning, _)| *meaning != AUTO))
+    found.filter(|(meaning, _)| *meaning != AUTO)
+}
+
+/// The field that a column's name, with its `key`, suggests. A column named Start that holds only times is `start_time`.
+fn claim_by_name(
+    name: &str,
+    key: &str,
+    index: usize,
+    sheet: &Sheet,
+    layout: &Layout,
+) -> Option<(&'static str, Claim)> {
+    let (field, rank) = layout.field(key)?;
+    let time = layout.times.iter().find(|(date, _)| *date == field && holds_times(sheet, index));
+    let claim = Claim::Name { holds_times: time.is_some(), rank, has_hint: name.contains('(') };
+    Some((time.map_or(field, |(_, time)| *time), claim))
 }
 
 fn holds_times(sheet: &Sheet, column: usize) -> bool {

@@ -19,23 +19,27 @@ pub(crate) fn sheet(bytes: &[u8], layouts: &[&Layout], options: &Options) -> Res
         lines.collect::<String>().replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n")
             + "\n"
             + END_MARK;
-    let fit = |separator: &u8| {
-        let mut start = Sheet::default();
-        // An error further down must not hide the header.
-        let _ = parse(&text, *separator, TITLE_ROWS_MAX, &mut start);
-        match layouts.iter().any(|layout| layout.header(&start, options).is_some()) {
-            true => (usize::MAX, 0),
-            false => {
-                let widths =
-                    start.rows.iter().map(|row| row.cells.len()).filter(|width| *width > 1);
-                (widths.clone().count(), widths.sum::<usize>())
-            }
-        }
-    };
-    let separator = SEPARATORS.into_iter().rev().max_by_key(fit).unwrap_or(b',');
+
+    // Reversed, so that the first of equally good separators wins.
+    let separators = SEPARATORS.into_iter().rev();
+    let separator =
+        separators.max_by_key(|separator| fit(&text, *separator, layouts, options)).unwrap_or(b',');
     let mut sheet = Sheet::default();
     parse(&text, separator, usize::MAX, &mut sheet)?;
     Ok(sheet)
+}
+
+/// Ranks a separator by the number of rows that it splits, and then by their cells. A known header outranks all else.
+fn fit(text: &str, separator: u8, layouts: &[&Layout], options: &Options) -> (usize, usize) {
+    let mut start = Sheet::default();
+    // An error further down must not hide the header.
+    let _ = parse(text, separator, TITLE_ROWS_MAX, &mut start);
+    if layouts.iter().any(|layout| layout.header(&start, options).is_some()) {
+        return (usize::MAX, 0);
+    }
+
+    let widths = start.rows.iter().map(|row| row.cells.len()).filter(|width| *width > 1);
+    (widths.clone().count(), widths.sum())
 }
 
 fn parse(text: &str, separator: u8, rows_max: usize, sheet: &mut Sheet) -> Result<(), Error> {
@@ -44,7 +48,9 @@ fn parse(text: &str, separator: u8, rows_max: usize, sheet: &mut Sheet) -> Resul
         .has_headers(false)
         .flexible(true)
         .from_reader(text.as_bytes());
-    let (mut record, mut used, mut row) = (csv::StringRecord::new(), Budget::default(), 0);
+    let mut record = csv::StringRecord::new();
+    let mut used = Budget::default();
+    let mut row = 0;
     while sheet.rows.len() < rows_max {
         // The parser skips empty lines, but a spreadsheet numbers them.
         let start = reader.position().byte() as usize;
@@ -58,10 +64,13 @@ fn parse(text: &str, separator: u8, rows_max: usize, sheet: &mut Sheet) -> Resul
         if record.as_slice().ends_with(END_MARK) {
             return Err(Error::OpenQuote(row));
         }
+
         let written = text.get(start..reader.position().byte() as usize).unwrap_or_default();
         let warning =
             check_quotes(written.trim_matches('\n'), separator.into(), row, record.len())?;
-        sheet.findings.extend(warning.filter(|_| sheet.findings.len() <= FINDINGS_MAX));
+        if sheet.findings.len() <= FINDINGS_MAX {
+            sheet.findings.extend(warning);
+        }
         for (column, cell) in record.iter().enumerate() {
             sheet.push(row, column, Content::new(unquoted(cell), Details::default()), &mut used)?;
         }
@@ -76,39 +85,59 @@ fn check_quotes(
     row: usize,
     width: usize,
 ) -> Result<Option<Finding>, Error> {
-    let (mut rest, mut stray) = (Some(text), None);
-    while let Some(cell) = rest {
-        let quoted = cell.strip_prefix('"').and_then(split_at_closing_quote);
-        let tail = quoted.map_or(cell, |(_, tail)| tail);
-        let (after, next) = tail.split_once(separator).map_or((tail, None), |(a, b)| (a, Some(b)));
-        let has_text = after.contains(|c: char| !c.is_whitespace() && !c.is_control());
-        match quoted.filter(|_| has_text) {
-            Some((inner, _)) if inner.contains('\n') => return Err(Error::StrayQuote(row)),
-            Some((inner, _)) => stray = stray.or(Some(inner)),
-            None => {}
-        }
-        rest = next;
-    }
-    // A cell that ends with a quotation mark, such as 12", closes an open one validly.
+    let stray = stray_quoted_text(text, separator, row)?;
     let lines = text.lines().filter(|line| !line.is_empty());
     let count = lines.clone().count();
-    let day_column = |line: &str| line.split(separator).position(|cell| has_day(cell.trim()));
-    let has_rows = || {
-        let mut columns = lines.clone().map(day_column);
-        let first = columns.next().flatten();
-        first.is_some() && columns.any(|column| column == first)
-            || lines.clone().all(|line| line.split(separator).count() == width)
-    };
+
     let reason = match stray {
         Some(inner) => format!(
             "the quotation marks around \"{inner:.40}\" are removed, because a cell starts with them; to keep them, double them and quote the whole cell"
         ),
-        None if count > 1 && width > 1 && has_rows() => format!(
+        // A cell that ends with a quotation mark, such as 12", closes an open one validly.
+        None if count > 1 && width > 1 && look_like_rows(lines, separator, width) => format!(
             "{count} lines that look like rows are read as this one row; if they are rows, remove the quotation mark that opens a cell here"
         ),
         None => return Ok(None),
     };
     Ok(Some(Finding::warning(row, reason)))
+}
+
+/// The first quoted text that has more text after it in its cell, as in `"Big" event`. Fails if such a text spans lines.
+fn stray_quoted_text(record: &str, separator: char, row: usize) -> Result<Option<&str>, Error> {
+    let mut stray = None;
+    let mut rest = Some(record);
+    while let Some(cell) = rest {
+        let quoted = cell.strip_prefix('"').and_then(split_at_closing_quote);
+        let tail = quoted.map_or(cell, |(_, tail)| tail);
+        let (after, next) = match tail.split_once(separator) {
+            Some((after, next)) => (after, Some(next)),
+            None => (tail, None),
+        };
+
+        let has_text = after.contains(|c: char| !c.is_whitespace() && !c.is_control());
+        if has_text && let Some((inner, _)) = quoted {
+            if inner.contains('\n') {
+                return Err(Error::StrayQuote(row));
+            }
+            stray = stray.or(Some(inner));
+        }
+        rest = next;
+    }
+    Ok(stray)
+}
+
+/// Whether the lines of one record look like rows: another has a date in the same column as the first, or each has the
+/// record's `width`.
+fn look_like_rows<'a>(
+    mut lines: impl Iterator<Item = &'a str> + Clone,
+    separator: char,
+    width: usize,
+) -> bool {
+    let day_column = |line: &str| line.split(separator).position(|cell| has_day(cell.trim()));
+    let mut columns = lines.clone().map(day_column);
+    let first = columns.next().flatten();
+    let repeats_date = first.is_some() && columns.any(|column| column == first);
+    repeats_date || lines.all(|line| line.split(separator).count() == width)
 }
 
 /// The text before and after the first quotation mark that is not doubled.

@@ -21,20 +21,31 @@ impl Table {
         let rows = self.rows().filter(|row| !row.is_hidden());
         let cells =
             rows.flat_map(|row| layout.dates.iter().filter_map(move |field| row.get(field)));
+
+        let mut warnings = Vec::new();
         let mut has_century_warning = false;
-        let warning = |cell: Cell<'_>| {
-            let day = cell.date().ok()?.0;
-            let (text, year) = (cell.content.moment(), day.year());
-            let is_short = year >= TWO_DIGIT_YEAR_MIN
-                && !text.contains(&year.to_string())
-                && text.parse::<f64>().is_err();
-            let century = (is_short && !std::mem::replace(&mut has_century_warning, true))
-                .then(|| format!("is read as {year}; write years before 1969 with four digits"));
-            let problem = century.or_else(|| doubt(cell, day))?;
-            Some(Finding::warning(cell.row, cell.error(&problem).to_string()))
-        };
-        cells.filter_map(warning).collect()
+        for cell in cells {
+            let Ok((day, ..)) = cell.date() else { continue };
+            let year = day.year();
+            let problem = if !has_century_warning && has_unclear_century(cell, year) {
+                has_century_warning = true;
+                Some(format!("is read as {year}; write years before 1969 with four digits"))
+            } else {
+                doubt(cell, day)
+            };
+            if let Some(problem) = problem {
+                warnings.push(Finding::warning(cell.row, cell.error(&problem).to_string()));
+            }
+        }
+        warnings
     }
+}
+
+/// Whether a late year was written with two digits, as in `6/17/55`.
+fn has_unclear_century(cell: Cell<'_>, year: i16) -> bool {
+    let text = cell.content.moment();
+    // A plain number is a serial day.
+    year >= TWO_DIGIT_YEAR_MIN && !text.contains(&year.to_string()) && text.parse::<f64>().is_err()
 }
 
 fn doubt(cell: Cell<'_>, day: Date) -> Option<String> {

@@ -18,20 +18,8 @@ const SEARCHED_ROWS: usize = 1000;
 /// Removes the header and the rows above it. Returns the header, whose number is 0 if the sheet has none, and whether it
 /// was identified.
 pub(super) fn take(sheet: &mut Sheet, layout: &Layout, options: &Options) -> (Cells, bool) {
-    let at = |number| sheet.rows.iter().position(|row| row.number >= number);
-    let (position, is_identified) = match options.mapping.header_row {
-        Some(0) => (None, true),
-        Some(number) if at(number).is_some() => (at(number), true),
-        _ if options.remembered.header_row == Some(0)
-            && layout.header(sheet, options).is_none() =>
-        {
-            (None, true)
-        }
-        _ => match by_names(sheet, layout, options) {
-            Some(position) => (Some(position), true),
-            None => (by_width(sheet), false),
-        },
-    };
+    let (position, is_identified) = find(sheet, layout, options);
+
     let above = sheet.rows.iter().take(position.unwrap_or(0));
     let records = above.filter(|row| has_date(row) && !is_remark(row));
     let records = Vec::from_iter(records.map(|row| row.number.to_string()));
@@ -39,6 +27,7 @@ pub(super) fn take(sheet: &mut Sheet, layout: &Layout, options: &Options) -> (Ce
         let reason = format!("rows above the header are not imported: {}", listed(&records));
         sheet.findings.push(Finding::warning(1, reason));
     }
+
     let found = position.and_then(|position| sheet.rows.drain(..=position).next_back());
     let mut header = found.unwrap_or(Cells { number: 0, is_hidden: false, cells: Vec::new() });
     // Printed reports repeat the header on each page.
@@ -68,6 +57,27 @@ pub(super) fn is_remark(row: &Cells) -> bool {
     }
 }
 
+/// The header's position among the rows, if there is one, and whether that is more than a guess from the rows' widths.
+fn find(sheet: &Sheet, layout: &Layout, options: &Options) -> (Option<usize>, bool) {
+    // The row number 0 means that there is no header.
+    if let Some(number) = options.mapping.header_row {
+        if number == 0 {
+            return (None, true);
+        }
+        if let Some(position) = sheet.rows.iter().position(|row| row.number >= number) {
+            return (Some(position), true);
+        }
+    }
+    if options.remembered.header_row == Some(0) && layout.header(sheet, options).is_none() {
+        return (None, true);
+    }
+
+    match by_names(sheet, layout, options) {
+        Some(position) => (Some(position), true),
+        None => (by_width(sheet), false),
+    }
+}
+
 /// The first row with the most column names that the user or the source knows, unless one with the required columns has as many.
 fn by_names(sheet: &Sheet, layout: &Layout, options: &Options) -> Option<usize> {
     let mut known = &options.mapping.names() | &options.remembered.names();
@@ -87,34 +97,41 @@ fn by_width(sheet: &Sheet) -> Option<usize> {
     let max = widths.clone().max().unwrap_or(0);
     let widest = widths.position(|width| width * 4 >= max * 3).unwrap_or(0);
     let row = sheet.rows.get(widest)?;
+
     let is_header = |above: &Cells| {
-        let spans = above.cells.len() * 2 > max
-            && above.cells.last().is_some_and(|(index, _)| index + 1 >= max);
-        above.cells.len() > 1 && !has_date(above) && (has_date(row) || spans)
+        let reaches_last_column = above.cells.last().is_some_and(|(index, _)| index + 1 >= max);
+        let spans_table = above.cells.len() * 2 > max && reaches_last_column;
+        let heads_records = has_date(row) || spans_table;
+        above.cells.len() > 1 && !has_date(above) && heads_records
     };
-    let is_day = |cell: &Content| {
-        has_day(cell.moment())
-            || cell.text.parse::<i32>().is_ok_and(|days| SERIAL_DAYS.contains(&days))
-    };
+    if let Some(position) = sheet.rows[..widest].iter().rposition(is_header) {
+        return Some(position);
+    }
+
     // A column can be named after a day, but then it does not hold days.
     let next = sheet.rows[widest + 1..].iter().find(|next| !is_remark(next));
     let is_record = row.cells.iter().any(|(index, cell)| {
         is_day(cell) && next.is_none_or(|next| next.get(*index).is_some_and(is_day))
     });
-    sheet.rows[..widest].iter().rposition(is_header).or((!is_record).then_some(widest))
+    if is_record { None } else { Some(widest) }
+}
+
+fn is_day(cell: &Content) -> bool {
+    has_day(cell.moment()) || cell.text.parse::<i32>().is_ok_and(|days| SERIAL_DAYS.contains(&days))
 }
 
 /// Names the columns that have no header, if the user chose them or the sheet has no header at all.
 fn name_unnamed(header: &mut Cells, sheet: &Sheet, options: &Options) {
     let filled = sheet.rows.iter().flat_map(Cells::texts).map(|(index, _)| index);
     for index in BTreeSet::from_iter(filled.filter(|index| header.get(*index).is_none())) {
-        let (letters, name) = (letters(index), unnamed(index));
-        let by_name = options.mapping.column(&name).or(options.remembered.column(&name));
-        let by_letter = options
-            .mapping
-            .column(&letters)
-            .filter(|_| !header.texts().any(|(_, other)| is_same_name(other, &letters)));
-        if by_letter.or(by_name).is_some() || header.number == 0 {
+        let letters = letters(index);
+        let name = unnamed(index);
+        let is_chosen_by_name =
+            options.mapping.column(&name).or(options.remembered.column(&name)).is_some();
+        // A text such as `ID` is a column's letters only if no column has that name.
+        let is_chosen_by_letter = options.mapping.column(&letters).is_some()
+            && !header.texts().any(|(_, other)| is_same_name(other, &letters));
+        if is_chosen_by_name || is_chosen_by_letter || header.number == 0 {
             header.set(index, Content::new(&name, Details::default()));
         }
     }

@@ -136,6 +136,7 @@ impl Content {
         Self { text: text.into(), details: (details != Details::default()).then(|| details.into()) }
     }
 
+    /// The text from which to read a date or time.
     pub(super) fn moment(&self) -> &str {
         self.details.as_ref().and_then(|details| details.moment.as_ref()).unwrap_or(&self.text)
     }
@@ -144,8 +145,13 @@ impl Content {
     pub(super) fn flag(&self) -> Option<bool> {
         let text = self.text.to_lowercase();
         let is_any = |words: &str| words.split('|').any(|word| word == text);
-        let is_true = is_any("true|yes|y|x|✓|✔|1|on|ein|wahr|ja|vrai|oui|verdadero|sí|si");
-        (is_true || is_any("false|no|n|0|off|aus|falsch|nein|faux|non|falso")).then_some(is_true)
+        if is_any("true|yes|y|x|✓|✔|1|on|ein|wahr|ja|vrai|oui|verdadero|sí|si") {
+            Some(true)
+        } else if is_any("false|no|n|0|off|aus|falsch|nein|faux|non|falso") {
+            Some(false)
+        } else {
+            None
+        }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -172,7 +178,8 @@ impl Budget {
 
 /// The letters of a column, such as `AA` for index 26.
 pub(crate) fn letters(index: usize) -> String {
-    let (mut letters, mut rest) = (String::new(), index + 1);
+    let mut letters = String::new();
+    let mut rest = index + 1;
     while rest > 0 {
         letters.insert(0, char::from(b'A' + ((rest - 1) % 26) as u8));
         rest = (rest - 1) / 26;

@@ -25,28 +25,18 @@ const SAMPLE_CELLS: usize = 200;
 impl Table {
     /// Describes three columns that may hold the year, month and day of a date that the table lacks.
     pub(crate) fn split_date(&self, layout: &Layout) -> Option<String> {
-        let lacks = |field: &str| self.column(field).is_none();
-        let is_needed = |stem: &str| {
-            let field =
-                [stem, &format!("{stem}date")].into_iter().find_map(|name| layout.meaning(name));
-            match field.filter(|field| layout.dates.contains(field)) {
-                Some(field) => lacks(field),
-                None => {
-                    lacks("start_date")
-                        || stem.is_empty() && layout.keeps_others && lacks("end_date")
-                }
-            }
-        };
+        // A name in parentheses counts here, as in "Start (year)".
         let unread = BTreeMap::from_iter(
             self.unread().map(|column| (key(&column.name.replace('(', " ")), column)),
         );
-        let [year, month, day] = PARTS.iter().find_map(|parts| {
+        let [year, month, day] = PARTS.iter().find_map(|[year, month, day]| {
+            // "Start year" needs "Start month" and "Start day" beside it.
             unread.keys().find_map(|name| {
-                let (before, after) = name.split_once(parts[0])?;
-                let [year, month, day] =
-                    parts.map(|part| unread.get(&format!("{before}{part}{after}")));
-                let labels = [year?, month?, day?].map(|column| column.label());
-                is_needed(&[before, after].concat()).then_some(labels)
+                let (before, after) = name.split_once(year)?;
+                let label =
+                    |part: &str| Some(unread.get(&format!("{before}{part}{after}"))?.label());
+                let labels = [label(year)?, label(month)?, label(day)?];
+                self.lacks_date(&[before, after].concat(), layout).then_some(labels)
             })
         })?;
         Some(format!(
@@ -72,6 +62,21 @@ impl Table {
         columns.filter(|column| self.has_later_dates(column)).map(warning).collect()
     }
 
+    /// Whether the table lacks the date that split columns may hold. `stem` is the rest of their names, such as `start`.
+    fn lacks_date(&self, stem: &str, layout: &Layout) -> bool {
+        let lacks = |field: &str| self.column(field).is_none();
+        let field = layout.meaning(stem).or_else(|| layout.meaning(&format!("{stem}date")));
+        if let Some(field) = field
+            && layout.dates.contains(&field)
+        {
+            return lacks(field);
+        }
+
+        // In a list of policies, plain Year, Month and Day may also be the end.
+        let may_be_end = stem.is_empty() && layout.keeps_others && lacks("end_date");
+        lacks("start_date") || may_be_end
+    }
+
     /// The visible columns that have no field, although the user did not ask for that.
     fn unread(&self) -> impl Iterator<Item = &Column> {
         let all = self.columns.list.iter();
@@ -82,24 +87,28 @@ impl Table {
 
     fn has_later_dates(&self, column: &Column) -> bool {
         let pairs = self.rows().filter_map(|row| {
-            Some((row.cell(column.index, row.cells.get(column.index)?), row.get("start_date")?))
+            let cell = row.cell(column.index, row.cells.get(column.index)?);
+            Some((cell, row.get("start_date")?))
         });
-        let is_later = |(cell, start): (Cell<'_>, Cell<'_>)| {
-            let first = start.date().ok()?.0;
-            let day: Day = match [cell, start].map(|cell| Written::parse(cell.content.moment())) {
-                // A number is a date only if the first day is one too.
-                [None, None] => cell.date().ok()?.0.into(),
-                [written, _] => written?.day?,
-            };
-            Some(
-                DateOrder::ALL
-                    .iter()
-                    .any(|order| day.resolve(self.order.or(Some(*order))) > Some(first)),
-            )
-        };
         // Words such as "Ongoing" count for neither side.
         let numeric = pairs.filter(|(cell, _)| cell.text.contains(char::is_numeric));
-        let dates = Vec::from_iter(numeric.take(SAMPLE_CELLS).filter_map(is_later));
+        let dates = Vec::from_iter(
+            numeric.take(SAMPLE_CELLS).filter_map(|(cell, start)| self.is_later(cell, start)),
+        );
         dates.iter().filter(|is_later| **is_later).count() * 2 > dates.len()
+    }
+
+    /// Whether a cell's day can follow the `start`, in any possible order. `None` unless both are dates.
+    fn is_later(&self, cell: Cell<'_>, start: Cell<'_>) -> Option<bool> {
+        let (first, ..) = start.date().ok()?;
+        let day: Day = match Written::parse(cell.content.moment()) {
+            Some(written) => written.day?,
+            // A number is a date only if the first day is one too.
+            None if Written::parse(start.content.moment()).is_none() => cell.date().ok()?.0.into(),
+            None => return None,
+        };
+        let mut readings =
+            DateOrder::ALL.iter().map(|order| day.resolve(self.order.or(Some(*order))));
+        Some(readings.any(|date| date > Some(first)))
     }
 }

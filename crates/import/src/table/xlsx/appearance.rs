@@ -12,15 +12,27 @@ use crate::table::sheet::{Budget, COLUMNS_MAX, Cells, Sheet};
 /// A row number and a column index.
 type Position = (usize, usize);
 
-/// The first and last cell of a rectangle.
+/// A rectangle of cells, with row numbers and column indexes. All bounds are inclusive.
 #[derive(Clone, Copy)]
-struct Area(Position, Position);
+struct Area {
+    top: usize,
+    left: usize,
+    bottom: usize,
+    right: usize,
+}
+
+/// A hyperlink. Its address is the target of its relationship, if it has one, followed by the text.
+struct Link {
+    area: Area,
+    relationship: Option<String>,
+    text: String,
+}
 
 #[derive(Default)]
 pub(super) struct Appearance {
     /// The formulas without a saved value.
     pub(super) unsaved: BTreeSet<Position>,
-    /// The cells whose own strings have runs.
+    /// The cells whose own strings have runs, which are parts with their own fonts.
     inline_runs: BTreeMap<Position, Vec<Run>>,
     /// The cells whose shared strings have runs, with each string's index.
     shared_runs: BTreeMap<Position, usize>,
@@ -28,9 +40,23 @@ pub(super) struct Appearance {
     /// The first and last column number of each range.
     hidden_columns: BTreeSet<(usize, usize)>,
     merged: Vec<Area>,
-    /// An address is the target of a relationship, if any, followed by the text.
-    links: Vec<(Area, Option<String>, String)>,
+    links: Vec<Link>,
+    /// The targets of the sheet's relationships, by ID.
     targets: BTreeMap<String, String>,
+}
+
+/// The state while a worksheet's XML is read.
+struct Parser<'a> {
+    found: Appearance,
+    fonts: &'a Fonts,
+    needs_calculation: bool,
+    /// The open cell.
+    cell: Position,
+    /// Its type: `s` for a shared string, and `str` for a formula's text.
+    kind: Option<String>,
+    runs: Runs,
+    /// The position of the next cell, if that does not state one.
+    next: Position,
 }
 
 impl Appearance {
@@ -41,53 +67,17 @@ impl Appearance {
         needs_calculation: bool,
         fonts: &Fonts,
     ) -> Result<Self, Error> {
-        let mut found = Self { targets: xml::relationships(archive, path)?, ..Self::default() };
-        let is_hidden = |tag: &Tag<'_>, size| tag.flag("hidden") || tag.number(size) == Some(0.0);
-        let (mut cell, mut next): (Position, Position) = Default::default();
-        let (mut kind, mut runs) = (None, Runs::default());
-        let exists = xml::walk(archive, path, |node| match node {
-            Node::Open("col", tag) if is_hidden(&tag, "width") => {
-                found.hidden_columns.extend(tag.number("min").zip(tag.number("max")));
-            }
-            Node::Open("row", tag) => {
-                next = (tag.number("r").unwrap_or(next.0.saturating_add(1)), 0);
-                found.hidden_rows.extend(is_hidden(&tag, "ht").then_some(next.0));
-            }
-            Node::Open("c", tag) => {
-                cell = tag.get("r").and_then(|name| position(&name)).unwrap_or(next);
-                next.1 = cell.1 + 1;
-                kind = tag.get("t");
-            }
-            // Extensions below the cells have formulas too. No cell is in row 0.
-            Node::Close("c", _) => {
-                found.inline_runs.extend(runs.take().map(|runs| (cell, runs)));
-                cell = (0, 0);
-            }
-            Node::Close("f", formula) => {
-                found.unsaved.insert(cell);
-                found
-                    .links
-                    .extend(link_in(formula).map(|link| (Area(cell, cell), None, link.into())));
-            }
-            Node::Close("v" | "is", value)
-                if kind.as_deref() == Some("str")
-                    || !(value.is_empty() || needs_calculation && value == "0") =>
-            {
-                found.unsaved.remove(&cell);
-                let index = value.parse().ok().filter(|_| kind.as_deref() == Some("s"));
-                let index = index.filter(|index| fonts.shared(*index).is_some());
-                found.shared_runs.extend(index.map(|index| (cell, index)));
-            }
-            Node::Open("mergeCell", tag) => found.merged.extend(Area::of(&tag)),
-            Node::Open("hyperlink", tag) => {
-                let fragment =
-                    tag.get("location").map(|name| format!("#{name}")).unwrap_or_default();
-                let link = Area::of(&tag).zip(tag.get("id"));
-                found.links.extend(link.map(|(area, id)| (area, Some(id), fragment)));
-            }
-            other => runs.visit(&other),
-        })?;
-        if exists { Ok(found) } else { Err(Error::damaged(format!("{path} is missing"))) }
+        let mut parser = Parser {
+            found: Self { targets: xml::relationships(archive, path)?, ..Self::default() },
+            fonts,
+            needs_calculation,
+            cell: (0, 0),
+            kind: None,
+            runs: Runs::default(),
+            next: (0, 0),
+        };
+        let exists = xml::walk(archive, path, |node| parser.visit(node))?;
+        if exists { Ok(parser.found) } else { Err(Error::damaged(format!("{path} is missing"))) }
     }
 
     pub(super) fn runs<'a>(&'a self, cell: Position, fonts: &'a Fonts) -> Option<&'a [Run]> {
@@ -95,10 +85,13 @@ impl Appearance {
         inline.or_else(|| fonts.shared(*self.shared_runs.get(&cell)?))
     }
 
-    /// A merged cell applies to each of its rows, in its first column. The values that it covers are dropped.
-    pub(super) fn link_and_merge(&self, sheet: &mut Sheet, used: &mut Budget) -> Result<(), Error> {
-        for (area, id, text) in &self.links {
-            let target = id.as_ref().and_then(|id| self.targets.get(id)).map_or("", String::as_str);
+    /// Gives each filled cell the address of the link that covers it.
+    pub(super) fn add_links(&self, sheet: &mut Sheet, used: &mut Budget) -> Result<(), Error> {
+        for Link { area, relationship, text } in &self.links {
+            let target = relationship
+                .as_ref()
+                .and_then(|id| self.targets.get(id))
+                .map_or("", String::as_str);
             for row in area.rows(sheet) {
                 used.add_cell(0)?;
                 let covered = area.cells(row);
@@ -108,17 +101,25 @@ impl Appearance {
                 }
             }
         }
+        Ok(())
+    }
+
+    /// A merged cell applies to each of its rows, in its first column. The values that it covers are dropped.
+    pub(super) fn merge(&self, sheet: &mut Sheet, used: &mut Budget) -> Result<(), Error> {
         for area in &self.merged {
-            let ((top, left), mut shown) = (area.0, None);
-            if let Some(markup) = sheet.markup.get(&area.0).copied() {
+            let Area { top, left, .. } = *area;
+            if let Some(markup) = sheet.markup.get(&(top, left)).copied() {
                 let rows =
                     Vec::from_iter(area.rows(sheet).iter().map(|row| ((row.number, left), markup)));
                 sheet.markup.extend(rows);
             }
+
+            let mut shown = None;
             for row in area.rows(sheet) {
                 if row.number == top {
                     shown = row.get(left).cloned();
                 } else if let Some(content) = &mut shown {
+                    // Release 0.2 read the lower cells as empty.
                     content.details.get_or_insert_default().raw = Some(String::new());
                 }
                 used.add_cell(shown.as_ref().map_or(0, |content| content.bytes()))?;
@@ -130,6 +131,7 @@ impl Appearance {
         Ok(())
     }
 
+    /// Marks the hidden rows, and the hidden columns that have values.
     pub(super) fn hide(&self, sheet: &mut Sheet) {
         let mut used = BTreeSet::new();
         for row in &mut sheet.rows {
@@ -142,23 +144,100 @@ impl Appearance {
     }
 }
 
+impl Parser<'_> {
+    fn visit(&mut self, node: Node<'_>) {
+        let is_hidden = |tag: &Tag<'_>, size| tag.flag("hidden") || tag.number(size) == Some(0.0);
+        match node {
+            Node::Open("col", tag) if is_hidden(&tag, "width") => {
+                self.found.hidden_columns.extend(tag.number("min").zip(tag.number("max")));
+            }
+            Node::Open("row", tag) => {
+                let (previous, _) = self.next;
+                let row = tag.number("r").unwrap_or(previous.saturating_add(1));
+                self.next = (row, 0);
+                if is_hidden(&tag, "ht") {
+                    self.found.hidden_rows.insert(row);
+                }
+            }
+            Node::Open("c", tag) => {
+                self.cell = tag.get("r").and_then(|name| position(&name)).unwrap_or(self.next);
+                self.next.1 = self.cell.1 + 1;
+                self.kind = tag.get("t");
+            }
+            Node::Close("c", _) => {
+                if let Some(runs) = self.runs.take() {
+                    self.found.inline_runs.insert(self.cell, runs);
+                }
+                // Extensions below the cells have formulas too. No cell is in row 0.
+                self.cell = (0, 0);
+            }
+            Node::Close("f", formula) => self.note_formula(formula),
+            Node::Close("v" | "is", value) if self.is_saved(value) => self.note_value(value),
+            Node::Open("mergeCell", tag) => self.found.merged.extend(Area::of(&tag)),
+            Node::Open("hyperlink", tag) => {
+                if let Some((area, id)) = Area::of(&tag).zip(tag.get("id")) {
+                    let text =
+                        tag.get("location").map(|name| format!("#{name}")).unwrap_or_default();
+                    self.found.links.push(Link { area, relationship: Some(id), text });
+                }
+            }
+            other => self.runs.visit(&other),
+        }
+    }
+
+    /// A formula counts as unsaved until its value follows.
+    fn note_formula(&mut self, formula: &str) {
+        self.found.unsaved.insert(self.cell);
+        if let Some(address) = link_in(formula) {
+            let area = Area::between(self.cell, self.cell);
+            self.found.links.push(Link { area, relationship: None, text: address.into() });
+        }
+    }
+
+    /// Whether the open cell's value is a real one. A formula's text can be empty.
+    fn is_saved(&self, value: &str) -> bool {
+        match value {
+            _ if self.kind.as_deref() == Some("str") => true,
+            "" => false,
+            "0" => !self.needs_calculation,
+            _ => true,
+        }
+    }
+
+    fn note_value(&mut self, value: &str) {
+        self.found.unsaved.remove(&self.cell);
+        if self.kind.as_deref() == Some("s")
+            && let Ok(index) = value.parse()
+            && self.fonts.shared(index).is_some()
+        {
+            self.found.shared_runs.insert(self.cell, index);
+        }
+    }
+}
+
 impl Area {
+    fn between((top, left): Position, (bottom, right): Position) -> Self {
+        Self { top, left, bottom, right }
+    }
+
+    /// Reads a `ref` such as `A1:C7` or `B2`.
     fn of(tag: &Tag<'_>) -> Option<Self> {
         let name = tag.get("ref")?;
         let (first, last) = name.split_once(':').unwrap_or((&name, &name));
-        let (first, last) = (position(first)?, position(last)?);
-        (first.0 <= last.0 && first.1 <= last.1).then_some(Self(first, last))
+        let area = Self::between(position(first)?, position(last)?);
+        (area.top <= area.bottom && area.left <= area.right).then_some(area)
     }
 
     fn rows(self, sheet: &mut Sheet) -> &mut [Cells] {
-        let start = sheet.rows.partition_point(|row| row.number < self.0.0);
-        let end = sheet.rows.partition_point(|row| row.number <= self.1.0);
+        let start = sheet.rows.partition_point(|row| row.number < self.top);
+        let end = sheet.rows.partition_point(|row| row.number <= self.bottom);
         &mut sheet.rows[start..end]
     }
 
+    /// The positions in a row's list of the cells that it covers.
     fn cells(self, row: &Cells) -> Range<usize> {
         let before = |column| row.cells.partition_point(|(index, _)| *index < column);
-        before(self.0.1)..before(self.1.1 + 1)
+        before(self.left)..before(self.right + 1)
     }
 }
 

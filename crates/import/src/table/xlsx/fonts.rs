@@ -40,20 +40,29 @@ pub(super) struct Runs {
 
 impl Fonts {
     pub(super) fn read(archive: &mut Archive<'_>) -> Result<Self, Error> {
-        let (mut fonts, mut styles, mut list) = (Vec::new(), Vec::new(), String::new());
+        // Whether each font, and each style that refers to one, is struck through.
+        let mut fonts = Vec::new();
+        let mut styles = Vec::new();
+        // The element that encloses the current one.
+        let mut list = String::new();
         xml::walk(archive, "xl/styles.xml", |node| match node {
             Node::Open(name @ ("fonts" | "cellXfs"), _) => list = name.into(),
             Node::Close("fonts" | "cellXfs", _) => list.clear(),
             Node::Open("font", _) if list == "fonts" => fonts.push(false),
             Node::Open("strike", tag) if list == "fonts" => {
-                fonts.last_mut().into_iter().for_each(|is_struck| *is_struck = is_on(&tag));
+                if let Some(is_struck) = fonts.last_mut() {
+                    *is_struck = is_on(&tag);
+                }
             }
             Node::Open("xf", tag) if list == "cellXfs" => {
                 styles.push(fonts.get(tag.number::<usize>("fontId").unwrap_or(0)) == Some(&true));
             }
             _ => {}
         })?;
-        let (mut shared, mut runs, mut index) = (BTreeMap::new(), Runs::default(), 0);
+
+        let mut shared = BTreeMap::new();
+        let mut runs = Runs::default();
+        let mut index = 0;
         xml::walk(archive, "xl/sharedStrings.xml", |node| match node {
             Node::Close("si", _) => {
                 shared.extend(runs.take().map(|runs| (index, runs)));
@@ -78,28 +87,38 @@ impl Fonts {
         let Some(runs) = runs else {
             return is_struck.then(|| (String::new(), Some(Markup::Struck)));
         };
-        let (mut text, mut markup, mut follows_gap) = (String::new(), None, false);
+
+        let mut text = String::new();
+        let mut markup = None;
+        let mut follows_gap = false;
         for run in runs {
             let mark = run.text.trim();
             let is_mark = run.is_raised
                 && (1..=MARK_CHARS_MAX).contains(&mark.chars().count())
                 && !SUFFIXES.contains(&mark.to_lowercase().as_str());
             let unit = text.rsplit(|c: char| !c.is_alphabetic()).next().unwrap_or_default();
+
             if run.is_struck.unwrap_or(is_struck) && !mark.is_empty() {
-                (markup, follows_gap) = (Some(Markup::PartlyStruck), true);
+                markup = Some(Markup::PartlyStruck);
+                follows_gap = true;
             } else if is_mark && ["2", "3"].contains(&mark) && UNITS.contains(&unit) {
                 text += &run.text.replace('2', "²").replace('3', "³");
             } else if is_mark {
                 markup = markup.or(Some(Markup::Footnote));
+                // Keep only the whitespace after the mark.
                 text += &run.text[run.text.trim_end().len()..];
             } else {
+                // Removing a word must not leave two spaces.
                 let has_space = std::mem::take(&mut follows_gap) && text.ends_with(' ');
                 text += if has_space { run.text.trim_start_matches(' ') } else { &run.text };
             }
         }
-        let is_all = markup == Some(Markup::PartlyStruck) && text.trim().is_empty();
-        (markup.is_some() || is_struck || runs.iter().any(|run| run.is_raised))
-            .then_some((text, if is_all { Some(Markup::Struck) } else { markup }))
+
+        if markup == Some(Markup::PartlyStruck) && text.trim().is_empty() {
+            markup = Some(Markup::Struck);
+        }
+        let is_affected = markup.is_some() || is_struck || runs.iter().any(|run| run.is_raised);
+        is_affected.then_some((text, markup))
     }
 }
 

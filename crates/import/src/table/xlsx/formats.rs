@@ -1,4 +1,7 @@
 //! Applies number formats (ECMA-376, part 1, section 18.8.31) and the workbook's date system.
+//!
+//! A format's *code*, such as `#,##0;(#,##0)`, has up to four *sections*: for positive numbers, negative numbers, zero and
+//! text. A date or time is stored as a *serial* number of days.
 
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
@@ -45,7 +48,10 @@ impl Formats {
             let lacks_currency = matches!(id, 5..=8 | 42 | 44);
             Some((id, Format { lacks_currency, ..Format::new(built_in(id)?)? }))
         });
-        let (mut by_id, mut styles) = (BTreeMap::from_iter(built_in), Vec::new());
+        let mut by_id = BTreeMap::from_iter(built_in);
+
+        let mut styles = Vec::new();
+        // The element that encloses the current one.
         let mut list = String::new();
         xml::walk(archive, "xl/styles.xml", |node| match node {
             Node::Open(name @ ("numFmts" | "cellXfs"), _) => list = name.into(),
@@ -59,6 +65,7 @@ impl Formats {
             }
             _ => {}
         })?;
+
         let date_system = if is_1904 { DateSystem::Date1904 } else { DateSystem::Date1900 };
         Ok(Self {
             by_id,
@@ -95,13 +102,22 @@ impl Formats {
         let is_date = format.is_some_and(|format| format.parsed.is_date_format());
         let shows_time =
             format.is_some_and(|format| format.has(&[DatePart::Hour, DatePart::Hour2]));
+
+        // A plain number may be a date too, if its column turns out to hold dates.
         let is_moment = is_date || SERIAL_DAYS.contains(&(number as i32));
-        let moment = is_moment.then(|| self.moment(number)).flatten();
+        let moment = if is_moment { self.moment(number) } else { None };
         let short = moment.as_ref().map(|moment| moment.trim_end_matches("T00:00:00").to_owned());
-        let raw = short.clone().filter(|_| is_date).unwrap_or_else(|| number.to_string());
-        let text = format
-            .filter(|_| !is_date || moment.is_some())
-            .and_then(|format| format.number(number, &self.options));
+
+        let raw = match &short {
+            Some(short) if is_date => short.clone(),
+            _ => number.to_string(),
+        };
+        let is_invalid_date = is_date && moment.is_none();
+        let text = match format {
+            Some(format) if !is_invalid_date => format.number(number, &self.options),
+            _ => None,
+        };
+
         let moment = if shows_time { moment } else { short };
         let lacks_currency = format.is_some_and(|format| format.lacks_currency);
         let hides_day = !shows_time
@@ -119,14 +135,18 @@ impl Formats {
         )
     }
 
+    /// A serial number in ISO 8601. Below one day, it is only a time.
     fn moment(&self, serial: f64) -> Option<String> {
         let epoch = match self.options.date_system {
             DateSystem::Date1904 => date(1904, 1, 1),
             // Excel counts February 29, 1900, which did not exist.
             DateSystem::Date1900 => date(1899, 12, if serial < 60.0 { 31 } else { 30 }),
         };
-        let seconds =
-            (0.0..SERIAL_END).contains(&serial).then(|| (serial * 86_400.0).round() as i64)?;
+        if !(0.0..SERIAL_END).contains(&serial) {
+            return None;
+        }
+
+        let seconds = (serial * 86_400.0).round() as i64;
         let day = epoch.checked_add((seconds / 86_400).days()).ok()?;
         let local = day.to_datetime(Time::midnight().wrapping_add((seconds % 86_400).seconds()));
         Some(match seconds {
@@ -146,10 +166,14 @@ impl Format {
         {
             return None;
         }
-        let sections: Vec<bool> =
+
+        // A missing section for numbers is like the first one.
+        let blanks: Vec<bool> =
             code.split(';').map(|section| ["", "\"\""].contains(&section)).collect();
         let is_blank =
-            [0, 1, 2, 3].map(|at| sections.get(at).copied().unwrap_or(at < 3 && sections[0]));
+            std::array::from_fn(|at| blanks.get(at).copied().unwrap_or(at < 3 && blanks[0]));
+
+        // Every other piece is outside the quotation marks.
         let pieces = code.split('"').enumerate().map(|(at, piece)| match at % 2 {
             0 => piece.replace("General", &format!("\"{GENERAL}\"")),
             _ => piece.into(),
@@ -163,7 +187,8 @@ impl Format {
 
     /// `None` for a whole date. It stays in ISO 8601, because its display depends on the computer's region.
     fn number(&self, number: f64, options: &FormatOptions) -> Option<String> {
-        if self.is_blank[if number == 0.0 { 2 } else { usize::from(number < 0.0) }] {
+        let section = if number == 0.0 { 2 } else { usize::from(number < 0.0) };
+        if self.is_blank[section] {
             return Some(String::new());
         }
         if self.has(&[DatePart::Day, DatePart::Day2])
@@ -171,6 +196,7 @@ impl Format {
         {
             return None;
         }
+
         let format = |number: f64| catch_unwind(|| self.parsed.format(number, options)).ok();
         // Spreadsheets round 1.005 up, although its binary value is slightly less.
         let text =
@@ -179,6 +205,7 @@ impl Format {
             let sign = if number < 0.0 && self.parsed.sections().len() == 1 { "-" } else { "" };
             return Some(format!("{sign}{}", text.replace(GENERAL, &number.abs().to_string())));
         }
+
         let mut parts = self.parsed.sections().iter().flat_map(|section| &section.parts);
         match text.parse() {
             // Rounding can leave 10.00E+02.
@@ -189,6 +216,7 @@ impl Format {
         }
     }
 
+    /// A text as the format shows it. `None` if the format has no section for text.
     fn text(&self, text: &str) -> Option<String> {
         if self.is_blank[3] || text.is_empty() {
             return Some(String::new());

@@ -48,7 +48,9 @@ pub(super) fn walk(
     let Some(part) = archive.part(path)? else { return Ok(false) };
     let mut reader = quick_xml::Reader::from_reader(BufReader::new(part));
     reader.config_mut().expand_empty_elements = true;
-    let (mut buffer, mut text) = (Vec::new(), String::new());
+
+    let mut buffer = Vec::new();
+    let mut text = String::new();
     loop {
         match reader.read_event_into(&mut buffer).map_err(Error::damaged)? {
             Event::Start(tag) => {
