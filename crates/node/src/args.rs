@@ -691,7 +691,7 @@ pub struct AuditArgs {
     pub person: Option<String>,
 }
 
-/// What an office's people may do.
+/// The roles of users. Each includes those before it.
 const ROLES: [&str; 5] = ["reader", "staff", "editor", "approver", "operator"];
 
 /// `fasti user`

@@ -25,15 +25,15 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use crate::args::{LogFormat, RunArgs};
 pub(crate) use check::check;
 use log_writer::LogWriter;
-use systemd::Prioritised;
+use systemd::WithPriority;
 
 /// The exit status of a Rust program that panicked.
 const PANIC_STATUS: i32 = 101;
 
-/// Tells who started the node at a terminal how to go on.
+/// Prints the next steps for a user who started the node at a terminal. It gets the data directory.
 pub(crate) type Greet = fn(&Path) -> anyhow::Result<()>;
 
-/// Runs the node until it is told to stop.
+/// Runs the node until a signal or a failure stops it.
 pub(crate) fn run(
     dir: &Path,
     args: RunArgs,
@@ -60,9 +60,11 @@ pub(crate) fn run(
 async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut hangup = signal(SignalKind::hangup())?;
-    let (dir, is_demo) = (config.dir.clone(), options.demo.is_some());
+    let dir = config.dir.clone();
+    let is_demo = options.demo.is_some();
+
     let node = program::start(config, options).await?;
-    systemd::tell("READY=1");
+    systemd::notify("READY=1");
     if let Some(greet) = greet {
         tokio::task::spawn_blocking(move || {
             if let Err(error) = greet(&dir) {
@@ -70,6 +72,7 @@ async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> 
             }
         });
     }
+
     let ignore_hangups = async {
         // The demo's nodes end with its terminal.
         while hangup.recv().await.is_some() && !is_demo {
@@ -82,7 +85,8 @@ async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> 
         _ = tokio::signal::ctrl_c() => {}
         _ = node.stopped() => {}
     }
-    systemd::tell("STOPPING=1");
+
+    systemd::notify("STOPPING=1");
     let result = node.shutdown().await;
     if let Err(error @ RunError::Panicked) = &result {
         tracing::error!("{error}");
@@ -92,27 +96,27 @@ async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> 
 }
 
 fn start_logging(args: &RunArgs, writer: LogWriter) {
-    // It logs each refusal, which the delivery already reports.
+    // The RabbitMQ client logs each refusal, which the delivery already reports.
     let filter = log_filter::with_warnings(&args.log).with_target("lapin", tracing::Level::ERROR);
     // With one node in the process, its span would only repeat the same prefix on every line.
     let filter = filter.with_target(program::SPAN_TARGET, LevelFilter::OFF);
-    // A log that can't be written, as its disk is full, must not end the node: the complaint about it, on the
-    // same stderr, would panic.
+
+    // A log that cannot be written, as on a full disk, must not end the node. Reporting that to the same stream would panic.
     let lines = tracing_subscriber::fmt::layer()
         .with_writer(move || writer.clone())
         .log_internal_errors(false);
     let lines = match (args.log_format, systemd::logs_to_journal()) {
         (LogFormat::Human, false) => {
-            let colour = std::io::IsTerminal::is_terminal(&std::io::stderr())
+            let has_color = std::io::IsTerminal::is_terminal(&std::io::stderr())
                 && std::env::var_os("NO_COLOR").is_none();
-            lines.with_ansi(colour).boxed()
+            lines.with_ansi(has_color).boxed()
         }
         // The journal has the time.
         (LogFormat::Human, true) => {
-            lines.with_ansi(false).without_time().map_event_format(Prioritised).boxed()
+            lines.with_ansi(false).without_time().map_event_format(WithPriority).boxed()
         }
         (LogFormat::Json, false) => lines.json().boxed(),
-        (LogFormat::Json, true) => lines.json().map_event_format(Prioritised).boxed(),
+        (LogFormat::Json, true) => lines.json().map_event_format(WithPriority).boxed(),
     };
     tracing_subscriber::registry().with(lines.with_filter(filter)).init();
 }

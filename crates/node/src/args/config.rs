@@ -12,57 +12,71 @@ use toml::de::{DeTable, DeValue};
 
 use super::{Cli, help};
 
-/// Where packages put it: how the node is run that is this machine's service.
+/// The configuration of this machine's service, which packages install.
 const FILE: &str = "/etc/fasti/fasti.toml";
 
 /// The options that `fasti join` and `fasti recover` read from the file too.
 const JOIN_OPTIONS: [&str; 2] = ["proxy", "no-proxy"];
 
-/// The command line, and for `fasti run` what else the configuration says.
+/// Parses the command line, with the configuration file's settings for the commands that read it.
 ///
 /// # Errors
-/// What is wrong with either, or the help that is asked for.
+/// A mistake in either, or the requested help.
 pub(crate) fn parse(args: Vec<OsString>) -> Result<Cli, clap::Error> {
     parse_with(args, Path::new(FILE))
 }
 
-/// The folder of this machine's node, if it has one.
+/// The data directory that this machine's configuration names, if any.
 pub(crate) fn dir() -> Option<PathBuf> {
     let text = fs::read_to_string(FILE).ok()?;
-    // What else is wrong with the file is `fasti run`'s to say.
+    // Only `fasti run` reports the file's other mistakes.
     let (table, _) = DeTable::parse_recoverable(&text);
     Some(table.get_ref().get("dir")?.get_ref().as_str()?.into())
 }
 
-fn parse_with(mut args: Vec<OsString>, usual: &Path) -> Result<Cli, clap::Error> {
-    // What is wrong here is said below, where all is there.
-    let given = Cli::command().ignore_errors(true).try_get_matches_from(&args);
-    if let Some((name @ ("run" | "join" | "recover"), run)) =
-        given.as_ref().ok().and_then(ArgMatches::subcommand)
-    {
-        let named = run.get_one::<PathBuf>("config").map(PathBuf::as_path);
-        let usual = || (!is_given(run, "dir") && usual.exists()).then_some(usual);
-        if let Some(file) = named.or_else(usual) {
-            if name == "run" {
-                args.extend(read(file, run, |_| true)?);
-            } else if run.value_source("config") == Some(ValueSource::CommandLine)
-                || fs::File::open(file).is_ok()
-            {
-                // Joining needs no file, so one that it was not asked to read may be missing or unreadable.
-                args.extend(read(file, run, |key| JOIN_OPTIONS.contains(&key))?);
+fn parse_with(mut args: Vec<OsString>, default_file: &Path) -> Result<Cli, clap::Error> {
+    // This first pass only finds the command and its options. The second reports mistakes, when the file has added its own.
+    let first_pass = Cli::command().ignore_errors(true).try_get_matches_from(&args);
+    match first_pass.as_ref().ok().and_then(ArgMatches::subcommand) {
+        Some(("run", given)) => {
+            if let Some(file) = file_for(given, default_file) {
+                args.extend(read(file, given, |_| true)?);
             }
         }
+        Some(("join" | "recover", given)) => {
+            if let Some(file) = file_for(given, default_file) {
+                // Joining needs no file, so one that it was not asked to read may be missing or unreadable.
+                let is_requested = given.value_source("config") == Some(ValueSource::CommandLine);
+                if is_requested || fs::File::open(file).is_ok() {
+                    args.extend(read(file, given, |key| JOIN_OPTIONS.contains(&key))?);
+                }
+            }
+        }
+        _ => {}
     }
     help::parse(args)
 }
 
-/// Whether the command line or the environment says it.
-fn is_given(run: &ArgMatches, id: &str) -> bool {
-    let source = run.try_contains_id(id).is_ok().then(|| run.value_source(id)).flatten();
-    matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable))
+/// The file that `--config` names, or else the default one. That belongs to the machine's own node, so `--dir` turns it off.
+fn file_for<'a>(given: &'a ArgMatches, default_file: &'a Path) -> Option<&'a Path> {
+    if let Some(named) = given.get_one::<PathBuf>("config") {
+        return Some(named);
+    }
+    let uses_default = !is_given(given, "dir") && default_file.exists();
+    uses_default.then_some(default_file)
 }
 
-/// The file's lines as arguments, without those that are given.
+/// Whether the command line or the environment sets an option.
+fn is_given(given: &ArgMatches, id: &str) -> bool {
+    let is_option_of_command = given.try_contains_id(id).is_ok();
+    is_option_of_command
+        && matches!(
+            given.value_source(id),
+            Some(ValueSource::CommandLine | ValueSource::EnvVariable)
+        )
+}
+
+/// The file's wanted settings as arguments, without the options that are already given.
 fn read(
     file: &Path,
     given: &ArgMatches,
@@ -76,13 +90,14 @@ fn read(
     let table = DeTable::parse(&text).map_err(|error| {
         wrong(format!("{} {}", line(&text, error.span().map_or(0, |at| at.start)), error.message()))
     })?;
+
     let mut args = Vec::new();
     for (key, value) in table.get_ref().iter().filter(|(key, _)| is_wanted(key.get_ref())) {
         let at = |problem: String| wrong(format!("{} {problem}", line(&text, key.span().start)));
-        let (id, said) = option(key.get_ref(), value.get_ref()).map_err(at)?;
+        let (id, arguments) = option(key.get_ref(), value.get_ref()).map_err(at)?;
         if !is_given(given, &id) {
             // Earlier releases accept this, so it is not an error.
-            if id == "listen" && said.is_empty() {
+            if id == "listen" && arguments.is_empty() {
                 anstream::eprintln!(
                     "warning: {}{} `listen = []` has no effect, so the node listens on all IPv4 interfaces; to accept no \
                      connections from other machines, set listen = [\"/ip4/127.0.0.1/tcp/8378\"]",
@@ -90,35 +105,37 @@ fn read(
                     line(&text, key.span().start)
                 );
             }
-            args.extend(said.into_iter().map(OsString::from));
+            args.extend(arguments.into_iter().map(OsString::from));
         }
     }
     Ok(args)
 }
 
+/// The place of a byte offset for an error message, such as `, line 3:`.
 fn line(text: &str, at: usize) -> String {
     format!(", line {}:", text.bytes().take(at).filter(|&byte| byte == b'\n').count() + 1)
 }
 
-/// The option that a line is about, by its id, and the arguments that say the same.
+/// Converts one setting. Returns its option's ID and the equivalent arguments, such as `--http=ADDR` for `http = "ADDR"`.
 fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), String> {
     let mut program = Cli::command();
     program.build();
     let run =
         program.find_subcommand("run").ok_or("internal error: the run command is not defined")?;
-    let known = run.get_arguments().find(|it| it.get_long() == Some(key));
-    let Some(option) = known.filter(|it| takes_a_line(it)) else {
-        return Err(match meant(key) {
+    let known = run.get_arguments().find(|option| option.get_long() == Some(key));
+    let Some(option) = known.filter(|option| is_setting(option)) else {
+        return Err(match suggestion(key) {
             Some(meant) => format!("unknown setting {key:?}; did you mean {meant:?}?"),
             None => format!("unknown setting {key:?}; see `fasti run --help`"),
         });
     };
+
     let id = option.get_id().to_string();
     if let ArgAction::SetTrue = option.get_action() {
-        let DeValue::Boolean(is_so) = value else {
+        let DeValue::Boolean(is_on) = value else {
             return Err(format!("{key} must be true or false"));
         };
-        return Ok((id, is_so.then(|| format!("--{key}")).into_iter().collect()));
+        return Ok((id, is_on.then(|| format!("--{key}")).into_iter().collect()));
     }
     let texts = match value {
         DeValue::String(text) => vec![text.to_string()],
@@ -135,12 +152,12 @@ fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), Strin
     Ok((id, args))
 }
 
-/// Whether a line of the file can say it: not those that say how to call, and not the file's own name.
-fn takes_a_line(option: &clap::Arg) -> bool {
+/// Whether the file may set an option. These ones concern a single invocation, or name the file itself.
+fn is_setting(option: &clap::Arg) -> bool {
     !matches!(option.get_id().as_str(), "config" | "check" | "json" | "help" | "version")
 }
 
-/// Whether values are such as the option takes. What it needs beside it is seen when all is there.
+/// Validates one option's values. Other options that it requires are checked later, with the whole command line.
 fn check(args: &[String]) -> Result<(), String> {
     let line = ["fasti", "run"].into_iter().chain(args.iter().map(String::as_str));
     match Cli::try_parse_from(line) {
@@ -150,9 +167,9 @@ fn check(args: &[String]) -> Result<(), String> {
                 && is_about(&error, args) =>
         {
             let text = error.to_string();
-            let said = text.strip_prefix("error: ").unwrap_or(&text);
-            let said = said.split("\n\n").next().unwrap_or_default();
-            Err(said.split_whitespace().collect::<Vec<_>>().join(" "))
+            let message = text.strip_prefix("error: ").unwrap_or(&text);
+            let first_paragraph = message.split("\n\n").next().unwrap_or_default();
+            Err(first_paragraph.split_whitespace().collect::<Vec<_>>().join(" "))
         }
         _ => Ok(()),
     }
@@ -166,8 +183,8 @@ fn is_about(error: &clap::Error, args: &[String]) -> bool {
     args.iter().any(|arg| arg.split('=').next() == name)
 }
 
-/// The option that a misspelt one is most like.
-fn meant(key: &str) -> Option<String> {
+/// Clap's suggestion for a misspelled setting.
+fn suggestion(key: &str) -> Option<String> {
     let error = Cli::try_parse_from(["fasti", "run", &format!("--{key}")]).err()?;
     match error.get(ContextKind::SuggestedArg)? {
         ContextValue::String(option) => Some(option.trim_start_matches('-').to_owned()),
@@ -203,7 +220,7 @@ mod tests {
         let mut program = Cli::command();
         program.build();
         let run = program.find_subcommand("run").unwrap();
-        run.get_arguments().filter(|it| takes_a_line(it)).cloned().collect()
+        run.get_arguments().filter(|option| is_setting(option)).cloned().collect()
     }
 
     #[test]

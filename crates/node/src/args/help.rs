@@ -9,7 +9,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 
 use super::Cli;
 
-/// All calls, under their headings: what an office does every day first.
+/// All commands under their headings, the everyday ones first.
 const HEADINGS: [(&str, &[&str]); 3] = [
     (
         "Calendar",
@@ -49,7 +49,7 @@ const HEADINGS: [(&str, &[&str]); 3] = [
     ),
 ];
 
-/// What people try that is called otherwise here, as their word for it isn't one of ours.
+/// Words that users try as commands, each with the command to suggest.
 const OTHER_WORDS: [(&str, &str); 4] = [
     ("book", "fasti booking add"),
     ("rotate-key", "fasti key rotate"),
@@ -63,9 +63,9 @@ pub fn command() -> Command {
     let heading = Style::new().bold().underline();
     let bold = Style::new().bold();
     let mut calls = String::new();
-    for (name, of_it) in HEADINGS {
+    for (name, names) in HEADINGS {
         let _ = writeln!(calls, "{heading}{name}:{heading:#}");
-        for call in of_it {
+        for call in names {
             let Some(subcommand) = command.find_subcommand(call) else { continue };
             let mut about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
             for alias in subcommand.get_visible_aliases() {
@@ -87,12 +87,12 @@ pub fn command() -> Command {
 pub fn parse(
     args: impl IntoIterator<Item = impl Into<OsString> + Clone>,
 ) -> Result<Cli, clap::Error> {
-    let matches = command().try_get_matches_from(args).map_err(with_what_was_meant)?;
+    let matches = command().try_get_matches_from(args).map_err(with_suggestions)?;
     Cli::from_arg_matches(&matches)
 }
 
-/// Whoever types `fasti import` is told of `fasti event import`.
-fn with_what_was_meant(mut error: clap::Error) -> clap::Error {
+/// Adds suggestions to the error for an unknown command, such as `fasti event import` for `fasti import`.
+fn with_suggestions(mut error: clap::Error) -> clap::Error {
     let tried = match (error.kind(), error.get(ContextKind::InvalidSubcommand)) {
         (ErrorKind::InvalidSubcommand, Some(ContextValue::String(tried))) => tried.clone(),
         _ => return error,

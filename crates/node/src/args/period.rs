@@ -17,8 +17,11 @@ pub(crate) struct Period {
 impl Period {
     /// An end that is a date is the last day. An end that is a time is on the start's day.
     pub(crate) fn new(start: &Local, end: Option<&Local>, mut zone: Zone) -> anyhow::Result<Self> {
-        let (rules, start) = (zone.rules(), start.truncated());
-        let (begins, mut local) = (start.start(&rules)?, start.in_zone(&rules));
+        let rules = zone.rules();
+        let start = start.truncated();
+        let begins = start.start(&rules)?;
+        let mut local = start.in_zone(&rules);
+
         let duration = match end.map(|end| end.truncated().on_day(local.day())) {
             None => None,
             Some(end) if end.is_day() && !start.is_day() => {
@@ -34,6 +37,7 @@ impl Period {
             }
             Some(end) => Some(begins.until((Unit::Hour, end.end(&rules)?))?.to_string()),
         };
+
         // A local time cannot name the second of two equal hours when clocks go back.
         if local.start(&rules)? != begins {
             zone = "UTC".parse().map_err(anyhow::Error::msg)?;

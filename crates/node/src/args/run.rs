@@ -237,7 +237,8 @@ pub struct SignOnArgs {
     pub lapse: Duration,
 }
 
-/// The groups that `--sign-on-role` maps to staff. [`SignOnArgs::roles`] has them as readers.
+/// The groups that `--sign-on-role` maps to staff. [`SignOnArgs::roles`] has them as readers, because its released
+/// role type has no staff. This type adds no option: it reads the same values again.
 #[derive(Debug)]
 pub(crate) struct StaffGroups(pub(crate) BTreeSet<String>);
 
@@ -325,7 +326,7 @@ fn filter(text: &str) -> Result<Targets, String> {
         .map_err(|error| format!("{error}; expected a filter such as info or fasti_net=debug,info"))
 }
 
-/// A host with or without a port, as it stands in URLs.
+/// A host with or without a port, as in a URL.
 fn host_name(text: &str) -> Result<String, String> {
     let fits = |c: char| c.is_ascii_alphanumeric() || "-._:[]".contains(c);
     if !text.is_empty() && text.chars().all(fits) {

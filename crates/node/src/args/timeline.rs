@@ -37,26 +37,39 @@ pub struct TimelineArgs {
 impl TimelineArgs {
     /// The fields for a publication's payload.
     pub(crate) fn fields(&self) -> Object {
-        let removed = self.remove_amendment.iter().map(|day| (day.to_string(), Value::Null));
-        let moved = self.move_meeting.iter().map(|(day, start)| {
-            (
-                day.to_string(),
-                json!(start.map(|start| start.strftime("%Y-%m-%dT%H:%M").to_string())),
-            )
-        });
-        let map = |members: Object| (!members.is_empty()).then_some(Value::Object(members));
-        let stay =
-            |offices: &Vec<String>| if offices.is_empty() { json!(true) } else { json!(offices) };
-        let fields = [
-            ("fasti:from", self.from.map(|day| json!(day.to_string()))),
-            ("fasti:suspended", self.suspend.as_ref().map(stay)),
-            ("fasti:suspended", self.resume.then_some(Value::Bool(false))),
-            ("fasti:amendments", map(removed.collect())),
-            ("fasti:moved_meetings", map(moved.collect())),
-            ("fasti:review", self.draft.then(|| json!("draft"))),
-            ("fasti:review", self.propose.then(|| json!("proposal"))),
-        ];
-        fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+        let mut fields = Object::new();
+        if let Some(day) = self.from {
+            fields.insert("fasti:from".into(), json!(day.to_string()));
+        }
+        if let Some(offices) = &self.suspend {
+            // `true` suspends the policy everywhere.
+            let scope = if offices.is_empty() { json!(true) } else { json!(offices) };
+            fields.insert("fasti:suspended".into(), scope);
+        }
+        if self.resume {
+            fields.insert("fasti:suspended".into(), json!(false));
+        }
+
+        // In both maps, null removes a day's entry.
+        if !self.remove_amendment.is_empty() {
+            let removed = self.remove_amendment.iter().map(|day| (day.to_string(), Value::Null));
+            fields.insert("fasti:amendments".into(), Value::Object(removed.collect()));
+        }
+        if !self.move_meeting.is_empty() {
+            let moved = self.move_meeting.iter().map(|(day, start)| {
+                let start = start.map(|start| start.strftime("%Y-%m-%dT%H:%M").to_string());
+                (day.to_string(), json!(start))
+            });
+            fields.insert("fasti:moved_meetings".into(), Value::Object(moved.collect()));
+        }
+
+        if self.draft {
+            fields.insert("fasti:review".into(), json!("draft"));
+        }
+        if self.propose {
+            fields.insert("fasti:review".into(), json!("proposal"));
+        }
+        fields
     }
 }
 

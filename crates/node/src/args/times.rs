@@ -16,16 +16,18 @@ pub struct Duration(Span);
 impl Duration {
     /// Creates a duration that is expressed in hours, minutes and seconds.
     pub fn from_seconds(seconds: u64) -> Self {
-        let part = |it: u64| i64::try_from(it).unwrap_or(i64::MAX);
-        let span = Span::new().try_hours(part(seconds / 3600));
-        let span = span.and_then(|it| it.try_minutes(part(seconds / 60 % 60)));
-        Self(span.and_then(|it| it.try_seconds(part(seconds % 60))).unwrap_or_default())
+        let signed = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
+        let span = Span::new()
+            .try_hours(signed(seconds / 3600))
+            .and_then(|span| span.try_minutes(signed(seconds / 60 % 60)))
+            .and_then(|span| span.try_seconds(signed(seconds % 60)));
+        Self(span.unwrap_or_default())
     }
 
     /// The length in whole seconds, where a day has 24 hours.
     pub fn seconds(&self) -> u64 {
         let duration = self.0.to_duration(SpanRelativeTo::days_are_24_hours());
-        duration.ok().and_then(|it| u64::try_from(it.as_secs()).ok()).unwrap_or_default()
+        duration.ok().and_then(|length| u64::try_from(length.as_secs()).ok()).unwrap_or_default()
     }
 
     /// The duration in JSCalendar's format (RFC 8984, 1.4.6).
@@ -40,15 +42,17 @@ impl FromStr for Duration {
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim();
         // The minutes of 1h30 need no unit.
-        let minutes = text.split_once('h').filter(|(_, minutes)| {
-            minutes.len() == 2 && minutes.parse::<u8>().is_ok_and(|n| n < 60)
+        let has_bare_minutes = text.split_once('h').is_some_and(|(_, minutes)| {
+            minutes.len() == 2 && minutes.parse::<u8>().is_ok_and(|minutes| minutes < 60)
         });
-        let text = if minutes.is_some() { format!("{text}m") } else { text.to_owned() };
+        let text = if has_bare_minutes { format!("{text}m") } else { text.to_owned() };
+
         let span = text.parse::<Span>().ok().filter(|span| {
-            // Months differ in length, so that events can't have them.
-            let is_whole = span.get_years() == 0 && span.get_months() == 0;
-            let parts = (span.get_milliseconds(), span.get_microseconds(), span.get_nanoseconds());
-            is_whole && !span.is_negative() && parts == (0, 0, 0)
+            // Months differ in length, so an event's duration cannot have them.
+            let has_months = span.get_years() != 0 || span.get_months() != 0;
+            let fraction =
+                (span.get_milliseconds(), span.get_microseconds(), span.get_nanoseconds());
+            !has_months && !span.is_negative() && fraction == (0, 0, 0)
         });
         span.map(Self).ok_or_else(|| "expected a duration such as 30m, 1h30m or 7d".into())
     }
@@ -74,10 +78,10 @@ impl FromStr for Term {
         let months = |unit: char, months: u16| {
             text.strip_suffix(unit)?.parse::<u16>().ok()?.checked_mul(months)
         };
-        let found = months('y', 12).or_else(|| months('m', 1)).filter(|it| *it > 0);
-        found
-            .map(|it| Self(Some(it)))
-            .ok_or_else(|| "expected years or months such as 7y or 18m, or forever".into())
+        match months('y', 12).or_else(|| months('m', 1)) {
+            Some(months @ 1..) => Ok(Self(Some(months))),
+            _ => Err("expected years or months such as 7y or 18m, or forever".into()),
+        }
     }
 }
 
@@ -102,7 +106,7 @@ pub fn some_time(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// A time of today, or as [`Local`].
+/// Parses a [`Local`], with an error that also suggests a time of today.
 pub(super) fn lately(text: &str) -> Result<Local, String> {
     text.parse().map_err(|error: String| format!("{error}; or a time today, such as 10:00"))
 }
@@ -124,7 +128,10 @@ impl Zone {
     /// The system's time zone, if it has an IANA name.
     pub fn here() -> Option<Self> {
         let zone = TimeZone::system();
-        zone.iana_name().filter(|_| !zone.is_unknown()).map(|name| Self(name.into()))
+        if zone.is_unknown() {
+            return None;
+        }
+        zone.iana_name().map(|name| Self(name.into()))
     }
 
     /// The given zone, or else the system's, or else UTC.
@@ -147,7 +154,7 @@ impl FromStr for Zone {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        // With the name's own upper and lower case.
+        // The lookup ignores case, so `america/denver` becomes `America/Denver`.
         let name = TimeZone::get(text).ok().and_then(|zone| zone.iana_name().map(str::to_owned));
         name.map(Self).ok_or_else(|| "expected an IANA time zone such as America/Denver".into())
     }
@@ -202,11 +209,13 @@ impl Local {
     /// Converts to local time in `zone`. An offset is applied, and "today" means the current day in that zone.
     #[must_use]
     pub fn in_zone(&self, zone: &TimeZone) -> Self {
-        let at = self.start(zone).ok().filter(|_| self.has_offset());
-        match at.map(|at| zone.to_datetime(at)) {
-            Some(at) => Self::new(at.date(), Some(at.time()), None),
-            None => self.dated(zone),
+        if self.has_offset()
+            && let Ok(instant) = self.start(zone)
+        {
+            let local = zone.to_datetime(instant);
+            return Self::new(local.date(), Some(local.time()), None);
         }
+        self.dated(zone)
     }
 
     /// Drops a fraction of a second.
@@ -251,6 +260,7 @@ impl Local {
         Self { text: format!("{day}{}", &self.text[10..]), anchor: Anchor::Date, ..*self }
     }
 
+    /// Fixes a relative day, such as `tomorrow`, by the current day in `zone`.
     fn dated(&self, zone: &TimeZone) -> Self {
         let days = match self.anchor {
             Anchor::Date => return self.clone(),
@@ -275,6 +285,8 @@ impl FromStr for Local {
             "expected a day or a date and time, such as 2024-04-01 or 2024-04-01T09:00".to_owned()
         };
         let today = TimeZone::system().to_datetime(Timestamp::now()).date();
+
+        // A relative day is replaced with its date, so that the rest parses as usual.
         let (word, rest) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
         let relative = [("yesterday", -1), ("today", 0), ("tomorrow", 1)];
         let relative = relative.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name));
@@ -285,6 +297,7 @@ impl FromStr for Local {
             ),
             None => (text.to_owned(), Anchor::Date),
         };
+
         let Written { day, time, offset } = Written::parse(&text).ok_or_else(|| match text.rsplit_once('-') {
             Some((start, end)) if start.contains(':') && end.contains(':') => {
                 "expected one time, not a range: use --end, or write an offset as in 2024-04-01T09:00-06:00".into()
@@ -299,15 +312,20 @@ impl FromStr for Local {
             }
             None => (today, Anchor::Omitted),
         };
-        let local = Self::new(day, time, offset.filter(|_| time.is_some()));
+
+        let offset = if time.is_some() { offset } else { None };
+        let local = Self::new(day, time, offset);
         Ok(Self { anchor, nanosecond: fraction(&text).unwrap_or(local.nanosecond), ..local })
     }
 }
 
 /// The nanoseconds of `9:00:01.25`, which [`Written`] keeps only after an ISO 8601 date.
 fn fraction(text: &str) -> Option<i32> {
-    let rest = text.split(':').nth(2)?.get(2..)?.strip_prefix('.')?;
-    format!("{:0<9.9}", rest.split(|c: char| !c.is_ascii_digit()).next()?).parse().ok()
+    let seconds = text.split(':').nth(2)?;
+    let after_point = seconds.get(2..)?.strip_prefix('.')?;
+    let digits = after_point.split(|c: char| !c.is_ascii_digit()).next()?;
+    // Padded or cut to nine digits.
+    format!("{digits:0<9.9}").parse().ok()
 }
 
 /// Parses a day: `2024-04-01`, `1 Apr 2024` or `today`.
@@ -367,7 +385,7 @@ impl FromStr for AsOf {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let is_hash =
-            |text: &str| text.len() == 64 && text.bytes().all(|it| it.is_ascii_hexdigit());
+            |text: &str| text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         if text.split(',').all(is_hash) {
             return Ok(Self(text.into()));
         }

@@ -118,10 +118,11 @@ pub struct Node {
     pub office: String,
     fasti: Fasti,
     dir: PathBuf,
-    /// Further arguments for `fasti run`; how it serves HTTP is among them.
+    /// The arguments of `fasti run`, including `--http`.
     run: Vec<String>,
     /// Once it has run, it runs again at the same addresses.
     listen: Vec<String>,
+    /// Sockets that keep those ports while the node is stopped.
     reservations: Vec<TcpSocket>,
     process: Option<Child>,
     api: Option<Api>,
@@ -189,7 +190,7 @@ impl Node {
     /// # Errors
     /// If it exits, or is not ready within a minute. The error includes the end of its log.
     pub fn start(&mut self) -> anyhow::Result<()> {
-        // What a killed process left there would be taken for the new one's.
+        // The file shows that the node is ready, so one that a killed process left must go.
         let _ = std::fs::remove_file(self.dir.join("node.json"));
         let mut log = File::options().create(true).append(true).open(self.log())?;
         writeln!(log, "--- start")?;
@@ -200,6 +201,7 @@ impl Node {
         }
         let mut command = self.fasti.command(&self.dir, &args);
         let mut process = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log).spawn()?;
+
         let start = Instant::now();
         let file = loop {
             if let Ok(file) = NodeFile::read(&self.dir) {
@@ -214,6 +216,7 @@ impl Node {
             }
             std::thread::sleep(Duration::from_millis(2));
         };
+
         self.listen = file.listen.iter().map(|address| without_peer(address)).collect();
         self.reservations =
             self.listen.iter().filter_map(|address| ports::reserve_multiaddr(address)).collect();

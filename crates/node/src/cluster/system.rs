@@ -42,7 +42,7 @@ pub struct Taken {
 
 struct Inner {
     receiver: Receiver,
-    /// So many of a thousand requests fail.
+    /// The number of requests in 1,000 that fail.
     failing: u64,
     rng: u64,
     taken: Taken,
@@ -154,7 +154,7 @@ impl System {
     /// The number of events, and the number of those that are not tentative.
     pub fn count(&self) -> (usize, usize) {
         let events = &self.inner().taken.events;
-        (events.len(), events.values().filter(|it| it.1 != "tentative").count())
+        (events.len(), events.values().filter(|(_, state, _)| state != "tentative").count())
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
@@ -185,17 +185,20 @@ async fn take(
         }
     };
     inner.taken.requests += 1;
-    // A linear congruential generator (Knuth's MMIX): half of those that fail have applied it before.
+
+    // A linear congruential generator (Knuth's MMIX) picks the failures. Half of them apply the delivery first, as if only the
+    // response were lost.
     inner.rng = inner.rng.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
     let fails = (inner.rng >> 33) % 1000 < inner.failing;
     let applies = !fails || inner.rng >> 63 == 0;
-    let known = inner.taken.events.get(&state.uid).map(|it| it.0);
+
+    let known = inner.taken.events.get(&state.uid).map(|(version, ..)| *version);
     match state.news(known) {
         News::New if applies => {
-            let told = serde_json::to_value(state.state).unwrap_or_default();
-            let told = told.as_str().unwrap_or_default().to_owned();
+            let word = serde_json::to_value(state.state).unwrap_or_default();
+            let word = word.as_str().unwrap_or_default().to_owned();
             let event = Value::Object(state.event.clone().into_iter().collect());
-            inner.taken.events.insert(state.uid.clone(), (state.version, told, event));
+            inner.taken.events.insert(state.uid.clone(), (state.version, word, event));
         }
         News::New => {}
         News::Repeat => inner.taken.repeats += 1,

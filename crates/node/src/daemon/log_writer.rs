@@ -17,7 +17,9 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct LogWriter {
     /// Each line's sender is dropped once the line is written.
     queue: SyncSender<(Vec<u8>, Sender<()>)>,
+    /// Set when a line has timed out, until the queue is empty. Meanwhile, callers do not wait.
     is_behind: Arc<AtomicBool>,
+    /// The number of lost lines.
     pub(super) dropped: Arc<AtomicU64>,
 }
 
@@ -25,7 +27,8 @@ impl LogWriter {
     pub(super) fn start() -> io::Result<Self> {
         let (queue, lines) = mpsc::sync_channel(QUEUED_LINES_MAX);
         let writer = Self { queue, is_behind: Arc::default(), dropped: Arc::default() };
-        let (is_behind, dropped) = (Arc::clone(&writer.is_behind), Arc::clone(&writer.dropped));
+        let is_behind = Arc::clone(&writer.is_behind);
+        let dropped = Arc::clone(&writer.dropped);
         std::thread::Builder::new().name("log".into()).spawn(move || {
             while let Ok(first) = lines.recv() {
                 for (line, _written) in std::iter::once(first).chain(lines.try_iter()) {

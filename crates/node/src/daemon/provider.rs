@@ -1,5 +1,9 @@
 //! Single sign-on with OpenID Connect's authorization code flow and PKCE. The provider's metadata is fetched for each
 //! sign-on, so it is never outdated.
+//!
+//! A sign-on has two steps. `leave` builds the URL that sends the browser to the identity provider, and a [`Departure`] with the
+//! secrets that the node keeps meanwhile. The provider redirects to the URL `back` with a code, which `identify` exchanges for the
+//! user's name and groups.
 
 mod groups;
 
@@ -27,24 +31,24 @@ use openidconnect::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-/// How long the provider may take for each answer.
+/// How long the provider may take for each response.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Far above what any provider says, but for whom the groups of thousands are listed.
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// Only a response that lists thousands of groups comes near this.
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
-/// What is asked for, of what the provider has.
+/// The scopes to request. Except for `profile`, one is left out if the provider lists its scopes without it.
 const SCOPES: [&str; 3] = ["profile", "email", "groups"];
 
-/// What is said of a person besides what the standard names.
+/// The claims that the standard does not define, such as groups.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Others(Map<String, Value>);
+struct ExtraClaims(Map<String, Value>);
 
-impl AdditionalClaims for Others {}
+impl AdditionalClaims for ExtraClaims {}
 
 type Tokens = StandardTokenResponse<
     IdTokenFields<
-        Others,
+        ExtraClaims,
         EmptyExtraTokenFields,
         CoreGenderClaim,
         CoreJweContentEncryptionAlgorithm,
@@ -53,8 +57,9 @@ type Tokens = StandardTokenResponse<
     CoreTokenType,
 >;
 
-type Known = Client<
-    Others,
+/// The library's client, configured from the provider's metadata.
+type OidcClient = Client<
+    ExtraClaims,
     CoreAuthDisplay,
     CoreGenderClaim,
     CoreJweContentEncryptionAlgorithm,
@@ -73,7 +78,7 @@ type Known = Client<
     EndpointMaybeSet,
 >;
 
-/// How this node knows its provider, and the provider this node.
+/// The identity provider's address, and this node's registration there.
 pub(super) struct OpenId {
     issuer: IssuerUrl,
     client: ClientId,
@@ -88,7 +93,7 @@ pub(super) struct OpenId {
 /// The provider at this address.
 ///
 /// # Errors
-/// What is wrong with the address, or with this machine's authorities.
+/// If the address is invalid or insecure, or this machine's certificate authorities cannot be loaded.
 pub(super) fn provider(
     issuer: String,
     client: String,
@@ -99,18 +104,19 @@ pub(super) fn provider(
 ) -> anyhow::Result<Arc<dyn Provider>> {
     let issuer = IssuerUrl::new(issuer)?;
     let host = issuer.url().host_str().unwrap_or_default();
-    let is_here = ["localhost", "127.0.0.1", "[::1]"].contains(&host);
+    let is_loopback = ["localhost", "127.0.0.1", "[::1]"].contains(&host);
     anyhow::ensure!(
-        issuer.url().scheme() == "https" || is_here,
+        issuer.url().scheme() == "https" || is_loopback,
         "{} must begin with https://, or an attacker on the network could impersonate any user",
         issuer.as_str()
     );
     let web = Web(Http::with_proxy(Reach::Any, proxy, None, TIMEOUT)?);
-    let (client, secret) = (ClientId::new(client), secret.map(ClientSecret::new));
+    let client = ClientId::new(client);
+    let secret = secret.map(ClientSecret::new);
     Ok(Arc::new(Shared(Arc::new(OpenId { issuer, client, secret, groups, parameters, web }))))
 }
 
-/// The node's HTTP client, as the library asks for it.
+/// The node's HTTP client, adapted to the library's trait.
 struct Web(Http);
 
 impl<'c> AsyncHttpClient<'c> for Web {
@@ -119,11 +125,12 @@ impl<'c> AsyncHttpClient<'c> for Web {
 
     fn call(&'c self, request: HttpRequest) -> Self::Future {
         Box::pin(async {
-            self.0.request(request, ANSWER_BYTES_MAX).await.map_err(io::Error::other)
+            self.0.request(request, RESPONSE_BYTES_MAX).await.map_err(io::Error::other)
         })
     }
 }
 
+/// The API's [`Provider`] returns futures that borrow nothing, so each holds a reference of its own.
 struct Shared(Arc<OpenId>);
 
 impl Shared {
@@ -155,35 +162,40 @@ impl Provider for Shared {
         code: String,
         left: Departure,
     ) -> Answered<Identity> {
-        let (it, settings) = (Arc::clone(&self.0), settings.clone());
+        let provider = Arc::clone(&self.0);
+        let settings = settings.clone();
         Box::pin(async move {
-            it.identify(&settings, back, code, left).await.map_err(|error| format!("{error:#}"))
+            provider
+                .identify(&settings, back, code, left)
+                .await
+                .map_err(|error| format!("{error:#}"))
         })
     }
 }
 
 impl OpenId {
-    /// Asks the provider what it can, and gives what speaks with it.
-    async fn know(&self, back: String) -> anyhow::Result<(Known, Vec<Scope>)> {
-        let said = CoreProviderMetadata::discover_async(self.issuer.clone(), &self.web).await?;
-        let has = |scope: &&&str| {
-            let all = said.scopes_supported();
-            all.is_none_or(|all| all.iter().any(|it| it.as_str() == **scope))
-                || **scope == "profile"
-        };
-        let scopes = SCOPES.iter().filter(has).map(|it| Scope::new((*it).to_owned())).collect();
-        // What it says nothing of is Basic (OpenID Connect Discovery, section 3).
-        let takes = |method| {
-            let all = said.token_endpoint_auth_methods_supported();
-            all.is_some_and(|all| all.contains(&method))
-        };
-        let is_posted = takes(CoreClientAuthMethod::ClientSecretPost)
-            && !takes(CoreClientAuthMethod::ClientSecretBasic);
-        let way = if is_posted { AuthType::RequestBody } else { AuthType::BasicAuth };
-        let known = Known::from_provider_metadata(said, self.client.clone(), self.secret.clone())
-            .set_auth_type(way)
-            .set_redirect_uri(RedirectUrl::new(back)?);
-        Ok((known, scopes))
+    /// Fetches the provider's metadata. Returns a client for it, and the scopes to request.
+    async fn discover(&self, back: String) -> anyhow::Result<(OidcClient, Vec<Scope>)> {
+        let metadata = CoreProviderMetadata::discover_async(self.issuer.clone(), &self.web).await?;
+
+        let supported = metadata.scopes_supported();
+        let is_supported =
+            |name: &str| supported.is_none_or(|all| all.iter().any(|scope| scope.as_str() == name));
+        let names = SCOPES.into_iter().filter(|name| *name == "profile" || is_supported(name));
+        let scopes = names.map(|name| Scope::new(name.to_owned())).collect();
+
+        // Basic authentication is the default (OpenID Connect Discovery, section 3).
+        let methods = metadata.token_endpoint_auth_methods_supported();
+        let accepts = |method| methods.is_some_and(|all| all.contains(&method));
+        let needs_post = accepts(CoreClientAuthMethod::ClientSecretPost)
+            && !accepts(CoreClientAuthMethod::ClientSecretBasic);
+        let auth_type = if needs_post { AuthType::RequestBody } else { AuthType::BasicAuth };
+
+        let client =
+            OidcClient::from_provider_metadata(metadata, self.client.clone(), self.secret.clone())
+                .set_auth_type(auth_type)
+                .set_redirect_uri(RedirectUrl::new(back)?);
+        Ok((client, scopes))
     }
 
     async fn leave(
@@ -191,21 +203,22 @@ impl OpenId {
         back: String,
         asks_for_groups: bool,
     ) -> anyhow::Result<(String, Departure)> {
-        let (known, mut scopes) = self.know(back).await?;
+        let (client, mut scopes) = self.discover(back).await?;
         scopes.retain(|scope| asks_for_groups || scope.as_str() != "groups");
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let flow = CoreAuthenticationFlow::AuthorizationCode;
-        let mut asking = known.authorize_url(flow, CsrfToken::new_random, Nonce::new_random);
+        let mut request = client.authorize_url(flow, CsrfToken::new_random, Nonce::new_random);
         for (name, value) in &self.parameters {
             if name == "scope" {
                 // The library adds `openid`.
                 let listed = value.split_whitespace().filter(|scope| *scope != "openid");
                 scopes = listed.map(|scope| Scope::new(scope.to_owned())).collect();
             } else {
-                asking = asking.add_extra_param(name.clone(), value.clone());
+                request = request.add_extra_param(name.clone(), value.clone());
             }
         }
-        let (to, state, nonce) = asking.add_scopes(scopes).set_pkce_challenge(challenge).url();
+
+        let (to, state, nonce) = request.add_scopes(scopes).set_pkce_challenge(challenge).url();
         let departure = Departure {
             state: state.into_secret(),
             nonce: nonce.secret().clone(),
@@ -221,13 +234,14 @@ impl OpenId {
         code: String,
         left: Departure,
     ) -> anyhow::Result<Identity> {
-        let (known, _) = self.know(back).await?;
-        let asking = known.exchange_code(AuthorizationCode::new(code))?;
-        let asking = asking.set_pkce_verifier(PkceCodeVerifier::new(left.verifier));
-        let tokens = asking.request_async(&self.web).await?;
+        let (client, _) = self.discover(back).await?;
+        let request = client.exchange_code(AuthorizationCode::new(code))?;
+        let request = request.set_pkce_verifier(PkceCodeVerifier::new(left.verifier));
+        let tokens = request.request_async(&self.web).await?;
         let token = tokens.id_token().ok_or_else(|| anyhow::anyhow!("it returned no ID token"))?;
-        // The audiences are checked below, where the error can name the option.
-        let verifier = known.id_token_verifier().set_other_audience_verifier_fn(|_| true);
+
+        // Verify the ID token. Its audiences are checked below, where the error can name the option.
+        let verifier = client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
         let claims = token.claims(&verifier, &Nonce::new(left.nonce))?;
         for other in claims.audiences().iter().filter(|audience| ***audience != *self.client) {
             anyhow::ensure!(
@@ -241,42 +255,53 @@ impl OpenId {
             );
         }
         if let Some(expected) = claims.access_token_hash() {
-            let (way, key) = (token.signing_alg()?, token.signing_key(&verifier)?);
-            let found = AccessTokenHash::from_token(tokens.access_token(), way, key)?;
+            let algorithm = token.signing_alg()?;
+            let key = token.signing_key(&verifier)?;
+            let found = AccessTokenHash::from_token(tokens.access_token(), algorithm, key)?;
             anyhow::ensure!(found == *expected, "its ID token and access token do not match");
         }
+
         let subject = claims.subject().clone();
-        let mut others = claims.additional_claims().0.clone();
+        let mut extra_claims = claims.additional_claims().0.clone();
         let mut name = claims.preferred_username().map(|name| name.to_string());
         name = name.or_else(|| claims.email().map(|email| email.to_string()));
+
         // Many providers give the other claims only on request.
-        let mut failure = None;
-        if let Ok(request) = known.user_info(tokens.access_token().clone(), Some(subject.clone())) {
-            let response: Result<UserInfoClaims<Others, CoreGenderClaim>, _> =
+        let mut user_info_error = None;
+        if let Ok(request) = client.user_info(tokens.access_token().clone(), Some(subject.clone()))
+        {
+            let response: Result<UserInfoClaims<ExtraClaims, CoreGenderClaim>, _> =
                 request.request_async(&self.web).await;
             match response {
                 Ok(info) => {
                     name = name.or_else(|| info.preferred_username().map(|name| name.to_string()));
                     name = name.or_else(|| info.email().map(|email| email.to_string()));
                     for (claim, value) in info.additional_claims().0.clone() {
-                        others.entry(claim).or_insert(value);
+                        extra_claims.entry(claim).or_insert(value);
                     }
                 }
-                Err(error) => failure = Some(error),
+                Err(error) => user_info_error = Some(error),
             }
         }
         // AD FS names users with this claim.
-        let name = name.or_else(|| Some(others.get("upn")?.as_str()?.to_owned()));
-        let (mut groups, mut groups_unknown) = (groups::listed(&others, &self.groups), false);
+        let name = name.or_else(|| Some(extra_claims.get("upn")?.as_str()?.to_owned()));
+
+        // In an overage, the user is in so many groups that the provider leaves them out, and they must be looked up.
+        let mut groups = groups::listed(&extra_claims, &self.groups);
         let needs_groups = groups.is_none() && !settings.roles.is_empty();
-        let is_overage = needs_groups && groups::is_overage(&others, &self.groups);
-        // AD FS refuses the request for most tokens, which is harmless if the ID token has everything.
-        if let Some(error) = failure.filter(|_| name.is_none() || needs_groups && !is_overage) {
+        let is_overage = needs_groups && groups::is_overage(&extra_claims, &self.groups);
+
+        // AD FS refuses the request for user info for most tokens, which is harmless if the ID token has everything.
+        let lacks_groups = needs_groups && !is_overage;
+        let needed_user_info = name.is_none() || lacks_groups;
+        if needed_user_info && let Some(error) = user_info_error {
             return Err(error.into());
         }
+
+        let mut groups_unknown = false;
         if is_overage {
-            let (url, token) =
-                (known.user_info_url().map(|url| url.as_str()), tokens.access_token().secret());
+            let url = client.user_info_url().map(|url| url.as_str());
+            let token = tokens.access_token().secret();
             let candidates: Vec<String> = settings.roles.keys().cloned().collect();
             match groups::look_up(&self.web.0, url, token, &candidates).await {
                 Ok(found) => groups = Some(found),

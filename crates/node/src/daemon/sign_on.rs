@@ -12,7 +12,7 @@ use fasti_proxy::Proxy;
 use crate::args::SignOnArgs;
 
 /// # Errors
-/// What is wrong with the options, or with the files that they name.
+/// If an option is invalid, or a file that it names is unreadable or empty.
 pub(super) fn sign_on(args: &SignOnArgs, outbound: &Proxy) -> anyhow::Result<SignOn> {
     let lapse = Duration::from_secs(args.lapse.seconds());
     let proxy = args.proxy.as_deref().map(secret).transpose()?.map(Arc::from);
@@ -37,7 +37,8 @@ fn secret(file: &Path) -> anyhow::Result<String> {
 fn provider(args: &SignOnArgs, proxy: &Proxy) -> anyhow::Result<Option<Arc<dyn Provider>>> {
     let (Some(issuer), Some(client)) = (&args.issuer, &args.client) else { return Ok(None) };
     let secret = args.secret.as_deref().map(secret).transpose()?;
-    let (groups, parameters) = (args.groups.clone(), args.parameters.iter().cloned().collect());
+    let groups = args.groups.clone();
+    let parameters = args.parameters.iter().cloned().collect();
     super::provider::provider(issuer.clone(), client.clone(), secret, groups, parameters, proxy)
         .map(Some)
 }

@@ -15,8 +15,8 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// Tells systemd what the service does now, as in sd_notify(3).
-pub(crate) fn tell(state: &str) {
+/// Reports the service's state to systemd, as in sd_notify(3).
+pub(crate) fn notify(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, state) {
         tracing::warn!(%error, state, "cannot notify systemd");
@@ -34,17 +34,17 @@ fn send(socket: &OsStr, state: &str) -> io::Result<()> {
     sender.send_to(state.as_bytes(), socket).map(drop)
 }
 
-/// Whether stderr leads to systemd's journal, which says so by the file's device and inode.
+/// Whether standard error goes to the journal. If so, `JOURNAL_STREAM` has its device and inode.
 pub(crate) fn logs_to_journal() -> bool {
     let Ok(named) = std::env::var("JOURNAL_STREAM") else { return false };
-    let stderr = io::stderr().as_fd().try_clone_to_owned().and_then(|it| File::from(it).metadata());
-    stderr.is_ok_and(|it| named == format!("{}:{}", it.dev(), it.ino()))
+    let stderr = io::stderr().as_fd().try_clone_to_owned().and_then(|fd| File::from(fd).metadata());
+    stderr.is_ok_and(|file| named == format!("{}:{}", file.dev(), file.ino()))
 }
 
-/// Lines that begin with their priority, as in sd-daemon(3): `journalctl -p warning` goes by it.
-pub(crate) struct Prioritised<F>(pub(crate) F);
+/// A log format that starts each line with its priority, as in sd-daemon(3), so that `journalctl -p warning` can filter them.
+pub(crate) struct WithPriority<F>(pub(crate) F);
 
-impl<S, N, F> FormatEvent<S, N> for Prioritised<F>
+impl<S, N, F> FormatEvent<S, N> for WithPriority<F>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,

@@ -36,9 +36,11 @@ pub(super) fn listed(claims: &Map<String, Value>, path: &str) -> Option<Vec<Stri
 
 /// Whether the provider says that the claim exists, but is not in the token (OpenID Connect Core, section 5.6.2).
 pub(super) fn is_overage(claims: &Map<String, Value>, path: &str) -> bool {
-    claims.get("_claim_names").is_some_and(|names| names.get(path).is_some())
-        || path == "groups"
-            && claims.get("hasgroups").is_some_and(|flag| flag == true || flag == "true")
+    let is_distributed = claims.get("_claim_names").is_some_and(|names| names.get(path).is_some());
+    let has_groups_flag =
+        claims.get("hasgroups").is_some_and(|flag| flag == true || flag == "true");
+    let is_flagged = path == "groups" && has_groups_flag;
+    is_distributed || is_flagged
 }
 
 /// Asks Graph which of these groups the user is in, directly or through other groups. Needs the permission `User.Read`.
