@@ -5,3 +5,4 @@ pub(crate) mod calls;
 pub(crate) mod client;
 pub(crate) mod errors;
 pub(crate) mod print;
+pub(crate) mod response;

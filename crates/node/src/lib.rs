@@ -53,20 +53,20 @@ pub fn demo() -> ExitCode {
 }
 
 fn run(args: Vec<OsString>) -> ExitCode {
-    // What can't be parsed has to be told in the right shape, too.
+    // An error in the arguments must be printed as JSON too, so this cannot wait for the parser.
     let json = args.iter().any(|arg| arg == "--json");
     let done = config::parse(args).map_err(anyhow::Error::from).and_then(call);
     match done.and_then(|text| print::out(&text).context("cannot print the output")) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => errors::tell(&error, json),
+        Err(error) => errors::report(&error, json),
     }
 }
 
-/// Does the call; returns what to print.
+/// Runs the command, and returns the text to print.
 fn call(cli: Cli) -> anyhow::Result<String> {
     let dir = match (cli.dir, &cli.call) {
         (Some(dir), _) => dir,
-        // They need none, and who builds a package has no home folder.
+        // These need no data directory, and a package build has no home directory.
         (
             None,
             Call::Completions { .. }
@@ -99,31 +99,31 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Audit(args) => calls::audit::audit(&dir, &args, json),
         Call::User { call } => calls::user::call(&client()?, call, json),
         Call::Token { call } => calls::token::call(&client()?, call, json),
-        Call::Keep(args) => calls::keep::call(&client()?, args, json),
+        Call::Keep(args) => calls::keep::call(&client()?, &args, json),
         Call::Calendar { call: args::CalendarCall::List } => {
             calls::calendar::list(&client()?, json)
         }
         Call::Feed { call } => calls::feed::call(&client()?, call, json),
         Call::System { call } => calls::system::call(&client()?, call, json),
         Call::Init(args) => {
-            let network =
-                block_on(embed::init_at_level(&dir, &args.office, Level(args.level)))??.to_string();
+            let init = embed::init_at_level(&dir, &args.office, Level(args.level));
+            let network = block_on(init)?.to_string();
             Ok(print::fact("network", &network, json))
         }
         Call::Join { ticket: Secret(ticket), proxy, .. } => {
             let ticket = Ticket::from_text(&if ticket == "-" { ask::line()? } else { ticket })?;
-            let joined = block_on(through(&proxy, program::join_and_report(&dir, &ticket)))??;
+            let joined = block_on(through(&proxy, program::join_and_report(&dir, &ticket)))?;
             Ok(calls::join::joined(&dir, &ticket, &joined, json))
         }
         Call::Recover(args::RecoverArgs {
             wait_for: Some(peer), network: Some(network), ..
         }) => {
-            let recovered = block_on(embed::recover_inbound(&dir, peer, network))??;
+            let recovered = block_on(embed::recover_inbound(&dir, peer, network))?;
             Ok(calls::join::recovered(&dir, &recovered, false, json))
         }
         Call::Recover(args) => {
             let recovery = embed::recover(&dir, &args.address, args.network);
-            let recovered = block_on(through(&args.proxy, recovery))??;
+            let recovered = block_on(through(&args.proxy, recovery))?;
             Ok(calls::join::recovered(&dir, &recovered, true, json))
         }
         Call::Repair { dry_run } => calls::repair::repair(&dir, dry_run, json),
@@ -159,8 +159,11 @@ async fn through<T>(proxy: &args::ProxyArgs, attempt: impl Future<Output = T>) -
     fasti_net::with_proxy(proxy.settings(|message| eprintln!("warning: {message}")), attempt).await
 }
 
-fn block_on<T>(future: impl Future<Output = T>) -> std::io::Result<T> {
-    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(future))
+fn block_on<T, E: Into<anyhow::Error>>(
+    future: impl Future<Output = Result<T, E>>,
+) -> anyhow::Result<T> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(future).map_err(Into::into)
 }
 
 fn default_dir() -> anyhow::Result<PathBuf> {

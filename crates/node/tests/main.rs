@@ -2,5 +2,6 @@
 
 mod client;
 mod container;
+mod other_releases;
 mod packaging;
 mod service;

@@ -7,10 +7,10 @@ use anyhow::{Context as _, bail};
 
 use crate::cli::print::composed;
 
-/// Goes on if a person says yes.
+/// Asks a question on the terminal, and succeeds if the user answers yes.
 ///
 /// # Errors
-/// They don't, or nobody is there to be asked: programs have to say `--yes`.
+/// Any other answer, or there is no terminal: scripts must pass `--yes`.
 pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
     confirm_effects("", question)
 }
@@ -34,7 +34,7 @@ pub(crate) fn confirm_effects(effects: &str, question: &str) -> anyhow::Result<(
     }
 }
 
-/// A line of the standard input: for a secret that must not stand among the arguments, which everyone on the machine can see.
+/// Reads a secret from standard input, because every user of the machine can see a command's arguments.
 pub(crate) fn line() -> anyhow::Result<String> {
     let mut line = String::new();
     io::stdin().read_line(&mut line).context("cannot read the ticket from standard input")?;

@@ -21,6 +21,7 @@ pub(crate) mod login;
 pub(crate) mod man;
 pub(crate) mod member;
 mod member_address;
+mod occurrences;
 mod office;
 mod plan;
 pub(crate) mod policy;

@@ -1,4 +1,8 @@
-//! The commands' HTTP client, which finds the running node through `node.json`.
+//! The commands' HTTP client. It finds the running node through `node.json`, the file in the data directory with the node's
+//! address and API token.
+//!
+//! Requests return the response's JSON, which `--json` prints. For text, a command [`read`]s it into a type: see
+//! [`super::response`].
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,21 +12,23 @@ use anyhow::{Context as _, anyhow};
 use fasti_api::path_segment;
 use fasti_calendar::encoding::one_line;
 use fasti_runtime::folder::{NodeFile, keys, local, startup};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::{Request, Response};
 use ureq::{Agent, AsSendBody, Body};
 
-/// The node is on this machine: if it doesn't accept by then, it won't.
+/// Short, because the node is on this machine.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Commits take milliseconds; a disk or a queue may be slow.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// For requests that read all events or the whole log.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(1800);
 
-/// Largest answer, in bytes: a page of events is at most some hundred MiB.
-const ANSWER_BYTES_MAX: u64 = 512 * 1024 * 1024;
+/// A page of events is at most a few hundred MiB.
+const RESPONSE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 const UNKNOWN_PID: u32 = 0;
 
@@ -35,33 +41,46 @@ pub(crate) enum NotRunning {
     Starting(PathBuf),
 }
 
-/// What the node says of a request that it doesn't do.
+/// The body of an error response (RFC 9457).
+#[derive(Deserialize)]
+pub(crate) struct Problem {
+    pub(crate) status: Option<u16>,
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    detail: String,
+    hint: Option<String>,
+}
+
+/// The node refused a request.
 #[derive(Debug, thiserror::Error)]
 #[error("{detail}")]
 pub(crate) struct Refused {
-    /// The status of HTTP.
+    /// The HTTP status.
     pub(crate) status: u16,
-    /// Which kind of problem it is (RFC 9457, 3.1.1).
+    /// The problem type (RFC 9457, 3.1.1).
     pub(crate) kind: String,
     detail: String,
 }
 
 impl Refused {
-    /// From the problem that it answers with.
-    pub(crate) fn new(status: u16, problem: &Value) -> Self {
-        let text = |name: &str| problem[name].as_str().map(str::to_owned);
-        let kind = text("type").unwrap_or_else(|| "about:blank".into());
-        let hint = hint(kind.trim_start_matches("urn:fasti:problem:")).map(str::to_owned);
-        let detail = match hint.or_else(|| text("hint")) {
-            Some(hint) => format!("{}; {hint}", text("detail").unwrap_or_default()),
-            None => text("detail").unwrap_or_default(),
+    pub(crate) fn new(status: u16, problem: Problem) -> Self {
+        let kind = problem.kind.unwrap_or_else(|| "about:blank".into());
+        let own_hint = hint(kind.trim_start_matches("urn:fasti:problem:"));
+        let detail = match own_hint.or(problem.hint.as_deref()) {
+            Some(hint) => format!("{}; {hint}", problem.detail),
+            None => problem.detail,
         };
         // It can quote users' text.
         Self { status, kind, detail: one_line(&detail) }
     }
+
+    /// The HTTP status, if the error is a refusal.
+    pub(crate) fn status_of(error: &anyhow::Error) -> Option<u16> {
+        error.downcast_ref::<Self>().map(|refused| refused.status)
+    }
 }
 
-/// The call that helps. Where none does, the node's own hint is told.
+/// The command that helps with a problem. It replaces the node's own hint.
 fn hint(problem: &str) -> Option<&'static str> {
     Some(match problem {
         "unknown-event" => "see `fasti event list`",
@@ -88,12 +107,22 @@ fn hint(problem: &str) -> Option<&'static str> {
     })
 }
 
-/// Reads an answer, or what is under a name in it, as the API's own type. Programs are given answers as they came: with what a
-/// node says that this program doesn't know.
-pub(crate) fn read<T: DeserializeOwned>(answer: &Value) -> anyhow::Result<T> {
-    T::deserialize(answer).context(
+/// Reads a response, or a part of one, as a type.
+pub(crate) fn read<T: DeserializeOwned>(response: &Value) -> anyhow::Result<T> {
+    T::deserialize(response).context(
         "cannot read the node's response, because it runs another version of fasti; restart it",
     )
+}
+
+/// The field of a list's page that continues the list.
+#[derive(Deserialize)]
+struct Cursor {
+    next: Option<String>,
+}
+
+/// The items of a page, which each route has under a field of its own.
+fn items<T: DeserializeOwned>(page: &Value, field: &str) -> anyhow::Result<Vec<T>> {
+    read(page.get(field).unwrap_or(&Value::Null))
 }
 
 /// `&name=value` for each parameter that has a value.
@@ -114,7 +143,15 @@ pub(crate) fn explained_path(path: &str, dry_run: bool, reason: Option<&str>) ->
     format!("{path}{}", query.replacen('&', "?", 1))
 }
 
-/// The running node.
+/// The response to a cancellation. Its body is the event itself, so the other facts come in headers.
+pub(crate) struct Canceled {
+    pub(crate) body: Value,
+    pub(crate) etag: String,
+    pub(crate) effects: Option<String>,
+    pub(crate) warning: Option<String>,
+}
+
+/// A connection to the running node.
 #[derive(Clone)]
 pub(crate) struct Client {
     agent: Agent,
@@ -123,12 +160,12 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Finds the node that runs in this folder.
+    /// Finds the node that runs in this directory.
     pub(crate) fn open(dir: &Path) -> anyhow::Result<Self> {
         Self::find(dir)?.ok_or_else(|| not_running(dir))
     }
 
-    /// The same; none if no node says that it runs there.
+    /// Like [`Self::open`], but `None` if the directory shows no running node.
     pub(crate) fn find(dir: &Path) -> anyhow::Result<Option<Self>> {
         let node = match NodeFile::read(dir) {
             Ok(node) => node,
@@ -141,8 +178,8 @@ impl Client {
                 return Err(error).context(format!("cannot read {}", file.display()));
             }
         };
-        // The node tells problems in the body of its answer. A proxy from the environment has no
-        // business between this machine and itself.
+
+        // An error response has its problem in the body. The environment's proxy is not for requests to this machine.
         let config = Agent::config_builder()
             .http_status_as_error(false)
             .proxy(None)
@@ -155,14 +192,18 @@ impl Client {
         Ok(Some(Self { agent, node, dir: dir.into() }))
     }
 
-    /// Where people find it, such as `https://calendar.example.org`: also on other machines, if the node knows a name that
-    /// it has there.
+    /// The origin for links, such as `https://calendar.example.org`. It is the node's public one, if it has any.
     pub(crate) fn address(&self) -> &str {
         self.node.address.as_ref().unwrap_or(&self.node.http)
     }
 
     pub(crate) fn get(&self, path: &str) -> anyhow::Result<Value> {
-        self.ask("GET", path, None, None).map(|(answer, _)| answer)
+        self.ask("GET", path, None, None).map(|(json, _)| json)
+    }
+
+    /// Like [`Self::get`], for a response that is not printed as JSON.
+    pub(crate) fn fetch<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
+        read(&self.get(path)?)
     }
 
     /// Like [`Self::get`], for a request that reads the whole log, which can take minutes.
@@ -176,20 +217,34 @@ impl Client {
         path: &str,
         field: &str,
     ) -> anyhow::Result<Vec<T>> {
-        read(&self.joined(path, field, false)?[field])
+        let mut all = Vec::new();
+        let mut page = self.get(path)?;
+        loop {
+            all.append(&mut items(&page, field)?);
+            match self.next_page(path, &page)? {
+                Some(next) => page = next,
+                None => return Ok(all),
+            }
+        }
     }
 
     /// A list's last page, with the items of all pages. In a `backward` list, each page precedes the previous one.
     pub(crate) fn joined(&self, path: &str, field: &str, backward: bool) -> anyhow::Result<Value> {
-        let (mut page, mut items) = (self.get(path)?, Vec::new());
+        let mut all = Vec::new();
+        let mut page = self.get(path)?;
         loop {
-            let at = if backward { 0 } else { items.len() };
-            items.splice(at..at, read::<Vec<Value>>(&page[field])?);
-            let Some(next) = page["next"].as_str() else { break };
-            page = self.get(&format!("{path}&after={}", path_segment(next)))?;
+            let at = if backward { 0 } else { all.len() };
+            all.splice(at..at, items::<Value>(&page, field)?);
+            let Some(next) = self.next_page(path, &page)? else { break };
+            page = next;
         }
-        page[field] = Value::Array(items);
+        page[field] = Value::Array(all);
         Ok(page)
+    }
+
+    fn next_page(&self, path: &str, page: &Value) -> anyhow::Result<Option<Value>> {
+        let Cursor { next } = read(page)?;
+        next.map(|next| self.get(&format!("{path}&after={}", path_segment(&next)))).transpose()
     }
 
     /// Sends a request that makes the node scan all events.
@@ -218,30 +273,42 @@ impl Client {
     }
 
     fn run_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Value> {
-        self.answer(self.send_long(request)?).map(|(answer, _)| answer)
+        self.decode(self.send_long(request)?).map(|(json, _)| json)
     }
 
     fn send_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Response<Body>> {
         let request = self.agent.configure_request(request).timeout_global(Some(SEARCH_TIMEOUT));
-        self.agent.run(request.build()).map_err(|error| self.silence(error))
+        self.agent.run(request.build()).map_err(|error| self.no_response(error))
     }
 
     pub(crate) fn post(&self, path: &str, body: &Value) -> anyhow::Result<Value> {
-        self.ask("POST", path, None, Some(body)).map(|(answer, _)| answer)
+        self.ask("POST", path, None, Some(body)).map(|(json, _)| json)
     }
 
-    /// An answer that is no JSON.
+    pub(crate) fn put(&self, path: &str, body: &Value) -> anyhow::Result<Value> {
+        self.ask("PUT", path, None, Some(body)).map(|(json, _)| json)
+    }
+
+    pub(crate) fn patch(&self, path: &str, body: &Value) -> anyhow::Result<Value> {
+        self.ask("PATCH", path, None, Some(body)).map(|(json, _)| json)
+    }
+
+    pub(crate) fn delete(&self, path: &str) -> anyhow::Result<Value> {
+        self.ask("DELETE", path, None, None).map(|(json, _)| json)
+    }
+
+    /// Like [`Self::get`], for a response that is not JSON.
     pub(crate) fn text(&self, path: &str) -> anyhow::Result<String> {
         match self.agent.run(self.request("GET", path).body(())?) {
             Ok(mut response) if response.status().is_success() => {
-                Ok(response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string()?)
+                Ok(response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_string()?)
             }
             Ok(response) => Err(self.failure(response)),
-            Err(error) => Err(self.silence(error)),
+            Err(error) => Err(self.no_response(error)),
         }
     }
 
-    /// Opens an answer that is as long as it is, and takes as long as it takes; none if nobody is there.
+    /// Opens a response whose body has no limit on its size or time. `None` if the node is not running.
     pub(crate) fn stream(&self, path: &str) -> anyhow::Result<Option<impl io::Read + use<>>> {
         let request = self.request("GET", path).body(())?;
         let request = self
@@ -255,8 +322,8 @@ impl Client {
                 Ok(Some(response.into_body().into_reader()))
             }
             Ok(response) => Err(self.failure(response)),
-            Err(error) if nobody_is_there(&error) => Ok(None),
-            Err(error) => Err(self.silence(error)),
+            Err(error) if is_not_listening(&error) => Ok(None),
+            Err(error) => Err(self.no_response(error)),
         }
     }
 
@@ -272,12 +339,12 @@ impl Client {
 
     fn failure(&self, response: Response<Body>) -> anyhow::Error {
         let unexpected = || anyhow!("unexpected response from the node at {}", self.node.http);
-        self.answer(response).err().unwrap_or_else(unexpected)
+        self.decode(response).err().unwrap_or_else(unexpected)
     }
 
-    /// Why there is no answer.
-    fn silence(&self, error: ureq::Error) -> anyhow::Error {
-        if nobody_is_there(&error) {
+    /// The error for a request that got no response.
+    fn no_response(&self, error: ureq::Error) -> anyhow::Error {
+        if is_not_listening(&error) {
             return not_running(&self.dir);
         }
         let node = match &self.node {
@@ -287,8 +354,8 @@ impl Client {
         anyhow::Error::new(error).context(format!("the node {node} is not responding"))
     }
 
-    /// Asks; the answer comes with the etag that it has, if any. Etags are without quotes here, but
-    /// `if_match` may have them.
+    /// Sends any request. Returns the response's JSON and its ETag, which has no quotes and is empty if there is none.
+    /// `if_match` may have quotes.
     pub(crate) fn ask(
         &self,
         method: &str,
@@ -296,20 +363,16 @@ impl Client {
         if_match: Option<&str>,
         body: Option<&Value>,
     ) -> anyhow::Result<(Value, String)> {
-        self.answer(self.send(method, path, if_match, body)?)
+        self.decode(self.send(method, path, if_match, body)?)
     }
 
-    /// Cancels an event. Also returns the headers with the effects and the warnings, because the body is the event itself.
-    pub(crate) fn cancel(
-        &self,
-        path: &str,
-        if_match: Option<&str>,
-    ) -> anyhow::Result<(Value, String, [Option<String>; 2])> {
+    /// Cancels the event at this path.
+    pub(crate) fn cancel(&self, path: &str, if_match: Option<&str>) -> anyhow::Result<Canceled> {
         let response = self.send("DELETE", path, if_match, None)?;
-        let header = |name| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
-        let headers = ["fasti-effects", "fasti-warning"].map(header);
-        let (event, etag) = self.answer(response)?;
-        Ok((event, etag, headers))
+        let effects = header(&response, "fasti-effects").map(str::to_owned);
+        let warning = header(&response, "fasti-warning").map(str::to_owned);
+        let (body, etag) = self.decode(response)?;
+        Ok(Canceled { body, etag, effects, warning })
     }
 
     fn send(
@@ -327,37 +390,43 @@ impl Client {
             request = request.header("content-type", "application/json");
         }
         let text = body.map(Value::to_string).unwrap_or_default();
-        self.agent.run(request.body(text)?).map_err(|error| self.silence(error))
+        self.agent.run(request.body(text)?).map_err(|error| self.no_response(error))
     }
 
-    fn answer(&self, mut response: Response<Body>) -> anyhow::Result<(Value, String)> {
+    /// The JSON and the ETag of a successful response. Any other response is an error.
+    fn decode(&self, mut response: Response<Body>) -> anyhow::Result<(Value, String)> {
         let status = response.status();
-        let etag = response.headers().get("etag").and_then(|etag| etag.to_str().ok());
-        let etag = etag.unwrap_or_default().trim_matches('"').to_owned();
-        let text = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string()?;
-        if status.is_success() && text.is_empty() {
-            return Ok((Value::Null, etag));
-        }
-        let answer: Option<Value> = serde_json::from_str(&text).ok();
-        match answer {
-            Some(answer) if status.is_success() => Ok((answer, etag)),
-            Some(problem) if problem["detail"].is_string() => {
-                Err(Refused::new(status.as_u16(), &problem).into())
+        let etag = header(&response, "etag").unwrap_or_default().trim_matches('"').to_owned();
+        let text = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_string()?;
+
+        if status.is_success() {
+            if text.is_empty() {
+                return Ok((Value::Null, etag));
             }
-            _ => Err(anyhow!(
-                "the server at {} ({status}) is not a Fasti node; start yours: fasti run --dir {}",
-                self.node.http,
-                self.dir.display()
-            )),
+            if let Ok(json) = serde_json::from_str(&text) {
+                return Ok((json, etag));
+            }
+        } else if let Ok(problem) = serde_json::from_str(&text) {
+            return Err(Refused::new(status.as_u16(), problem).into());
         }
+        Err(anyhow!(
+            "the server at {} ({status}) is not a Fasti node; start yours: fasti run --dir {}",
+            self.node.http,
+            self.dir.display()
+        ))
     }
+}
+
+fn header<'a>(response: &'a Response<Body>, name: &str) -> Option<&'a str> {
+    response.headers().get(name)?.to_str().ok()
 }
 
 /// A node that started on a full disk has no `node.json`, but its socket needs no space. Links get a placeholder for its address.
 fn unlisted(dir: &Path) -> anyhow::Result<Option<NodeFile>> {
-    let Some(socket) = local::live_socket(dir).filter(|_| !startup::is_in_progress(dir)) else {
+    let Some(socket) = local::live_socket(dir) else { return Ok(None) };
+    if startup::is_in_progress(dir) {
         return Ok(None);
-    };
+    }
     Ok(keys::find_token(dir)?.map(|token| NodeFile {
         http: "http://ADDRESS".into(),
         socket: Some(socket),
@@ -369,7 +438,7 @@ fn unlisted(dir: &Path) -> anyhow::Result<Option<NodeFile>> {
     }))
 }
 
-fn nobody_is_there(error: &ureq::Error) -> bool {
+fn is_not_listening(error: &ureq::Error) -> bool {
     match error {
         ureq::Error::Io(error) => {
             matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound)

@@ -8,16 +8,16 @@ use serde_json::{Value, json};
 use crate::cli::client::Refused;
 use crate::cli::print::{BOLD_RED, composed, escaped};
 
-/// Says it, and gives the status to end with.
-pub(crate) fn tell(error: &anyhow::Error, as_json: bool) -> ExitCode {
+/// Prints the error, and returns the exit status: 2 for a usage error, or else 1.
+pub(crate) fn report(error: &anyhow::Error, as_json: bool) -> ExitCode {
     let usage = error.downcast_ref::<clap::Error>();
     match usage {
-        // Help and versions are no errors.
+        // Clap prints its own text. Help and versions are no errors, so they stay text with --json too.
         Some(usage) if !as_json || !usage.use_stderr() => usage.exit(),
         Some(usage) => eprintln!("{}", json!({ "error": without_decoration(usage), "causes": [] })),
         None if as_json => eprintln!("{}", escaped(&object(error).to_string())),
         None => {
-            // The message, its causes, and what to do: all of it on one or few lines.
+            // `:#` appends the causes to the message.
             let text = composed(&format!("{error:#}"));
             anstream::eprintln!("{BOLD_RED}error:{BOLD_RED:#} {text}");
         }
@@ -25,7 +25,7 @@ pub(crate) fn tell(error: &anyhow::Error, as_json: bool) -> ExitCode {
     ExitCode::from(if usage.is_some() { 2 } else { 1 })
 }
 
-/// The message, its causes, and, if the node refused, which kind of problem it sees (RFC 9457).
+/// The message, its causes, and, if the node refused the request, the problem type (RFC 9457).
 fn object(error: &anyhow::Error) -> Value {
     let causes: Vec<String> = error.chain().skip(1).map(ToString::to_string).collect();
     let mut object = json!({ "error": error.to_string(), "causes": causes });
@@ -36,14 +36,14 @@ fn object(error: &anyhow::Error) -> Value {
     object
 }
 
-/// What a person would read, without the usage that follows it.
+/// A usage error's message on one line, without the usage text that follows it.
 fn without_decoration(usage: &clap::Error) -> String {
     if usage.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         return "a value is missing; see --help".into();
     }
     let text = usage.to_string();
-    let end =
-        ["\n\nUsage:", "\n\nFor more information"].iter().filter_map(|it| text.find(it)).min();
+    let trailers = ["\n\nUsage:", "\n\nFor more information"];
+    let end = trailers.iter().filter_map(|trailer| text.find(trailer)).min();
     let text = &text[..end.unwrap_or(text.len())];
     let text = text.strip_prefix("error: ").unwrap_or(text);
     text.split_whitespace().collect::<Vec<_>>().join(" ")

@@ -9,9 +9,11 @@ use fasti_core::command::Written;
 use fasti_core::policy::Effects;
 use jiff::Timestamp;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::client::read;
+use super::response::WriteNotes;
 
 pub(crate) const DRY_RUN: &str = "Dry run: nothing was changed.\n";
 
@@ -23,7 +25,7 @@ pub(crate) const YELLOW: Style = AnsiColor::Yellow.on_default();
 pub(crate) const RED: Style = AnsiColor::Red.on_default();
 pub(crate) const BOLD_RED: Style = AnsiColor::Red.on_default().bold();
 
-/// A text with its look.
+/// A text in a [`table`] or a [`card`], with its style.
 pub(crate) struct Cell {
     text: String,
     style: Style,
@@ -42,7 +44,7 @@ pub(crate) fn paragraphs(text: &str) -> Cell {
     Cell { text: clean_lines(text), style: PLAIN }
 }
 
-/// Prints without colour where nobody sees it, and ends quietly where nobody reads on (`| head`).
+/// Prints to standard output. A closed pipe, as after `| head`, is no error.
 pub(crate) fn out(text: &str) -> io::Result<()> {
     let mut out = anstream::stdout().lock();
     match out.write_all(escaped(text).as_bytes()).and_then(|()| out.flush()) {
@@ -54,7 +56,10 @@ pub(crate) fn out(text: &str) -> io::Result<()> {
 /// Writes direction controls and unusual line breaks as JSON escapes, which programs decode to the same text and terminals do not obey.
 pub(crate) fn escaped(text: &str) -> Cow<'_, str> {
     // CSV and iCalendar end their lines with carriage returns.
-    let is_unsafe = |c: char| is_direction_control(c) || is_other_line_break(c) && c != '\r';
+    let is_unsafe = |c: char| match c {
+        '\r' => false,
+        _ => is_direction_control(c) || is_other_line_break(c),
+    };
     if !text.contains(is_unsafe) {
         return text.into();
     }
@@ -98,7 +103,28 @@ pub(crate) fn card(title: &str, facts: Vec<(&str, Cell)>) -> String {
     out
 }
 
-/// JSON for programs that people can read too.
+/// A command's output: the whole response with `--json`, or else the text for the type that is read from it.
+pub(crate) fn render<T: DeserializeOwned>(
+    response: &Value,
+    json: bool,
+    text: impl FnOnce(T) -> String,
+) -> anyhow::Result<String> {
+    Ok(if json { pretty(response) } else { text(read(response)?) })
+}
+
+/// Like [`render`], and prints the response's warnings with the text.
+pub(crate) fn render_write<T: DeserializeOwned>(
+    response: &Value,
+    json: bool,
+    text: impl FnOnce(T) -> String,
+) -> anyhow::Result<String> {
+    if !json {
+        warnings(response);
+    }
+    render(response, json, text)
+}
+
+/// Indented JSON.
 pub(crate) fn pretty(value: &Value) -> String {
     format!("{value:#}\n")
 }
@@ -126,48 +152,59 @@ pub(crate) fn signer(office: &str, person: Option<&str>) -> String {
     }
 }
 
-/// The items of an array, as text.
-pub(crate) fn texts(array: &Value) -> Vec<String> {
-    array.as_array().into_iter().flatten().map(plain).collect()
-}
-
 /// Prints a response's `warnings` to standard error.
-pub(crate) fn warnings(answer: &Value) {
-    answer["warnings"].as_array().into_iter().flatten().for_each(|text| warning(&plain(text)));
+pub(crate) fn warnings(response: &Value) {
+    // The write has happened, so unreadable warnings must not hide its result.
+    let notes: WriteNotes = read(response).unwrap_or_default();
+    for text in &notes.warnings {
+        warning(text);
+    }
 }
 
 pub(crate) fn warning(text: &str) {
     anstream::eprintln!("{YELLOW}warning:{YELLOW:#} {}", clean(text));
 }
 
-/// What became of a write.
-pub(crate) fn written(answer: &Value, json: bool) -> anyhow::Result<String> {
+/// The result of writing an event or a policy.
+pub(crate) fn written(response: &Value, json: bool) -> anyhow::Result<String> {
     if json {
-        return Ok(pretty(answer));
+        return Ok(pretty(response));
     }
-    let Written { uid, entry, .. } = read(answer)?;
-    warnings(answer);
-    let (uid, effects) = (clean(&uid), effects(answer)?);
-    Ok(match entry.0 == [0; 32] {
-        _ if answer["dry_run"] == true => effects + DRY_RUN,
+    let Written { uid, entry, .. } = read(response)?;
+    let WriteNotes { dry_run, .. } = read(response)?;
+    warnings(response);
+
+    let effects = effects(response)?;
+    if dry_run {
+        return Ok(effects + DRY_RUN);
+    }
+    let uid = clean(&uid);
+    let has_no_entry = entry.0 == [0; 32];
+    Ok(match has_no_entry {
         true => format!("{uid} written at this office only\n{effects}"),
         false => format!("{uid} written in entry {entry}\n{effects}"),
     })
 }
 
-/// The `effects` of a response, under the ID of each policy.
-pub(crate) fn effects(answer: &Value) -> anyhow::Result<String> {
-    Ok(effect_list(&read(answer)?))
+/// The `effects` of a response: what the write changes about each policy.
+pub(crate) fn effects(response: &Value) -> anyhow::Result<String> {
+    Ok(effect_list(&read(response)?))
 }
 
+/// The effects, under the ID of each policy.
 pub(crate) fn effect_list(list: &Effects) -> String {
     let mut out = String::new();
+    let mut previous = None;
     for (at, line) in list.lines().iter().enumerate() {
-        let policy = |at: usize| list.effects.get(at).map(|effect| &effect.policy);
-        if let Some(id) = policy(at).filter(|id| at == 0 || policy(at - 1) != Some(id)) {
-            out.push_str(&format!("{BOLD}Effects on {}{BOLD:#}\n", cell(id).text));
+        // A last line may count the omitted effects, and belongs to no policy.
+        let policy = list.effects.get(at).map(|effect| &effect.policy);
+        if let Some(id) = policy
+            && policy != previous
+        {
+            out.push_str(&format!("{BOLD}Effects on {}{BOLD:#}\n", clean(id)));
         }
-        out.push_str(&format!("  {}\n", cell(line).text));
+        previous = policy;
+        out.push_str(&format!("  {}\n", clean(line)));
     }
     out
 }
@@ -191,6 +228,11 @@ pub(crate) fn composed(text: &str) -> String {
 pub(crate) fn time(milliseconds: i64) -> String {
     Timestamp::from_millisecond(milliseconds)
         .map_or_else(|_| "?".into(), |time| time.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
+}
+
+/// Like [`time`], and empty without a time.
+pub(crate) fn optional_time(milliseconds: Option<i64>) -> String {
+    milliseconds.map(time).unwrap_or_default()
 }
 
 /// How long ago a time (milliseconds since 1970) was, in its largest unit.

@@ -1,48 +1,71 @@
-//! `fasti agenda`
+//! `fasti agenda`: the occurrences of a few days, one on a line, with notes such as `tentative` or a policy's stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use fasti_api::path_segment;
+use anstyle::Style;
 use fasti_core::command::{ConflictKind, DatedPolicy, StageView, Version};
-use jiff::civil::{Date, DateTime};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::{Timestamp, ToSpan as _};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::occurrences::{self, Collision, Occurrences};
+use super::{calendar, conflicts};
 use crate::args::{AgendaArgs, Zone};
-use crate::cli::calls::conflicts;
-use crate::cli::client::{Client, read};
-use crate::cli::print::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, clean, pretty, word};
+use crate::cli::client::Client;
+use crate::cli::print::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, clean, pretty};
+use crate::cli::response::EventFields;
 
-/// Where the output is no terminal.
-const WIDTH: usize = 100;
-/// Times are told on days up to this one after the first.
-const DAYS: i64 = 6;
-/// The most that the node gives at a time.
-const LIMIT: usize = 10_000;
+/// The width of a line if the output is no terminal.
+const DEFAULT_WIDTH: usize = 100;
+/// The columns before a title: the indent, the times, and a gap.
+const TITLE_COLUMN: usize = 17;
+/// If notes would leave a title fewer columns than this, they go on a line of their own.
+const TITLE_WIDTH_MIN: usize = 12;
+/// Without `--to`, the agenda covers this many days after the first.
+const FURTHER_DAYS: i64 = 6;
+
+/// One date of an event.
+#[derive(Deserialize)]
+struct Occurrence {
+    uid: String,
+    /// A local time in the agenda's zone, like `end`.
+    start: String,
+    end: String,
+    #[serde(default)]
+    event: Value,
+    #[serde(default)]
+    collisions: Vec<Collision>,
+}
 
 pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::Result<String> {
     let zone = Zone::or_here(args.time_zone.as_ref());
     let today = zone.rules().to_datetime(Timestamp::now()).date();
     let from = args.from.as_ref().map_or_else(|| today.into(), |from| from.in_zone(&zone.rules()));
-    let first = from.day();
+    let first_day = from.day();
     let to = match &args.to {
         Some(to) => to.in_zone(&zone.rules()),
-        None => first.checked_add(DAYS.days())?.into(),
+        None => first_day.checked_add(FURTHER_DAYS.days())?.into(),
     };
-    let (from, to, zone) = (from.as_str(), to.as_str(), zone.as_str());
-    let (all, more) = occurrences(client, from, to, zone, Version::Effective)?;
-    let is_selected = super::calendar::selector(client, args.calendar.as_deref())?;
-    let is_wanted = |it: &&Value| is_selected(it["event"].get("fasti:calendar"));
-    let all: Vec<&Value> = all.iter().filter(is_wanted).collect();
+    let from = from.as_str();
+    let to = to.as_str();
+    let zone = zone.as_str();
+
+    let Occurrences::<Occurrence> { mut items, more } =
+        occurrences::fetch(client, from, to, zone, Version::Effective)?;
+    let is_selected = calendar::selector(client, args.calendar.as_deref())?;
+    items.retain(|item| is_selected(EventFields::of(&item.fields.event).calendar));
     if json {
         let facts =
-            json!({ "zone": zone, "from": from, "to": to, "occurrences": all, "more": more });
+            json!({ "zone": zone, "from": from, "to": to, "occurrences": items, "more": more });
         return Ok(pretty(&facts));
     }
-    let marks = Marks::of(client)?;
-    let width = terminal_size::terminal_size().map_or(WIDTH, |(width, _)| usize::from(width.0));
-    let mut out = days(&all, first, &marks, width);
+
+    let marks = Marks::fetch(client)?;
+    let width =
+        terminal_size::terminal_size().map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0));
+    let mut out = days(items.iter().map(|item| &item.fields), first_day, &marks, width);
     if out.is_empty() {
         let _ = writeln!(out, "no events from {from} to {to}");
     }
@@ -53,145 +76,75 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
     Ok(out)
 }
 
-/// What takes place in a span of time, each with its event as it has it; and whether there is more than an answer holds.
-pub(crate) fn occurrences(
-    client: &Client,
-    from: &str,
-    to: &str,
-    zone: &str,
-    version: Version,
-) -> anyhow::Result<(Vec<Value>, bool)> {
-    let mut query = format!("/v1/events?expand=true&limit={LIMIT}&version={}", word(version));
-    for (name, value) in [("from", from), ("to", to), ("zone", zone)] {
-        let _ = write!(query, "&{name}={}", path_segment(value));
-    }
-    let mut answer = client.get(&query)?;
-    let events = answer["events"].take();
-    let mut collisions: BTreeMap<String, Vec<Value>> = BTreeMap::new();
-    let key = |item: &Value| json!([item["uid"], item["recurrence_id"]]).to_string();
-    for found in answer["collisions"].as_array().into_iter().flatten() {
-        let mark = json!({ "kind": found["kind"], "name": found["name"] });
-        collisions.entry(key(found)).or_default().push(mark);
-    }
-    let events = events.as_array().into_iter().flatten();
-    let events: BTreeMap<Option<&str>, &Value> =
-        events.map(|it| (it["uid"].as_str(), it)).collect();
-    let Value::Array(mut all) = answer["occurrences"].take() else {
-        return Ok((Vec::new(), false));
-    };
-    for it in &mut all {
-        let Some(series) = events.get(&it["uid"].as_str()).copied() else { continue };
-        let etag = series["etag"].clone();
-        if it.get("event").is_none() {
-            it["event"] = instance(&series["event"], &it["recurrence_id"]);
-        }
-        it["etag"] = etag;
-        if let Some(approval) = series.get("approval") {
-            it["approval"] = approval.clone();
-        }
-        if let Some(found) = collisions.remove(&key(it)) {
-            it["collisions"] = found.into();
-        }
-    }
-    Ok((all, answer["more"] == true))
-}
-
-/// An occurrence that is as its series says (RFC 8984, 4.3.5).
-fn instance(series: &Value, id: &Value) -> Value {
-    let mut event = series.clone();
-    if let (Value::Object(event), Value::String(_)) = (&mut event, id) {
-        for rules in ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"] {
-            event.shift_remove(rules);
-        }
-        event.extend(["start", "recurrenceId"].map(|name| (name.to_owned(), id.clone())));
-    }
-    event
-}
-
-/// What is to be seen of events besides when they are.
+/// The facts for notes that are not in the events themselves, by UID.
 struct Marks {
     conflicts: BTreeSet<String>,
     stages: BTreeMap<String, StageView>,
 }
 
 impl Marks {
-    fn of(client: &Client) -> anyhow::Result<Self> {
-        let policies: Vec<DatedPolicy> = read(&client.get("/v1/policies")?["policies"])?;
-        let conflicts = conflicts::all(client)?;
-        // Of a policy that was edited since it was approved just that is said.
-        let conflicts = conflicts.into_iter().filter(|it| it.kind != ConflictKind::Approval);
-        Ok(Self {
-            conflicts: conflicts.map(|it| it.uid).collect(),
-            stages: policies
-                .iter()
-                .map(|dated| (dated.policy.uid.clone(), dated.stage_view()))
-                .collect(),
-        })
+    fn fetch(client: &Client) -> anyhow::Result<Self> {
+        #[derive(Deserialize)]
+        struct Policies {
+            policies: Vec<DatedPolicy>,
+        }
+        let Policies { policies } = client.fetch("/v1/policies")?;
+        let stages = policies.iter().map(|dated| (dated.policy.uid.clone(), dated.stage_view()));
+
+        let mut conflicts = conflicts::all(client)?;
+        // The stage already says that a policy has a change pending.
+        conflicts.retain(|conflict| !conflict.kind.is(ConflictKind::Approval));
+        let conflicts = conflicts.into_iter().map(|conflict| conflict.uid);
+        Ok(Self { conflicts: conflicts.collect(), stages: stages.collect() })
     }
 }
 
-/// Occurrences under the days on which they begin; what began before, under the first.
-fn days(all: &[&Value], first: Date, marks: &Marks, width: usize) -> String {
-    let mut by_day: BTreeMap<Date, Vec<(bool, &Value)>> = BTreeMap::new();
-    for it in all {
-        let start = local(&it["start"]).map_or(first, |at| at.date());
-        let is_of_days = it["event"]["showWithoutTime"] == true;
-        by_day.entry(start.max(first)).or_default().push((!is_of_days, it));
+/// Lists each occurrence under the day on which it starts, or under the first day if it started earlier.
+fn days<'a>(
+    occurrences: impl Iterator<Item = &'a Occurrence>,
+    first_day: Date,
+    marks: &Marks,
+    width: usize,
+) -> String {
+    let mut by_day: BTreeMap<Date, Vec<&Occurrence>> = BTreeMap::new();
+    for occurrence in occurrences {
+        let start = occurrence.start.parse().map_or(first_day, |start: DateTime| start.date());
+        by_day.entry(start.max(first_day)).or_default().push(occurrence);
     }
+
     let mut out = String::new();
-    for (day, mut all) in by_day {
-        // Whole days first; the rest is in its order already.
-        all.sort_by_key(|(has_time, _)| *has_time);
+    for (day, mut of_day) in by_day {
+        // All-day events come first. The node has sorted the others.
+        of_day.sort_by_key(|occurrence| !EventFields::of(&occurrence.event).is_all_day);
         let _ = writeln!(out, "{BOLD}{}{BOLD:#}", day.strftime("%A, %B %-d, %Y"));
-        for (_, it) in all {
-            out.push_str(&line(it, day, marks, width));
+        for occurrence in of_day {
+            out.push_str(&line(occurrence, day, marks, width));
         }
         out.push('\n');
     }
     out
 }
 
-fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
-    let event = &it["event"];
-    let uid = it["uid"].as_str().unwrap_or_default();
-    let when = when(it, day);
-    let text = |name: &str| clean(event[name].as_str().unwrap_or_default());
-    let collisions = it["collisions"].as_array().into_iter().flatten();
-    let collisions = Vec::from_iter(collisions.map(collision));
-    let stage = marks.stages.get(uid);
-    let stage_words = stage.map(StageView::to_string);
-    let mut notes: Vec<(&str, _)> = Vec::new();
-    match event["status"].as_str() {
-        // The status only reflects the stage: a revoked policy is a canceled event.
-        _ if stage.is_some_and(|view| !view.stage.is_adopted()) => {}
-        Some("cancelled") => notes.push(("cancelled", RED)),
-        Some("tentative") => notes.push(("tentative", YELLOW)),
-        _ => {}
-    }
-    if event["@type"] == "Task" {
-        notes.push((if event["progress"] == "completed" { "done" } else { "to do" }, PLAIN));
-    }
-    if let (Some(view), Some(words)) = (stage, &stage_words) {
-        let is_settled = view.stage.is_adopted() && !view.pending && !view.disputed;
-        notes.push((words, if is_settled { GREEN } else { YELLOW }));
-    }
-    if marks.conflicts.contains(uid) {
-        notes.push(("conflict", RED));
-    }
-    notes.extend(collisions.iter().map(|note| (note.as_str(), YELLOW)));
-    let length: usize = notes.iter().map(|(note, _)| note.chars().count() + 2).sum();
-    // A terminal too narrow for notes beside the title has them below it.
-    let room = width.saturating_sub(17 + length);
-    let below = room < 12 && length > 0;
-    let title = shortened(&text("title"), if below { width.saturating_sub(17) } else { room });
-    let mut out = format!("  {when:<13}  {title}");
-    let place = event["locations"].as_object().and_then(|it| it.values().next());
-    let place = place.and_then(|it| it["name"].as_str()).map(clean).unwrap_or_default();
-    let used = 17 + title.chars().count() + length;
+/// The times, the title, the place if it fits, and the notes. A long title is shortened to `width`.
+fn line(occurrence: &Occurrence, day: Date, marks: &Marks, width: usize) -> String {
+    let event = EventFields::of(&occurrence.event);
+    let notes = notes(occurrence, &event, marks);
+    let notes_width: usize = notes.iter().map(|(note, _)| note.chars().count() + 2).sum();
+
+    let beside_notes = width.saturating_sub(TITLE_COLUMN + notes_width);
+    let has_notes_below = beside_notes < TITLE_WIDTH_MIN && notes_width > 0;
+    let title_width =
+        if has_notes_below { width.saturating_sub(TITLE_COLUMN) } else { beside_notes };
+    let title = shortened(&clean(event.title.unwrap_or_default()), title_width);
+    let mut out = format!("  {:<13}  {title}", times(occurrence, event.is_all_day, day));
+
+    let place = clean(event.place.unwrap_or_default());
+    let used = TITLE_COLUMN + title.chars().count() + notes_width;
     if !place.is_empty() && used + place.chars().count() + 2 <= width {
         let _ = write!(out, "  {DIM}{place}{DIM:#}");
     }
-    if below {
+
+    if has_notes_below {
         let _ = write!(out, "\n               ");
     }
     for (note, style) in notes {
@@ -201,43 +154,67 @@ fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
     out
 }
 
-fn collision(found: &Value) -> String {
-    let name = clean(found["name"].as_str().unwrap_or_default());
-    match found["kind"].as_str() {
-        Some("room") => format!("{name} is taken"),
-        Some("meeting") => format!("overlaps meeting of {name}"),
+fn notes(occurrence: &Occurrence, event: &EventFields<'_>, marks: &Marks) -> Vec<(String, Style)> {
+    let stage = marks.stages.get(&occurrence.uid);
+    let mut notes = Vec::new();
+    match event.status {
+        // The status only reflects the stage: a revoked policy is a canceled event.
+        _ if stage.is_some_and(|view| !view.stage.is_adopted()) => {}
+        Some("cancelled") => notes.push(("cancelled".into(), RED)),
+        Some("tentative") => notes.push(("tentative".into(), YELLOW)),
+        _ => {}
+    }
+    if event.is_task {
+        let progress = if event.progress == Some("completed") { "done" } else { "to do" };
+        notes.push((progress.into(), PLAIN));
+    }
+    if let Some(view) = stage {
+        let is_settled = view.stage.is_adopted() && !view.pending && !view.disputed;
+        notes.push((view.to_string(), if is_settled { GREEN } else { YELLOW }));
+    }
+    if marks.conflicts.contains(&occurrence.uid) {
+        notes.push(("conflict".into(), RED));
+    }
+    notes.extend(occurrence.collisions.iter().map(|found| (collision_note(found), YELLOW)));
+    notes
+}
+
+fn collision_note(collision: &Collision) -> String {
+    let name = clean(&collision.name);
+    match collision.kind.as_str() {
+        "room" => format!("{name} is taken"),
+        "meeting" => format!("overlaps meeting of {name}"),
         _ => format!("collides with {name}"),
     }
 }
 
-/// From when to when, as far as it is on this day.
-fn when(it: &Value, day: Date) -> String {
-    let (Some(start), Some(end)) = (local(&it["start"]), local(&it["end"])) else {
-        return String::new();
-    };
-    let midnight = day.to_datetime(jiff::civil::Time::midnight());
-    if it["event"]["showWithoutTime"] == true {
-        let last = end.checked_sub(1.second()).map_or(day, |at| at.date());
-        return match last > day {
-            true => format!("until {}", last.strftime("%b %-d")),
+/// Such as `09:00 - 10:00`. A start or an end on another day is `...`.
+fn times(occurrence: &Occurrence, is_all_day: bool, day: Date) -> String {
+    let Ok(start) = occurrence.start.parse::<DateTime>() else { return String::new() };
+    let Ok(end) = occurrence.end.parse::<DateTime>() else { return String::new() };
+    if is_all_day {
+        // It ends at the midnight after its last day.
+        let last_day = end.checked_sub(1.second()).map_or(day, |at| at.date());
+        return match last_day > day {
+            true => format!("until {}", last_day.strftime("%b %-d")),
             false => "all day".into(),
         };
     }
+
+    let midnight = day.to_datetime(Time::midnight());
     let from = if start < midnight { "...".into() } else { start.strftime("%H:%M").to_string() };
-    match (start == end, end.date() == day) {
-        (true, _) => from,
-        (false, true) => format!("{from} - {}", end.strftime("%H:%M")),
-        (false, false) => format!("{from} - ..."),
+    if start == end {
+        from
+    } else if end.date() == day {
+        format!("{from} - {}", end.strftime("%H:%M"))
+    } else {
+        format!("{from} - ...")
     }
 }
 
-fn shortened(text: &str, room: usize) -> String {
-    match text.chars().count() > room {
-        true => text.chars().take(room.saturating_sub(3)).chain("...".chars()).collect(),
+fn shortened(text: &str, width: usize) -> String {
+    match text.chars().count() > width {
+        true => text.chars().take(width.saturating_sub(3)).chain("...".chars()).collect(),
         false => text.to_owned(),
     }
-}
-
-fn local(value: &Value) -> Option<DateTime> {
-    value.as_str()?.parse().ok()
 }

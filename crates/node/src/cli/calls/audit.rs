@@ -10,15 +10,22 @@ use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
 
 use crate::args::AuditArgs;
-use crate::cli::client::{Client, read};
-use crate::cli::print::{RED, cell, clean, styled, table, time, word};
+use crate::cli::client::Client;
+use crate::cli::print::{Cell, RED, cell, clean, styled, table, time, word};
 
 const NODE_TOKEN: &str = "the node's token";
 
 #[derive(Deserialize)]
+struct Users {
+    users: Vec<User>,
+}
+
+/// A node whose users lack these fields counts as unable to list them.
+#[derive(Deserialize)]
 struct User {
     id: String,
     name: String,
+    /// The names under which the log has this user.
     authors: Vec<String>,
     calendar_addresses: Vec<String>,
 }
@@ -30,41 +37,56 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
         Some(from) => from.start(&zone)?,
         None => Timestamp::now().checked_sub((7 * 24).hours())?,
     };
-    let to = args.to.as_ref().map_or(Ok(Timestamp::MAX), |it| it.end(&zone))?;
+    let to = args.to.as_ref().map_or(Ok(Timestamp::MAX), |to| to.end(&zone))?;
     let authors = args.person.as_ref().map(|person| authors_of(dir, person));
+
     let mut found = Vec::new();
     for record in audit::read(dir)? {
-        let (record, at) = match record.and_then(|it| Ok((it.time.parse::<Timestamp>()?, it))) {
-            Ok((at, record)) => (record, at),
+        // One damaged line must not hide the others.
+        let (at, record) = match record.and_then(with_time) {
+            Ok(timed) => timed,
             Err(error) => {
                 anstream::eprintln!("{}", clean(&format!("{error:#}")));
                 continue;
             }
         };
         let is_theirs = authors.as_ref().is_none_or(|authors| {
-            authors.contains(&record.person.clone().unwrap_or_else(|| who(&record)))
+            authors.contains(&record.person.clone().unwrap_or_else(|| caller(&record)))
         });
         if (from..to).contains(&at) && is_theirs {
             found.push((at, record));
         }
     }
+
     if json {
-        let lines = found.iter().map(|(_, it)| Ok(serde_json::to_string(it)? + "\n"));
+        let lines = found.iter().map(|(_, record)| Ok(serde_json::to_string(record)? + "\n"));
         return lines.collect();
     }
     if found.is_empty() {
         return Ok("no records at this office in that period; use --from to look further back. Each office has its own audit log\n".into());
     }
-    let rows = found.iter().map(|(at, it)| {
-        let outcome = match &it.refused {
-            Some(why) => styled(format!("refused: {why}"), RED),
-            None if it.status < 400 => cell("done"),
-            None => cell(format!("failed: {}", it.status)),
-        };
-        let what = if it.did.is_empty() { &it.request } else { &it.did };
-        [cell(time(at.as_millisecond())), cell(who(it)), cell(&it.from), cell(what), outcome]
-    });
+    let rows = found.iter().map(|(at, record)| row(*at, record));
     Ok(table(["TIME", "USER", "SOURCE", "ACTION", "OUTCOME"], rows.collect()))
+}
+
+fn with_time(record: Record) -> anyhow::Result<(Timestamp, Record)> {
+    Ok((record.time.parse()?, record))
+}
+
+fn row(at: Timestamp, record: &Record) -> [Cell; 5] {
+    let action = if record.did.is_empty() { &record.request } else { &record.did };
+    let outcome = match &record.refused {
+        Some(reason) => styled(format!("refused: {reason}"), RED),
+        None if record.status < 400 => cell("done"),
+        None => cell(format!("failed: {}", record.status)),
+    };
+    [
+        cell(time(at.as_millisecond())),
+        cell(caller(record)),
+        cell(&record.from),
+        cell(action),
+        outcome,
+    ]
 }
 
 /// The names under which the log has a user, a token or another caller. Says on standard error what matched.
@@ -88,6 +110,7 @@ fn authors_of(dir: &Path, person: &str) -> Vec<String> {
             [&user.id, &user.name].into_iter().chain(&user.authors).chain(&user.calendar_addresses);
         names.any(|name| name.to_lowercase() == lowercase)
     });
+    // An exact name wins.
     users.sort_by_key(|user| user.name != person);
     let Some((user, others)) = users.split_first() else {
         note(format!(
@@ -104,14 +127,13 @@ fn authors_of(dir: &Path, person: &str) -> Vec<String> {
 
 /// The current users, and then the removed ones.
 fn users(dir: &Path) -> anyhow::Result<Vec<User>> {
-    let (client, mut users) = (Client::open(dir)?, Vec::new());
-    for path in ["/v1/users", "/v1/users?removed=true"] {
-        users.extend(read::<Vec<User>>(&client.get(path)?["users"])?);
-    }
-    Ok(users)
+    let client = Client::open(dir)?;
+    let current: Users = client.fetch("/v1/users")?;
+    let removed: Users = client.fetch("/v1/users?removed=true")?;
+    Ok(current.users.into_iter().chain(removed.users).collect())
 }
 
-fn who(record: &Record) -> String {
+fn caller(record: &Record) -> String {
     match (&record.person, record.user_role) {
         (Some(name), Some(role)) if Person::token_name(name).is_none() => {
             format!("{name} ({})", word(role))

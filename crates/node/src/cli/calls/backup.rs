@@ -13,13 +13,14 @@ use fasti_runtime::folder::documents::Verified;
 use fasti_runtime::folder::unfinished::{self, Unfinished};
 use fasti_runtime::folder::{self, backup, encryption, host, keys};
 use fasti_store::{BackupError, CACHE_BYTES, Contents, OpenError, Store, seal};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::args::BackupArgs;
 use crate::cli::client::Client;
 use crate::cli::print;
 
-/// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
+/// Writes the backup, and describes it: on standard error, if the backup goes to standard output.
 pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Result<String> {
     // A running node can still read a database that was deleted.
     if !matches!(Client::find(dir), Ok(Some(_))) {
@@ -39,6 +40,7 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
             take(dir, *key, sink)
         }
     };
+
     let file = &args.file;
     if file == Path::new("-") {
         let output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
@@ -47,13 +49,14 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         }
         let contents = write(&mut io::stdout().lock())?;
         note(dir, &contents, output.metadata());
-        anstream::eprint!("{}", told("standard output", &contents, is_encrypted, json));
+        anstream::eprint!("{}", describe("standard output", &contents, is_encrypted, json));
         return Ok(String::new());
     }
+
     if !args.force && file.symlink_metadata().is_ok() {
         bail!("{} already exists; choose another name, or replace it with --force", file.display());
     }
-    // Under its name there is only ever a whole one.
+    // The file gets its name only when it is complete.
     unfinished::remove_abandoned(file);
     let unfinished = Unfinished::begin(file)
         .with_context(|| format!("cannot write {}; check its directory", file.display()))?;
@@ -62,7 +65,7 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         .finish(file, args.force)
         .with_context(|| format!("cannot write {}", file.display()))?;
     note(dir, &contents, file.metadata());
-    Ok(told(&file.display().to_string(), &contents, is_encrypted, json))
+    Ok(describe(&file.display().to_string(), &contents, is_encrypted, json))
 }
 
 /// `lacking` counts the documents that are missing or damaged.
@@ -87,11 +90,11 @@ fn note(dir: &Path, contents: &Contents, destination: io::Result<Metadata>) {
     let _ = destination.and_then(|file| host::note_backup(dir, head.office, head.time, &file));
 }
 
-/// The shell makes a file that others can read, and the office's key is going into it.
+/// With `fasti backup - > FILE`, the shell creates a file that others may be able to read, and the office's key goes into it.
 fn keep_private(output: &File) -> anyhow::Result<()> {
     let metadata = output.metadata()?;
-    let open = metadata.is_file() && metadata.permissions().mode() & 0o077 != 0;
-    if open && output.set_permissions(Permissions::from_mode(0o600)).is_err() {
+    let is_exposed = metadata.is_file() && metadata.permissions().mode() & 0o077 != 0;
+    if is_exposed && output.set_permissions(Permissions::from_mode(0o600)).is_err() {
         bail!(
             "other users could read the office's key in this file; run `umask 077` first, or let `fasti backup FILE` create the \
              file"
@@ -100,12 +103,24 @@ fn keep_private(output: &File) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// The part of `GET /v1/status` that counts the documents which the node lacks.
+#[derive(Deserialize)]
+struct Status {
+    documents: Documents,
+}
+
+#[derive(Deserialize)]
+struct Documents {
+    missing: u64,
+}
+
+/// Writes the backup from the running node, or else from the database.
 fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents> {
     let failed = "the backup failed";
     let client = Client::find(dir)?;
     // Counted first, because a document that arrives during the backup may not be in it.
-    let status = client.as_ref().and_then(|client| client.get("/v1/status").ok());
-    let lacking = status.and_then(|status| status["documents"]["missing"].as_u64()).unwrap_or(0);
+    let status = client.as_ref().and_then(|client| client.fetch::<Status>("/v1/status").ok());
+    let lacking = status.map_or(0, |status| status.documents.missing);
     if let Some(client) = client
         && let Some(stream) = client.stream("/v1/backup").context(failed)?
     {
@@ -118,7 +133,8 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
             }
         };
     }
-    // Nobody else has it open: that nobody writes to it meanwhile is the lock's part.
+
+    // The store's lock keeps a node from writing during the backup.
     let store = Store::open(dir, CACHE_BYTES).map_err(|error| match error {
         OpenError::InUse { .. } => anyhow::anyhow!(
             "the node in {} is starting or stopping; try again in a moment",
@@ -135,7 +151,7 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
     Ok(contents)
 }
 
-fn told(file: &str, contents: &Contents, is_encrypted: bool, json: bool) -> String {
+fn describe(file: &str, contents: &Contents, is_encrypted: bool, json: bool) -> String {
     if json {
         let mut facts = facts(contents);
         facts["file"] = json!(file);
@@ -150,7 +166,7 @@ fn told(file: &str, contents: &Contents, is_encrypted: bool, json: bool) -> Stri
         + "the backup contains the office's private key; anyone who has it can act as this office, so store it securely\n"
 }
 
-/// What is in a backup, for programs.
+/// A backup's contents, for `--json`.
 pub(crate) fn facts(contents: &Contents) -> Value {
     let head = &contents.head;
     json!({
@@ -167,7 +183,7 @@ pub(crate) fn facts(contents: &Contents) -> Value {
     })
 }
 
-/// What is in a backup, for people.
+/// A backup's contents, as the rows of a card.
 pub(crate) fn cells(contents: &Contents) -> Vec<(&'static str, print::Cell)> {
     let head = &contents.head;
     vec![

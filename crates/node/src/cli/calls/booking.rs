@@ -1,19 +1,51 @@
-//! `fasti booking`
+//! `fasti booking`: books a resource, such as a room, for an event.
+//!
+//! A booking is *tentative* until the office that owns the resource has *settled* it. It is *displaced* if another one got the time.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::command::{BookingState, BookingView};
+use fasti_core::command::{BookingState, FreeView, OwnerView, WinnerView};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::room_zone;
 use crate::args::{BookArgs, BookingCall, BookingsArgs, Local, Period, Zone};
-use crate::cli::client::{Client, read};
+use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{
-    BOLD, Cell, DIM, GREEN, RED, YELLOW, cell, clean, pretty, styled, table, warnings,
+    BOLD, Cell, DIM, GREEN, RED, YELLOW, cell, clean, pretty, styled, table, warnings, word,
 };
+use crate::cli::response::{Open, Whole};
+
+#[derive(Deserialize)]
+struct Bookings {
+    bookings: Vec<Whole<Booking>>,
+    #[serde(default)]
+    more: bool,
+}
+
+#[derive(Deserialize)]
+struct Booking {
+    /// The resource's ID.
+    resource: String,
+    resource_name: String,
+    uid: String,
+    title: String,
+    start: String,
+    end: String,
+    /// The name of the office that booked it.
+    name: String,
+    state: Open<BookingState>,
+    /// The owner that has yet to settle it.
+    waits_for: Option<OwnerView>,
+    // The rest explains a displaced booking.
+    reason: String,
+    displaced_by: Vec<WinnerView>,
+    next_free: Vec<FreeView>,
+}
 
 pub(crate) fn call(client: &Client, call: BookingCall, json: bool) -> anyhow::Result<String> {
     match call {
@@ -21,14 +53,14 @@ pub(crate) fn call(client: &Client, call: BookingCall, json: bool) -> anyhow::Re
         BookingCall::List(args) => list(client, &args, json),
         BookingCall::Cancel { uid } => {
             let path = format!("/v1/bookings/{}", path_segment(&uid));
-            let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            booked(client, &answer, &Zone::or_here(None), json)
+            let response = client.delete(&path)?;
+            booked(client, &response, &Zone::or_here(None), json)
         }
     }
 }
 
 fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
-    let room_zone = super::room_zone::find(client, &args.resource)?;
+    let room_zone = room_zone::find(client, &args.resource)?;
     let is_whole_days = args.start.as_ref().is_some_and(Local::is_day);
     let zone = match (&args.time_zone, &room_zone) {
         (None, Some(zone)) if is_whole_days => zone.clone(),
@@ -50,40 +82,41 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
         }
         (None, None) => {}
     }
-    let answer = client.post("/v1/bookings", &body)?;
-    booked(client, &answer, &zone, json)
+    let response = client.post("/v1/bookings", &body)?;
+    booked(client, &response, &zone, json)
 }
 
-fn booked(client: &Client, answer: &Value, zone: &Zone, json: bool) -> anyhow::Result<String> {
+fn booked(client: &Client, response: &Value, zone: &Zone, json: bool) -> anyhow::Result<String> {
     if json {
-        return Ok(pretty(answer));
+        return Ok(pretty(response));
     }
-    warnings(answer);
-    bookings(client, &read::<Vec<_>>(&answer["bookings"])?, zone)
+    warnings(response);
+    let Bookings { bookings, .. } = read(response)?;
+    describe(client, &bookings, zone)
 }
 
 fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<String> {
     let zone = Zone::or_here(args.time_zone.as_ref());
     let from = args.from.as_ref().map(|from| from.start(&zone.rules())).transpose()?;
     let to = args.to.as_ref().map(|to| to.end(&zone.rules())).transpose()?;
-    let [from, to] = [from, to].map(|time| time.map(|time| time.to_string()));
-    let mut path = String::from("/v1/bookings?limit=1000");
-    let filters =
-        [("resource", &args.resource), ("state", &args.state), ("from", &from), ("to", &to)];
-    for (name, value) in filters {
-        if let Some(value) = value {
-            let _ = write!(path, "&{name}={}", path_segment(value));
-        }
-    }
-    let page = client.joined(&path, "bookings", false)?;
-    let all: Vec<BookingView> = read(&page["bookings"])?;
+    let filters = parameters(&[
+        ("resource", args.resource.as_deref()),
+        ("state", args.state.as_deref()),
+        ("from", from.map(|time| time.to_string()).as_deref()),
+        ("to", to.map(|time| time.to_string()).as_deref()),
+    ]);
+    let path = format!("/v1/bookings?limit=1000{filters}");
+    let Bookings { bookings, more } = read(&client.joined(&path, "bookings", false)?)?;
     if json {
-        return Ok(pretty(&json!({ "bookings": all, "more": page["more"] })));
+        return Ok(pretty(&json!({ "bookings": bookings, "more": more })));
     }
-    let mut out =
-        if all.is_empty() { "no bookings\n".into() } else { bookings(client, &all, &zone)? };
+
+    let mut out = match bookings.is_empty() {
+        true => "no bookings\n".into(),
+        false => describe(client, &bookings, &zone)?,
+    };
     // A node that runs release 0.1 has no further pages.
-    if page["more"] == true {
+    if more {
         out.push_str("more bookings exist; narrow the list with --from and --to\n");
     }
     Ok(out)
@@ -91,65 +124,71 @@ fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<Stri
 
 /// The names of the offices that own other offices' resources, by resource ID.
 fn other_owners(client: &Client) -> anyhow::Result<BTreeMap<String, String>> {
-    let list = client.get("/v1/resources")?;
-    let all = list["resources"].as_array().into_iter().flatten();
-    let owner = |resource: &Value| {
-        Some((resource["id"].as_str()?.to_owned(), resource["owner"]["name"].as_str()?.to_owned()))
-    };
-    Ok(all.filter(|resource| resource["local"] == false).filter_map(owner).collect())
+    let mut resources = room_zone::all(client)?;
+    resources.retain(|resource| resource.local == Some(false));
+    Ok(resources.into_iter().map(|resource| (resource.id, resource.owner.name)).collect())
 }
 
-/// Bookings, and what is to be known of those that don't hold.
-fn bookings(client: &Client, all: &[BookingView], zone: &Zone) -> anyhow::Result<String> {
-    let (here, owners) = (zone.rules(), other_owners(client)?);
-    let row = |it: &BookingView| {
+/// A table of the bookings, and an explanation of each displaced one.
+fn describe(client: &Client, bookings: &[Whole<Booking>], zone: &Zone) -> anyhow::Result<String> {
+    let rules = zone.rules();
+    let owners = other_owners(client)?;
+    let bookings = bookings.iter().map(|booking| &booking.fields);
+
+    let rows = bookings.clone().map(|booking| {
+        let resource = match owners.get(&booking.resource) {
+            Some(office) => cell(format!("{} ({office})", booking.resource_name)),
+            None => cell(&booking.resource_name),
+        };
         [
-            match owners.get(&it.resource.to_string()) {
-                Some(office) => cell(format!("{} ({office})", it.resource_name)),
-                None => cell(&it.resource_name),
-            },
-            cell(span(&it.start, &it.end, &here)),
-            cell(&it.title),
-            cell(&it.name),
-            state(it),
-            cell(&it.uid),
+            resource,
+            cell(span(&booking.start, &booking.end, &rules)),
+            cell(&booking.title),
+            cell(&booking.name),
+            state(booking),
+            cell(&booking.uid),
         ]
-    };
-    let names = ["RESOURCE", "WHEN", "TITLE", "OFFICE", "STATE", "EVENT"];
-    let mut out = table(names, all.iter().map(row).collect());
-    for it in all.iter().filter(|it| it.state == BookingState::Displaced) {
-        let when = span(&it.start, &it.end, &here);
-        let (title, reason) = (clean(&it.title), clean(&it.reason));
-        let _ = writeln!(out, "\n{BOLD}{title}{BOLD:#} ({when}): {reason}");
-        for winner in &it.displaced_by {
-            let when = span(&winner.start, &winner.end, &here);
-            let _ = writeln!(out, "  booked by {} for {when}", clean(&winner.name));
-        }
-        for free in &it.next_free {
-            let when = span(&free.start, &free.end, &here);
-            let _ = writeln!(out, "  {GREEN}free{GREEN:#} {when}");
-        }
+    });
+    let mut out = table(["RESOURCE", "WHEN", "TITLE", "OFFICE", "STATE", "EVENT"], rows.collect());
+
+    for booking in bookings.filter(|booking| booking.state.is(BookingState::Displaced)) {
+        out += &displacement(booking, &rules);
     }
     let _ = writeln!(out, "{DIM}times in {}{DIM:#}", zone.as_str());
     Ok(out)
 }
 
-fn state(it: &BookingView) -> Cell {
-    match (it.state, &it.waits_for) {
-        (BookingState::Settled, _) => styled("settled", GREEN),
-        (BookingState::Displaced, _) => styled("displaced", RED),
-        (BookingState::Cancelled, _) => cell("cancelled"),
-        (BookingState::Tentative, None) => styled("tentative", YELLOW),
-        (BookingState::Tentative, Some(owner)) => {
+/// Why a booking is displaced, who has the time, and when the resource is free.
+fn displacement(booking: &Booking, zone: &TimeZone) -> String {
+    let title = clean(&booking.title);
+    let when = span(&booking.start, &booking.end, zone);
+    let mut out = format!("\n{BOLD}{title}{BOLD:#} ({when}): {}\n", clean(&booking.reason));
+    for winner in &booking.displaced_by {
+        let when = span(&winner.start, &winner.end, zone);
+        let _ = writeln!(out, "  booked by {} for {when}", clean(&winner.name));
+    }
+    for free in &booking.next_free {
+        let _ = writeln!(out, "  {GREEN}free{GREEN:#} {}", span(&free.start, &free.end, zone));
+    }
+    out
+}
+
+fn state(booking: &Booking) -> Cell {
+    match (booking.state.known(), &booking.waits_for) {
+        (Some(BookingState::Settled), _) => styled("settled", GREEN),
+        (Some(BookingState::Displaced), _) => styled("displaced", RED),
+        (Some(BookingState::Tentative), None) => styled("tentative", YELLOW),
+        (Some(BookingState::Tentative), Some(owner)) => {
             let gone = if owner.member { "" } else { ", which is no longer a member" };
             styled(format!("tentative, waiting for {}{gone}", clean(&owner.name)), YELLOW)
         }
+        (Some(BookingState::Cancelled) | None, _) => cell(word(&booking.state)),
     }
 }
 
-/// From when to when, in a zone.
+/// Two RFC 3339 times as a period in a zone, such as `2024-04-01 09:00 - 10:00`.
 pub(super) fn span(start: &str, end: &str, zone: &TimeZone) -> String {
-    let local = |text: &str| text.parse::<Timestamp>().ok().map(|it| zone.to_datetime(it));
+    let local = |text: &str| text.parse::<Timestamp>().ok().map(|time| zone.to_datetime(time));
     let (Some(start), Some(end)) = (local(start), local(end)) else { return "?".into() };
     let start_text = start.strftime("%Y-%m-%d %H:%M");
     match start.date() == end.date() {

@@ -1,11 +1,12 @@
-//! `fasti calendar`
+//! `fasti calendar list`, and the `--calendar` option of other commands, which takes a calendar's ID or title.
 
 use fasti_core::collection::DEFAULT_CALENDAR;
 use fasti_core::command::Object;
 use fasti_core::names::CalendarNames;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::json;
 
-use crate::cli::client::{Client, read};
+use crate::cli::client::Client;
 use crate::cli::print::{cell, plain, pretty, table, warning};
 
 pub(crate) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
@@ -23,7 +24,7 @@ pub(crate) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
 pub(crate) fn selector(
     client: &Client,
     name: Option<&str>,
-) -> anyhow::Result<impl Fn(Option<&Value>) -> bool + use<>> {
+) -> anyhow::Result<impl Fn(Option<&str>) -> bool + use<>> {
     let mut wanted = name.map(str::to_owned);
     if let Some(name) = name {
         let names = names(client)?;
@@ -35,14 +36,19 @@ pub(crate) fn selector(
             Err(error) => warning(&error.to_string()),
         }
     }
-    Ok(move |calendar: Option<&Value>| {
-        let id = calendar.and_then(Value::as_str).unwrap_or(DEFAULT_CALENDAR);
+    Ok(move |calendar: Option<&str>| {
+        let id = calendar.unwrap_or(DEFAULT_CALENDAR);
         wanted.as_deref().is_none_or(|wanted| wanted == id)
     })
 }
 
+#[derive(Deserialize)]
+struct Calendars {
+    calendars: Vec<Object>,
+}
+
 fn names(client: &Client) -> anyhow::Result<CalendarNames> {
-    let calendars: Vec<Object> = read(&client.get("/v1/calendars")?["calendars"])?;
+    let Calendars { calendars } = client.fetch("/v1/calendars")?;
     let by_id = calendars.into_iter().filter_map(|about| Some((plain(about.get("id")?), about)));
     Ok(CalendarNames::new(by_id.collect()))
 }

@@ -1,7 +1,11 @@
-//! `fasti conflicts`
+//! `fasti conflicts`: lists and resolves conflicts, the merge results that need a user's decision.
+//!
+//! A conflict has *sides*, such as the two titles that two offices wrote. A user resolves it with one of its *choices*, which
+//! `--keep` names by its value, and `--side` by the entry that wrote it. A *card* is a conflict as the node prepares it for display.
 
 mod approve;
 mod card;
+mod listed;
 mod versions;
 
 use std::fmt::Write as _;
@@ -9,12 +13,14 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, bail};
 use fasti_api::path_segment;
 use fasti_calendar::Zone;
-use fasti_core::command::{ConflictCard, ConflictKind, ConflictValue, ConflictView, NodeSummary};
+use fasti_core::command::{ConflictCard, ConflictKind};
 use jiff::Timestamp;
 use jiff::civil::Date;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::card::SIDE_DIGITS;
+pub(crate) use self::listed::{Conflict, Side};
 use crate::args::{self, ConflictsCall};
 use crate::cli::client::{Client, read, write_path};
 use crate::cli::print::{
@@ -31,6 +37,11 @@ pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::
     }
 }
 
+#[derive(Deserialize)]
+struct Resolution {
+    entry: String,
+}
+
 fn resolve(
     client: &Client,
     id: &str,
@@ -39,15 +50,17 @@ fn resolve(
     json: bool,
 ) -> anyhow::Result<String> {
     let path = format!("/v1/conflicts/{}/resolve", path_segment(id));
-    let written = client.post(&write_path(&path, dry_run), body)?;
+    let response = client.post(&write_path(&path, dry_run), body)?;
     if json {
-        return Ok(pretty(&written));
+        return Ok(pretty(&response));
     }
-    warnings(&written);
-    Ok(match dry_run {
-        true => effects(&written)? + DRY_RUN,
-        false => format!("resolved in entry {}\n{}", plain(&written["entry"]), effects(&written)?),
-    })
+
+    warnings(&response);
+    if dry_run {
+        return Ok(effects(&response)? + DRY_RUN);
+    }
+    let Resolution { entry } = read(&response)?;
+    Ok(format!("resolved in entry {entry}\n{}", effects(&response)?))
 }
 
 /// The `keep` value that the options `--keep` and `--side` name.
@@ -65,8 +78,7 @@ fn chosen_value(
 
 /// The card of an open conflict.
 fn find_card(client: &Client, id: &str) -> anyhow::Result<Option<ConflictCard>> {
-    let all: Vec<Value> = client.all("/v1/conflicts?", "conflicts")?;
-    all.iter().find(|conflict| conflict["id"] == id).map(card_of).transpose()
+    all(client)?.iter().find(|conflict| conflict.id == id).map(Conflict::card).transpose()
 }
 
 /// The only choice that starts on a bare day. `None` if `keep` is no day, or means itself.
@@ -93,82 +105,87 @@ fn value_of_side(client: &Client, id: &str, side: &str) -> anyhow::Result<Value>
     let conflict = all(client)?.into_iter().find(|conflict| conflict.id == id);
     let conflict = conflict
         .with_context(|| format!("no open conflict has the ID {id:?}; see fasti conflicts"))?;
-    if !offers_its_values(&conflict) {
-        let choices = find_card(client, id)?.into_iter().flat_map(|card| card.choices);
-        let choices = Vec::from_iter(
-            choices.map(|choice| choice.name.unwrap_or_else(|| plain(&choice.keep))),
-        );
+    if !conflict.offers_its_values() {
+        let choices = conflict.card()?.choices.into_iter();
+        let names = choices.map(|choice| choice.name.unwrap_or_else(|| plain(&choice.keep)));
         bail!(
             "--side does not apply to this conflict; use --keep with one of: {}",
-            clean(&choices.join(", "))
+            clean(&Vec::from_iter(names).join(", "))
         );
     }
-    let sides = Vec::from_iter(conflict.values.iter().map(side_id));
-    let found = conflict.values.into_iter().find(|value| side_id(value) == side);
+
+    let ids = Vec::from_iter(conflict.sides.iter().map(side_id));
+    let found = conflict.sides.into_iter().find(|candidate| side_id(candidate) == side);
     let found = found
-        .with_context(|| format!("unknown side {side:?}; expected one of: {}", sides.join(", ")))?;
+        .with_context(|| format!("unknown side {side:?}; expected one of: {}", ids.join(", ")))?;
     Ok(found.value)
 }
 
-/// A position would name another value if a newer one arrived after the user read the list.
-fn side_id(value: &ConflictValue) -> String {
-    value.entry.to_string().chars().take(SIDE_DIGITS).collect()
+/// The start of its entry's hash. A position would name another value if a newer one arrived after the user read the list.
+fn side_id(side: &Side) -> String {
+    side.by.entry.to_string().chars().take(SIDE_DIGITS).collect()
 }
 
-/// Whether the conflict is resolved by keeping one of its values, and not by a word such as `both`.
-fn offers_its_values(conflict: &ConflictView) -> bool {
-    let is_value = |keep: &Value| conflict.values.iter().any(|side| side.value == *keep);
-    conflict.kind == ConflictKind::Field
-        && conflict.choices.iter().all(|choice| is_value(&choice.keep))
-}
-
-/// All of them, whoever decides.
-pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<ConflictView>> {
+/// All open conflicts, including those that other offices must resolve.
+pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<Conflict>> {
     client.all("/v1/conflicts?", "conflicts")
 }
 
+#[derive(Deserialize)]
+struct Page {
+    conflicts: Vec<Conflict>,
+    next: Option<String>,
+}
+
+/// The numbers of conflicts in `GET /v1/status`.
+#[derive(Deserialize)]
+struct Counts {
+    conflicts: u64,
+    /// Those that this office can resolve.
+    to_decide: u64,
+}
+
+/// Lists the first page. `others` adds the conflicts that this office cannot resolve.
 pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<String> {
-    let answer = client.get(&format!("/v1/conflicts?to_decide={}", !others))?;
+    let response = client.get(&format!("/v1/conflicts?to_decide={}", !others))?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    let conflicts: Vec<Value> = read(&answer["conflicts"])?;
-    let status: NodeSummary = read(&client.get("/v1/status")?)?;
-    let of_others = status.conflicts.saturating_sub(status.to_decide);
-    let more = match (others, of_others) {
-        (true, _) | (_, 0) => String::new(),
-        (_, 1) => "1 is for others to resolve: fasti conflicts --others\n".to_owned(),
-        (_, count) => format!("{count} are for others to resolve: fasti conflicts --others\n"),
+    let Page { conflicts, next } = read(&response)?;
+
+    let counts: Counts = client.fetch("/v1/status")?;
+    let unlisted = if others { 0 } else { counts.conflicts.saturating_sub(counts.to_decide) };
+    let footer = match unlisted {
+        0 => String::new(),
+        1 => "1 is for others to resolve: fasti conflicts --others\n".to_owned(),
+        count => format!("{count} are for others to resolve: fasti conflicts --others\n"),
     };
     if conflicts.is_empty() {
-        return Ok(format!("no conflicts to resolve\n{more}"));
+        return Ok(format!("no conflicts to resolve\n{footer}"));
     }
-    let mut out = String::new();
+
+    let mut paragraphs = Vec::new();
     for conflict in &conflicts {
-        out += &describe(client, conflict)?;
-        out.push('\n');
+        paragraphs.push(describe(client, conflict)?);
     }
-    if answer["next"].is_string() {
-        out.push_str("More conflicts will be listed after you resolve some of these.\n");
-    } else {
-        out.pop();
+    if next.is_some() {
+        paragraphs.push("More conflicts will be listed after you resolve some of these.\n".into());
     }
-    Ok(out + &more)
+    Ok(paragraphs.join("\n") + &footer)
 }
 
 /// A policy's conflicts, as the list shows them.
 pub(super) fn of_policy(client: &Client, uid: &str) -> anyhow::Result<String> {
+    let filtered = client.all(&format!("/v1/conflicts?uid={}", path_segment(uid)), "conflicts");
     // An older node has no filter.
-    let own = client.all(&format!("/v1/conflicts?uid={}", path_segment(uid)), "conflicts");
-    let mut all: Vec<Value> = own.or_else(|_| client.all("/v1/conflicts?", "conflicts"))?;
-    all.retain(|conflict| conflict["uid"] == uid);
-    all.iter().map(|conflict| Ok(format!("\n{}", describe(client, conflict)?))).collect()
+    let mut conflicts = filtered.or_else(|_| all(client))?;
+    conflicts.retain(|conflict| conflict.uid == uid);
+    conflicts.iter().map(|conflict| Ok(format!("\n{}", describe(client, conflict)?))).collect()
 }
 
-/// `listed` is a conflict as the node sent it.
-fn describe(client: &Client, listed: &Value) -> anyhow::Result<String> {
-    let conflict: ConflictView = read(listed)?;
-    let card = card_of(listed)?;
+/// The problem, the commands that resolve it, and the choices.
+fn describe(client: &Client, conflict: &Conflict) -> anyhow::Result<String> {
+    let card = conflict.card()?;
     let zone = reader_zone();
 
     let mut out = format!("{BOLD}{}: {}{BOLD:#}", clean(&conflict.title), clean(&card.label));
@@ -177,8 +194,8 @@ fn describe(client: &Client, listed: &Value) -> anyhow::Result<String> {
     }
     let blocks = if card.blocks_approval { "; this blocks its approval" } else { "" };
     let _ = writeln!(out, "\n{}{blocks}", clean(&card.problem));
-    out += &background(&conflict, &zone);
-    out += &author_times(&conflict, listed, &zone);
+    out += &background(conflict, &zone);
+    out += &author_times(conflict, &zone);
     for other in &card.conflicts {
         let _ = writeln!(
             out,
@@ -199,67 +216,60 @@ fn describe(client: &Client, listed: &Value) -> anyhow::Result<String> {
         );
     }
     let _ = writeln!(out, "resolve: fasti conflicts resolve {}, with one of", clean(&conflict.id));
-    let terms = versions::terms(client, &conflict);
-    Ok(out + &card::choices(&card, &terms, offers_its_values(&conflict), &zone))
-}
-
-/// An older node sends no card, so its choices have only their effects.
-fn card_of(listed: &Value) -> anyhow::Result<ConflictCard> {
-    if let Some(card) = listed.get("card") {
-        return read(card);
-    }
-    let conflict: ConflictView = read(listed)?;
-    let choices = Vec::from_iter(conflict.choices.iter().map(|choice| {
-        let by = conflict.values.iter().find(|side| side.value == choice.keep);
-        json!({ "keep": choice.keep, "may": choice.may, "text": choice.does, "by": by, "shown": false, "makes_author": false })
-    }));
-    read(
-        &json!({ "label": conflict.kind, "problem": conflict.explanation(), "blocks_approval": false, "choices": choices }),
-    )
+    let terms = versions::terms(client, conflict);
+    Ok(out + &card::choices(&card, &terms, conflict.offers_its_values(), &zone))
 }
 
 fn reader_zone() -> Zone {
     Zone::iana(args::Zone::or_here(None).as_str()).unwrap_or_else(Zone::utc)
 }
 
-/// A line for each value whose author stated a time, by which it ranks. `json` is the conflict as the node sent it.
-fn author_times(conflict: &ConflictView, json: &Value, zone: &Zone) -> String {
-    let line = |(at, side): (usize, &ConflictValue)| {
-        let changed = moment(json["values"][at]["changed"].as_i64()?, zone);
-        let author = clean(&signer(&side.name, side.person.as_deref()));
-        Some(format!(
-            "the value that {author} wrote at {} was changed at {changed}\n",
-            moment(side.time, zone)
-        ))
-    };
-    conflict.values.iter().enumerate().filter_map(line).collect()
+/// A line for each value whose author stated a time, by which it ranks.
+fn author_times(conflict: &Conflict, zone: &Zone) -> String {
+    let mut out = String::new();
+    for side in &conflict.sides {
+        let Some(changed) = side.changed else { continue };
+        let author = clean(&signer(&side.by.name, side.by.person.as_deref()));
+        let written = moment(side.by.time, zone);
+        let changed = moment(changed, zone);
+        let _ =
+            writeln!(out, "the value that {author} wrote at {written} was changed at {changed}");
+    }
+    out
 }
 
 /// The competing bookings, decisions or histories. The choices of other conflicts already show their sides.
-fn background(conflict: &ConflictView, zone: &Zone) -> String {
-    let heading = match conflict.kind {
-        ConflictKind::Booking => "BOOKING",
-        ConflictKind::Dispute | ConflictKind::Fork => "WRITTEN",
+fn background(conflict: &Conflict, zone: &Zone) -> String {
+    let heading = match conflict.kind.known() {
+        Some(ConflictKind::Booking) => "BOOKING",
+        Some(ConflictKind::Dispute | ConflictKind::Fork) => "WRITTEN",
         _ => return String::new(),
     };
-    let row = |side: &ConflictValue| {
-        let booking = booking(&side.value, zone).filter(|_| conflict.kind == ConflictKind::Booking);
-        let author = signer(&side.name, side.person.as_deref());
+    let is_booking = conflict.kind.is(ConflictKind::Booking);
+    let rows = conflict.sides.iter().map(|side| {
+        let booking = if is_booking { booking(&side.value, zone) } else { None };
+        let subject = booking.unwrap_or_else(|| moment(side.by.time, zone));
+        let author = signer(&side.by.name, side.by.person.as_deref());
         // Programs keep the released word.
         let act = if side.what == "withdrawn" { "revoked" } else { &side.what };
-        [booking.unwrap_or_else(|| moment(side.time, zone)), author, act.to_owned()].map(cell)
-    };
-    table([heading, "BY", ""], conflict.values.iter().map(row).collect())
+        [cell(subject), cell(author), cell(act)]
+    });
+    table([heading, "BY", ""], rows.collect())
+}
+
+/// The value of a side of a booking conflict.
+#[derive(Deserialize)]
+struct Booking {
+    title: String,
+    start: String,
+    end: Option<String>,
 }
 
 fn booking(value: &Value, zone: &Zone) -> Option<String> {
-    let local = |name: &str| Some(zone.to_local(value[name].as_str()?.parse().ok()?));
-    Some(format!(
-        "{}, {} ({})",
-        plain(&value["title"]),
-        card::span(local("start")?, local("end")),
-        zone.name()
-    ))
+    let Booking { title, start, end } = read(value).ok()?;
+    let local = |time: String| Some(zone.to_local(time.parse().ok()?));
+    let span = card::span(local(start)?, end.and_then(local));
+    Some(format!("{title}, {span} ({})", zone.name()))
 }
 
 /// A Unix time in milliseconds, in the reader's zone.

@@ -10,15 +10,21 @@ use fasti_runtime::folder::documents::{self, Verified};
 use fasti_runtime::folder::{self, host, keys};
 use fasti_store::{CACHE_BYTES, OpenError, Store};
 use jiff::Timestamp;
+use serde::Deserialize;
 use serde_json::json;
 
 use crate::cli::client::{Client, NotRunning, read};
 use crate::cli::print::{self, GREEN, RED, YELLOW, clean, word};
 
+#[derive(Deserialize)]
+struct Checks {
+    checks: Vec<Check>,
+}
+
 /// Prints the checks, and fails if any of them is an error.
 pub(crate) fn doctor(dir: &Path, json: bool) -> anyhow::Result<String> {
     let checks: Vec<Check> = match Client::open(dir).and_then(|client| client.get("/v1/doctor")) {
-        Ok(response) => read(&response["checks"])?,
+        Ok(response) => read::<Checks>(&response)?.checks,
         Err(error) => offline(dir, &error),
     };
     print::out(&if json { print::pretty(&json!({ "checks": checks })) } else { report(&checks) })?;
@@ -30,6 +36,7 @@ pub(crate) fn doctor(dir: &Path, json: bool) -> anyhow::Result<String> {
     Ok(String::new())
 }
 
+/// The checks that need no running node. `error` is why the node did not run its own.
 fn offline(dir: &Path, error: &anyhow::Error) -> Vec<Check> {
     if let Err(error) = folder::require_node(dir) {
         return vec![Check::error(

@@ -1,4 +1,7 @@
 //! Attaches, lists and downloads a policy's documents.
+//!
+//! A document is a file that is stored under its hash. The list of documents is one of the policy's terms, so an amendment can
+//! replace it from a given day. Offices fetch the files separately from the policy, and may lack some for a while.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -11,11 +14,13 @@ use fasti_core::command::{DatedPolicy, Object};
 use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document};
 use fasti_runtime::folder::unfinished::Unfinished;
 use jiff::civil::Date;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::args::{DocumentArgs, DocumentCall};
 use crate::cli::client::{Client, Refused, read};
-use crate::cli::print::{Cell, YELLOW, cell, clean, plain, pretty, styled, table};
+use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table};
+use crate::cli::response::WorkingCopy;
 
 const FIELD: &str = "fasti:documents";
 
@@ -52,23 +57,24 @@ pub(super) fn apply(
     );
     let names = BTreeSet::from_iter(args.document.iter().map(|file| file.file_name()));
     ensure!(names.len() == args.document.len(), "--document: two files have the same name");
-    let current = match client.get(&format!("/v1/policies/{}", path_segment(policy))) {
-        Err(error)
-            if error.downcast_ref::<Refused>().is_some_and(|refused| refused.status == 404) =>
-        {
-            Value::Null
-        }
+
+    let current: WorkingCopy = match client.fetch(&format!("/v1/policies/{}", path_segment(policy)))
+    {
+        Err(error) if Refused::status_of(&error) == Some(404) => WorkingCopy::default(),
         other => other?,
     };
-    // The working copy has the pending documents too.
-    let terms = &current["content"]["fasti:policy"];
-    let today = current["terms"]["on"].as_str().max(terms["start"].as_str());
-    let day = payload.get("fasti:from").and_then(Value::as_str).or(today).unwrap_or_default();
-    let amendments = terms["amendments"].as_object().into_iter().flatten();
-    let begun =
-        amendments.filter(|(from, fields)| from.as_str() <= day && fields.get(FIELD).is_some());
-    let latest = begun.max_by_key(|(from, _)| *from).map(|(_, fields)| &fields[FIELD]);
-    let mut documents = listed(latest.unwrap_or(&terms["documents"]))?;
+    // The working copy has the pending documents too. An ordinary event can have the policy's ID as its UID, and has no terms.
+    let terms = current.content.get("fasti:policy").and_then(Value::as_object);
+    let mut documents = match terms {
+        Some(terms) => {
+            let start = terms.get("start").and_then(Value::as_str);
+            let today_or_start = current.today().max(start);
+            let from = payload.get("fasti:from").and_then(Value::as_str);
+            documents_on(terms, from.or(today_or_start).unwrap_or_default())?
+        }
+        None => Vec::new(),
+    };
+
     for name in &args.remove_document {
         let position = documents.iter().position(|document| document.name == *name);
         documents.remove(
@@ -85,114 +91,181 @@ pub(super) fn apply(
         }
     }
     payload.insert(FIELD.into(), json!(documents));
-    // An ordinary event can have the policy's ID as its UID.
-    Ok(current["etag"].as_str().filter(|_| terms.is_object()).map(str::to_owned))
+    Ok(terms.is_some().then(|| current.etag.clone()))
 }
 
-/// The lines of `fasti status`.
-pub(super) fn facts(status: &Value) -> Vec<(&'static str, Cell)> {
-    let megabytes = |name: &str| status[name].as_f64().unwrap_or_default() / 1e6;
-    let mut facts = Vec::new();
-    if status["stored"].as_u64() > Some(0) {
-        let text = format!("{} stored, {:.1} MB", status["stored"], megabytes("bytes"));
-        facts.push(("documents", cell(text)));
-    }
-    for office in lacking(status) {
-        let newest = office["missing_documents"].as_array().into_iter().flatten();
-        let names = Vec::from_iter(
-            newest.map(|found| format!("{} ({})", plain(&found["name"]), plain(&found["uid"]))),
-        );
-        let name = office["name"].as_str().unwrap_or("this office");
-        facts.push((
-            "documents",
-            styled(format!("{name} lacks {}: {}", office["missing"], names.join(", ")), YELLOW),
-        ));
-    }
-    if status["received_bytes"].as_u64() > Some(0) {
-        let state = if status["receiving"] == true { "downloading" } else { "download paused" };
-        let [received, missing] = ["received_bytes", "missing_bytes"].map(megabytes);
-        facts.push((
-            "documents",
-            styled(format!("{state}: {received:.1} of {missing:.1} MB"), YELLOW),
-        ));
-    }
-    facts
+/// The list that a policy's stored terms have for a day: that of the latest amendment by then that sets one, or else the original.
+fn documents_on(terms: &Object, day: &str) -> anyhow::Result<Vec<Document>> {
+    let amendments = terms.get("amendments").and_then(Value::as_object).into_iter().flatten();
+    let begun = amendments.filter(|(from, _)| from.as_str() <= day);
+    let lists = begun.filter_map(|(from, fields)| Some((from, fields.get(FIELD)?)));
+    let latest = lists.max_by_key(|(from, _)| *from).map(|(_, list)| list);
+    listed(latest.or(terms.get("documents")))
 }
 
-/// The lines of `fasti status --policy`, whose receipts do not cover files.
-pub(super) fn policy_notes(status: &Value, uid: &str) -> String {
-    let mut notes = String::new();
-    for office in lacking(status) {
-        let name = office["name"].as_str().unwrap_or("this office");
-        let newest = office["missing_documents"].as_array().into_iter().flatten();
-        for found in newest.filter(|found| found["uid"] == uid) {
-            let note = clean(&format!("{name} lacks the document {}", plain(&found["name"])));
-            notes += &format!("{YELLOW}{note}{YELLOW:#}\n");
+/// The `documents` of `GET /v1/status`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct DocumentStatus {
+    stored: u64,
+    bytes: u64,
+    missing: u64,
+    missing_bytes: u64,
+    /// The newest of the missing ones.
+    missing_documents: Vec<MissingDocument>,
+    /// The part of `missing_bytes` that has arrived.
+    received_bytes: u64,
+    receiving: bool,
+    /// The direct peers.
+    offices: Vec<PeerDocuments>,
+}
+
+#[derive(Deserialize)]
+struct PeerDocuments {
+    name: String,
+    missing: u64,
+    missing_documents: Vec<MissingDocument>,
+}
+
+#[derive(Deserialize)]
+struct MissingDocument {
+    name: String,
+    /// The UID of its policy.
+    uid: String,
+}
+
+/// The documents that one office lacks.
+struct Gap<'a> {
+    office: &'a str,
+    count: u64,
+    newest: &'a [MissingDocument],
+}
+
+impl DocumentStatus {
+    /// The rows of `fasti status`.
+    pub(super) fn facts(&self) -> Vec<(&'static str, Cell)> {
+        let megabytes = |bytes: u64| bytes as f64 / 1e6;
+        let mut cells = Vec::new();
+        if self.stored > 0 {
+            cells.push(cell(format!("{} stored, {:.1} MB", self.stored, megabytes(self.bytes))));
         }
+        for Gap { office, count, newest } in self.gaps() {
+            let names = newest.iter().map(|missing| format!("{} ({})", missing.name, missing.uid));
+            let names = Vec::from_iter(names).join(", ");
+            cells.push(styled(format!("{office} lacks {count}: {names}"), YELLOW));
+        }
+        if self.received_bytes > 0 {
+            let state = if self.receiving { "downloading" } else { "download paused" };
+            let received = megabytes(self.received_bytes);
+            let missing = megabytes(self.missing_bytes);
+            cells.push(styled(format!("{state}: {received:.1} of {missing:.1} MB"), YELLOW));
+        }
+        cells.into_iter().map(|text| ("documents", text)).collect()
     }
-    notes
+
+    /// The lines of `fasti status --policy`, whose receipts do not cover files.
+    pub(super) fn policy_notes(&self, uid: &str) -> String {
+        let mut notes = String::new();
+        for Gap { office, newest, .. } in self.gaps() {
+            for missing in newest.iter().filter(|missing| missing.uid == uid) {
+                let note = clean(&format!("{office} lacks the document {}", missing.name));
+                notes += &format!("{YELLOW}{note}{YELLOW:#}\n");
+            }
+        }
+        notes
+    }
+
+    /// This office and its direct peers, if they lack documents.
+    fn gaps(&self) -> impl Iterator<Item = Gap<'_>> {
+        let own =
+            Gap { office: "this office", count: self.missing, newest: &self.missing_documents };
+        let of_peers = self.offices.iter().map(|peer| Gap {
+            office: &peer.name,
+            count: peer.missing,
+            newest: &peer.missing_documents,
+        });
+        std::iter::once(own).chain(of_peers).filter(|gap| gap.count > 0)
+    }
 }
 
-/// This office and its direct peers, if they lack documents.
-fn lacking(status: &Value) -> impl Iterator<Item = &Value> {
-    let offices = [status].into_iter().chain(status["offices"].as_array().into_iter().flatten());
-    offices.filter(|office| office["missing"].as_u64() > Some(0))
+/// The documents of all versions of a policy.
+#[derive(Deserialize)]
+struct AllVersions {
+    documents: Vec<ListedDocument>,
+}
+
+#[derive(Deserialize)]
+struct ListedDocument {
+    #[serde(flatten)]
+    document: Document,
+    /// Whether this office has the file.
+    available: bool,
 }
 
 fn list(client: &Client, policy: &str, json: bool) -> anyhow::Result<String> {
-    let answer = all_versions(client, policy)?;
+    let response = all_versions(client, policy)?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    let dated: DatedPolicy = read(&client.get(&format!("/v1/policies/{}", path_segment(policy)))?)?;
+    let AllVersions { documents } = read(&response)?;
+    let dated: DatedPolicy = client.fetch(&format!("/v1/policies/{}", path_segment(policy)))?;
     // A draft and a revoked policy have terms too, but no current documents.
     let is_adopted = dated.stage_view().stage.is_adopted();
     let adopted = if is_adopted { adopted(client, policy, None)? } else { Vec::new() };
 
-    let mut rows = Vec::new();
-    for item in answer["documents"].as_array().into_iter().flatten() {
-        let document: Document = read(item)?;
-        rows.push([
-            cell(&document.name),
-            cell(document.size.to_string()),
-            cell(if adopted.contains(&document) { "yes" } else { "no" }),
-            if item["available"] == true { cell("yes") } else { styled("no", YELLOW) },
-            cell(document.sha256.to_string()),
-        ]);
-    }
-    if rows.is_empty() {
+    if documents.is_empty() {
         return Ok("no uploaded documents; attach one: fasti policy publish policy_update --policy ID --document FILE\n".into());
     }
-    Ok(table(["NAME", "BYTES", "CURRENT", "STORED", "SHA-256"], rows)
+    let rows = documents.iter().map(|ListedDocument { document, available }| {
+        [
+            cell(&document.name),
+            cell(document.size.to_string()),
+            cell(if adopted.contains(document) { "yes" } else { "no" }),
+            if *available { cell("yes") } else { styled("no", YELLOW) },
+            cell(document.sha256.to_string()),
+        ]
+    });
+    Ok(table(["NAME", "BYTES", "CURRENT", "STORED", "SHA-256"], rows.collect())
         + &super::stage::status_line(&dated))
 }
 
+/// The adopted document with this name, or else the document of any version with this hash.
 fn find(client: &Client, policy: &str, wanted: &str, on: Option<Date>) -> anyhow::Result<Document> {
-    let mut found =
-        adopted(client, policy, on)?.into_iter().find(|document| document.name == wanted);
-    if found.is_none() {
-        let all = listed(&all_versions(client, policy)?["documents"])?;
-        found = all
-            .into_iter()
-            .find(|document| document.sha256.to_string().eq_ignore_ascii_case(wanted));
+    let by_name = adopted(client, policy, on)?.into_iter().find(|document| document.name == wanted);
+    if let Some(document) = by_name {
+        return Ok(document);
     }
-    found.with_context(|| format!("the policy's terms have no document {wanted:?}; `fasti policy documents {policy}` lists the hashes of all versions"))
+
+    let AllVersions { documents } = read(&all_versions(client, policy)?)?;
+    let mut documents = documents.into_iter().map(|listed| listed.document);
+    let by_hash =
+        documents.find(|document| document.sha256.to_string().eq_ignore_ascii_case(wanted));
+    by_hash.with_context(|| format!("the policy's terms have no document {wanted:?}; `fasti policy documents {policy}` lists the hashes of all versions"))
 }
 
 fn all_versions(client: &Client, policy: &str) -> anyhow::Result<Value> {
     client.get(&format!("/v1/policies/{}/documents", path_segment(policy)))
 }
 
-fn adopted(client: &Client, policy: &str, on: Option<Date>) -> anyhow::Result<Vec<Document>> {
-    let query = on.map(|day| format!("?on={day}")).unwrap_or_default();
-    listed(
-        &client.get(&format!("/v1/policies/{}/terms{query}", path_segment(policy)))?["payload"]
-            [FIELD],
-    )
+#[derive(Deserialize)]
+struct Terms {
+    payload: Object,
 }
 
-fn listed(list: &Value) -> anyhow::Result<Vec<Document>> {
-    read::<Option<_>>(list).map(Option::unwrap_or_default)
+/// The documents in the adopted terms for a day, by default today.
+fn adopted(client: &Client, policy: &str, on: Option<Date>) -> anyhow::Result<Vec<Document>> {
+    let query = on.map(|day| format!("?on={day}")).unwrap_or_default();
+    let Terms { payload } =
+        client.fetch(&format!("/v1/policies/{}/terms{query}", path_segment(policy)))?;
+    listed(payload.get(FIELD))
+}
+
+/// Reads the term, which may be absent or null.
+fn listed(list: Option<&Value>) -> anyhow::Result<Vec<Document>> {
+    match list {
+        None | Some(Value::Null) => Ok(Vec::new()),
+        Some(list) => read(list),
+    }
 }
 
 fn upload(client: &Client, file: &Path) -> anyhow::Result<Document> {

@@ -1,4 +1,5 @@
-//! `fasti event`
+//! `fasti event`: adds, shows, edits and cancels events, which are JSCalendar objects (RFC 8984). The submodules have the other
+//! subcommands.
 
 mod automerge;
 mod check;
@@ -18,6 +19,7 @@ use fasti_api::path_segment;
 use fasti_core::command::Object;
 use jiff::ToSpan as _;
 use jiff::civil::DateTime;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use self::unadopted::Mark;
@@ -26,10 +28,28 @@ use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
     Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, warning, written,
 };
+use crate::cli::response::EventFields;
 
-/// The most that the node gives at a time.
+/// The most events that the node returns in one response.
 const PAGE: usize = 1000;
 
+/// The members that an event's card does not list as they are stored.
+const UNLISTED_MEMBERS: [&str; 10] = [
+    // The card has these in its title, or in rows of their own.
+    "@type",
+    "uid",
+    "title",
+    "start",
+    "duration",
+    "timeZone",
+    "showWithoutTime",
+    "status",
+    "fasti:calendar",
+    // The iCalendar lines that a calendar app stored.
+    "fasti:icalendar",
+];
+
+/// `client` connects on demand, because a dry run of an import works without a node.
 pub(crate) fn call(
     client: impl Fn() -> anyhow::Result<Client>,
     call: EventCall,
@@ -52,7 +72,7 @@ pub(crate) fn call(
             let mark = if needs_mark { unadopted::of_event(&client()?, &uid)? } else { None };
             Ok(shown(&uid, &event, &etag, mark.as_ref(), json))
         }
-        EventCall::List { from, to } => list::list(&client()?, [from, to], json),
+        EventCall::List { from, to } => list::list(&client()?, from, to, json),
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
             let patch = match merge {
                 Some(patch) => patch,
@@ -63,25 +83,17 @@ pub(crate) fn call(
                 }
             };
             let patch = Value::Object(patch);
-            let (answer, _) = client()?.ask(
+            let (response, _) = client()?.ask(
                 "PATCH",
                 &explained_path(&path(&uid), dry_run, reason.text.as_deref()),
                 if_match.as_deref(),
                 Some(&patch),
             )?;
-            written(&answer, json)
+            written(&response, json)
         }
         EventCall::Cancel { uid, if_match, dry_run, reason } => {
             let path = explained_path(&path(&uid), dry_run, reason.text.as_deref());
-            let (answer, etag, [effects, warnings]) =
-                client()?.cancel(&path, if_match.as_deref())?;
-            if dry_run {
-                return written(&answer, json);
-            }
-            warnings.iter().for_each(|text| warning(text));
-            let effects = effects.filter(|_| !json).map(|text| format!("Effects: {text}\n"));
-            let mark = if json { None } else { unadopted::of_event(&client()?, &uid)? };
-            Ok(shown(&uid, &answer, &etag, mark.as_ref(), json) + &effects.unwrap_or_default())
+            cancel(&client()?, &uid, &path, if_match.as_deref(), dry_run, json)
         }
         EventCall::Rsvp { uid, response, attendee, occurrence } => {
             let id = occurrence.map(|id| id.to_string());
@@ -110,89 +122,105 @@ pub(crate) fn call(
     }
 }
 
-/// All that the node has in a span of time, page by page.
-pub(crate) fn all(
+/// `path` is the event's, with the query for a dry run and a reason.
+fn cancel(
     client: &Client,
-    from: Option<Local>,
-    to: Option<Local>,
-) -> anyhow::Result<Vec<Value>> {
-    let [from, to] = [&from, &to].map(|time| time.as_ref().map(Local::as_str));
-    let range = parameters(&[("from", from), ("to", to)]);
+    uid: &str,
+    path: &str,
+    if_match: Option<&str>,
+    dry_run: bool,
+    json: bool,
+) -> anyhow::Result<String> {
+    let canceled = client.cancel(path, if_match)?;
+    if dry_run {
+        return written(&canceled.body, json);
+    }
+    if let Some(text) = &canceled.warning {
+        warning(text);
+    }
+    if json {
+        return Ok(shown(uid, &canceled.body, &canceled.etag, None, true));
+    }
+
+    let mark = unadopted::of_event(client, uid)?;
+    let mut text = shown(uid, &canceled.body, &canceled.etag, mark.as_ref(), false);
+    text.extend(canceled.effects.map(|effects| format!("Effects: {effects}\n")));
+    Ok(text)
+}
+
+/// All events in a period, from all pages.
+fn all<T: DeserializeOwned>(
+    client: &Client,
+    from: Option<&Local>,
+    to: Option<&Local>,
+) -> anyhow::Result<Vec<T>> {
+    let range = parameters(&[("from", from.map(Local::as_str)), ("to", to.map(Local::as_str))]);
     client.all(&format!("/v1/events?limit={PAGE}{range}"), "events")
 }
 
+/// An event's card. `mark` says why the event, as a policy, does not apply.
 fn shown(uid: &str, event: &Value, etag: &str, mark: Option<&Mark>, json: bool) -> String {
     if json {
         return pretty(&json!({ "uid": uid, "etag": etag, "event": event }));
     }
-    let mut facts = vec![("when", cell(when(event))), ("status", status(event, mark))];
-    if let Some(calendar) = event["fasti:calendar"].as_str() {
+    let fields = EventFields::of(event);
+    let mut facts = vec![("when", cell(when(event))), ("status", status(fields.status, mark))];
+    if let Some(calendar) = fields.calendar {
         facts.push(("calendar", cell(calendar)));
     }
-    let told = [
-        "@type",
-        "uid",
-        "title",
-        "start",
-        "duration",
-        "timeZone",
-        "showWithoutTime",
-        "status",
-        "fasti:calendar",
-        // What a calendar program keeps there, line by line.
-        "fasti:icalendar",
-    ];
-    let rest = event.as_object().into_iter().flatten();
-    for (name, value) in rest.filter(|(name, _)| !told.contains(&name.as_str())) {
-        facts.push((name.as_str(), cell(plain(value))));
+    for (name, value) in event.as_object().into_iter().flatten() {
+        if !UNLISTED_MEMBERS.contains(&name.as_str()) {
+            facts.push((name.as_str(), cell(plain(value))));
+        }
     }
     facts.push(("uid", cell(uid)));
     facts.push(("etag", cell(etag)));
-    card(event["title"].as_str().unwrap_or("(no title)"), facts)
+    card(fields.title.unwrap_or("(no title)"), facts)
 }
 
-/// From the first day to the last, or from when for how long and where.
+/// Such as `2024-04-01 to 2024-04-30`, or `2024-04-01 09:00 for 1h (America/Denver)`.
 fn when(event: &Value) -> String {
-    if event["showWithoutTime"] == json!(true) {
-        return match last_day(event) {
-            Some(last) if last != start(event) => format!("{} to {last}", start(event)),
-            _ => start(event),
+    let event = EventFields::of(event);
+    let start = start_text(event.start, event.is_all_day);
+    if event.is_all_day {
+        return match last_day(&event) {
+            Some(last) if last != start => format!("{start} to {last}"),
+            _ => start,
         };
     }
-    let duration = event["duration"].as_str().map(|text| {
-        let short = text.parse().map_or_else(|_| text.into(), |it: Duration| it.to_string());
-        format!(" for {short}")
+
+    let duration = event.duration.map_or_else(String::new, |iso| match iso.parse::<Duration>() {
+        Ok(short) => format!(" for {short}"),
+        Err(_) => format!(" for {iso}"),
     });
-    let duration = duration.unwrap_or_default();
-    let zone = event["timeZone"].as_str().unwrap_or("floating local time");
-    format!("{}{duration} ({zone})", start(event))
+    format!("{start}{duration} ({})", event.time_zone.unwrap_or("floating local time"))
 }
 
-fn last_day(event: &Value) -> Option<String> {
-    let start: DateTime = event["start"].as_str()?.parse().ok()?;
-    let duration: jiff::Span = event["duration"].as_str()?.parse().ok()?;
+fn last_day(event: &EventFields<'_>) -> Option<String> {
+    let start: DateTime = event.start?.parse().ok()?;
+    let duration: jiff::Span = event.duration?.parse().ok()?;
     let last = start.checked_add(duration).ok()?.checked_sub(1.second()).ok()?;
     Some(last.date().to_string())
 }
 
 /// The day, and the time of day if it matters.
-fn start(event: &Value) -> String {
-    let start = event["start"].as_str().unwrap_or("?");
+fn start_text(start: Option<&str>, is_all_day: bool) -> String {
+    let start = start.unwrap_or("?");
     match start.split_once('T') {
-        Some((day, _)) if event["showWithoutTime"] == json!(true) => day.into(),
+        Some((day, _)) if is_all_day => day.into(),
         Some((day, time)) => format!("{day} {}", time.strip_suffix(":00").unwrap_or(time)),
         None => start.into(),
     }
 }
 
-fn status(event: &Value, mark: Option<&Mark>) -> Cell {
+fn status(status: Option<&str>, mark: Option<&Mark>) -> Cell {
     if let Some(Mark { words, .. }) = mark {
-        return match event["status"].as_str() {
+        return match status {
             Some("cancelled") => styled(format!("cancelled ({words})"), YELLOW),
             _ => styled(words, YELLOW),
         };
     }
-    match event["status"].as_str() {
+    match status {
         Some("cancelled") => styled("cancelled", RED),
         Some("tentative") => styled("tentative", YELLOW),
         // RFC 8984, section 5.1.3: confirmed is the default.
@@ -201,9 +229,10 @@ fn status(event: &Value, mark: Option<&Mark>) -> Cell {
     }
 }
 
+/// The event that the options of `fasti event add` describe. Days without times make an all-day event.
 fn new_event(args: AddArgs) -> anyhow::Result<Value> {
     let mut event = json!({ "@type": "Event", "title": args.title });
-    let mut duration = args.duration.map(|it| it.iso());
+    let mut duration = args.duration.map(|duration| duration.iso());
     let mut zone = args.time_zone;
     if let Some(start) = args.start {
         let period = Period::new(&start, args.end.as_ref(), Zone::or_here(zone.as_ref()))?;
@@ -216,7 +245,8 @@ fn new_event(args: AddArgs) -> anyhow::Result<Value> {
             zone = Some(period.zone);
         }
     }
-    let zone = zone.map(|it| it.as_str().to_owned());
+
+    let zone = zone.map(|zone| zone.as_str().to_owned());
     let named = [("duration", duration), ("timeZone", zone), ("fasti:calendar", args.calendar)];
     for (field, value) in named {
         if let Some(value) = value {

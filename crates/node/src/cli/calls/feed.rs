@@ -1,85 +1,163 @@
-//! `fasti feed`
+//! `fasti feed`: secret URLs that give access without a sign-in, to one calendar as iCalendar or to the Automerge document.
 
 use fasti_api::path_segment;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::json;
 
 use crate::args::FeedCall;
-use crate::cli::client::Client;
-use crate::cli::print::{cell, clean, fact, plain, pretty, table, time, warnings};
+use crate::cli::client::{Client, parameters, read};
+use crate::cli::print::{Cell, cell, clean, fact, pretty, render, table, time, warnings};
 
 pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Result<String> {
+    let read_only = UrlOptions::default();
     match call {
-        FeedCall::Add { calendar } => {
-            let mut answer = client.post("/v1/feeds", &json!({ "calendar": calendar }))?;
-            let url = format!("{}{}", client.address(), plain(&answer["path"]));
-            answer["url"] = json!(url);
-            warnings(&answer);
-            Ok(if json { pretty(&answer) } else { fact("address", &url, false) })
+        FeedCall::Add { calendar } => add(client, &calendar, json),
+        FeedCall::Automerge => automerge(client, &read_only, json),
+        FeedCall::AutomergeUrl { edit } => {
+            automerge(client, &UrlOptions { edit, ..read_only }, json)
         }
-        FeedCall::Automerge => automerge(client, [false; 2], None, json),
-        FeedCall::AutomergeUrl { edit } => automerge(client, [edit, false], None, json),
         FeedCall::AddAutomergeUrl { edit, text, name } => {
-            automerge(client, [edit, text], name.as_deref(), json)
+            automerge(client, &UrlOptions { edit, text, name }, json)
         }
-        FeedCall::List => list(client, json),
-        FeedCall::Remove { id } => {
-            let path = format!("/v1/feeds/{}", path_segment(&id));
-            let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            let text = format!("removed the feed of {}\n", clean(&plain(&answer["calendar"])));
-            Ok(if json { pretty(&answer) } else { text })
-        }
+        FeedCall::List => render(&client.get("/v1/feeds")?, json, list),
+        FeedCall::Remove { id } => remove(client, &id, json),
     }
 }
 
-fn automerge(
-    client: &Client,
-    [edit, text]: [bool; 2],
-    name: Option<&str>,
-    json: bool,
-) -> anyhow::Result<String> {
-    let flags = [edit.then_some("edit=true".into()), text.then_some("text=true".into())];
-    let query =
-        flags.into_iter().flatten().chain(name.map(|name| format!("name={}", path_segment(name))));
-    let path = format!("/v1/automerge/urls?{}", Vec::from_iter(query).join("&"));
-    let (mut answer, _) = client.ask("POST", path.trim_end_matches('?'), None, None)?;
-    warnings(&answer);
-    let address = client.address();
-    answer["websocket"] =
-        json!(format!("{}{}", address.replacen("http", "ws", 1), plain(&answer["path"])));
-    // A download is another document than a text URL's.
-    if !text {
-        answer["download"] = json!(format!("{address}/v1/automerge"));
-    }
-    let line = |name: &str| format!("{name:<10} {}\n", clean(&plain(&answer[name])));
-    Ok(if json {
-        pretty(&answer)
-    } else {
-        ["websocket", "document", "download", "id"]
-            .into_iter()
-            .filter(|name| !answer[name].is_null())
-            .map(line)
-            .collect()
-    })
+#[derive(Deserialize)]
+struct AddedFeed {
+    path: String,
 }
 
-fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get("/v1/feeds")?;
-    let feeds = answer["feeds"].as_array().map_or(&[][..], Vec::as_slice);
+fn add(client: &Client, calendar: &str, json: bool) -> anyhow::Result<String> {
+    let mut response = client.post("/v1/feeds", &json!({ "calendar": calendar }))?;
+    let AddedFeed { path } = read(&response)?;
+    warnings(&response);
+
+    let url = format!("{}{path}", client.address());
     if json {
-        return Ok(pretty(&answer));
+        response["url"] = json!(url);
+        return Ok(pretty(&response));
     }
+    Ok(fact("address", &url, false))
+}
+
+/// The options of `fasti feed automerge`.
+#[derive(Default)]
+struct UrlOptions {
+    edit: bool,
+    text: bool,
+    name: Option<String>,
+}
+
+impl UrlOptions {
+    /// The request's query, with its `?`. Options that are not set are left out, because an older node refuses them.
+    fn query(&self) -> String {
+        let query = parameters(&[
+            ("edit", self.edit.then_some("true")),
+            ("text", self.text.then_some("true")),
+            ("name", self.name.as_deref()),
+        ]);
+        query.replacen('&', "?", 1)
+    }
+
+    /// Whether `/v1/automerge` downloads the document that the URL syncs. A text URL has another document.
+    fn has_download(&self) -> bool {
+        !self.text
+    }
+}
+
+/// `POST /v1/automerge/urls`
+#[derive(Deserialize)]
+struct AutomergeUrl {
+    path: String,
+    document: Option<String>,
+    id: Option<String>,
+}
+
+fn automerge(client: &Client, options: &UrlOptions, json: bool) -> anyhow::Result<String> {
+    let path = format!("/v1/automerge/urls{}", options.query());
+    let (mut response, _) = client.ask("POST", &path, None, None)?;
+    let url: AutomergeUrl = read(&response)?;
+    warnings(&response);
+
+    let address = client.address();
+    let websocket = format!("{}{}", address.replacen("http", "ws", 1), url.path);
+    let download = options.has_download().then(|| format!("{address}/v1/automerge"));
+    if json {
+        response["websocket"] = json!(websocket);
+        if let Some(download) = download {
+            response["download"] = json!(download);
+        }
+        return Ok(pretty(&response));
+    }
+
+    let facts = [
+        ("websocket", Some(websocket)),
+        ("document", url.document),
+        ("download", download),
+        ("id", url.id),
+    ];
+    let mut out = String::new();
+    for (name, value) in facts {
+        if let Some(value) = value {
+            out += &format!("{name:<10} {}\n", clean(&value));
+        }
+    }
+    Ok(out)
+}
+
+#[derive(Deserialize)]
+struct Feeds {
+    feeds: Vec<Feed>,
+}
+
+/// A calendar's feed, or an Automerge URL.
+#[derive(Deserialize)]
+struct Feed {
+    id: String,
+    calendar: String,
+    added: i64,
+    #[serde(default)]
+    edit: bool,
+    #[serde(default)]
+    text: bool,
+    name: Option<String>,
+}
+
+fn list(Feeds { feeds }: Feeds) -> String {
     if feeds.is_empty() {
-        return Ok("no feeds at this office; create one with fasti feed add CALENDAR\n".into());
+        return "no feeds at this office; create one with fasti feed add CALENDAR\n".into();
     }
-    let rows = feeds.iter().map(|feed: &Value| {
-        let flags = ["edit", "text"].into_iter().filter(|flag| feed[flag] == true);
-        let notes = Vec::from_iter(flags.chain(feed["name"].as_str())).join(", ");
-        let notes = if notes.is_empty() { notes } else { format!(" ({notes})") };
-        [
-            cell(plain(&feed["id"])),
-            cell(plain(&feed["calendar"]) + &notes),
-            cell(feed["added"].as_i64().map(time).unwrap_or_default()),
-        ]
-    });
-    Ok(table(["ID", "CALENDAR", "ADDED"], rows.collect()))
+    table(["ID", "CALENDAR", "ADDED"], feeds.iter().map(row).collect())
+}
+
+fn row(feed: &Feed) -> [Cell; 3] {
+    let mut notes = Vec::new();
+    if feed.edit {
+        notes.push("edit");
+    }
+    if feed.text {
+        notes.push("text");
+    }
+    notes.extend(feed.name.as_deref());
+
+    let notes = notes.join(", ");
+    let calendar = match notes.is_empty() {
+        true => feed.calendar.clone(),
+        false => format!("{} ({notes})", feed.calendar),
+    };
+    [cell(&feed.id), cell(calendar), cell(time(feed.added))]
+}
+
+#[derive(Deserialize)]
+struct RemovedFeed {
+    calendar: String,
+}
+
+fn remove(client: &Client, id: &str, json: bool) -> anyhow::Result<String> {
+    let response = client.delete(&format!("/v1/feeds/{}", path_segment(id)))?;
+    render(&response, json, |feed: RemovedFeed| {
+        format!("removed the feed of {}\n", clean(&feed.calendar))
+    })
 }

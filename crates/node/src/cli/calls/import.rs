@@ -1,4 +1,7 @@
 //! `fasti event import` and `fasti policy import`: reads a file and sends its items to the node in batches.
+//!
+//! An *item* is one event, or one row of a spreadsheet. A *source* is the name under which the node remembers a file's rows and the
+//! meaning of its columns, so that importing it again updates the same events, and finds the rows that are missing.
 
 mod reading;
 
@@ -13,10 +16,11 @@ use fasti_api::path_segment;
 use fasti_core::command::ReasonOutcome;
 use fasti_core::policy::PolicyEffect;
 use fasti_import::{Item, Mapping, Message, Options, Report, Subject};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::args::{FileFormatArgs, ImportArgs, PolicyImportArgs, SourceArgs, Zone};
-use crate::cli::client::{Client, Refused, read};
+use crate::cli::client::{Client, Problem, Refused, read};
 use crate::cli::print::{self, YELLOW, clean};
 
 /// The largest file, and the most that an archive may unpack to: several hundred thousand events.
@@ -26,6 +30,43 @@ const FILE_BYTES_MAX: u64 = 256 << 20;
 const BATCH: usize = 200;
 
 const OLDER_NODE: &str = "the node runs an older release, which adds a row again if its UID or ID has changed; upgrade the node";
+
+/// A page of the node's records of a source.
+#[derive(Deserialize)]
+struct SourcePage {
+    mapping: Mapping,
+    rows: Vec<[String; 3]>,
+    next: Option<String>,
+}
+
+/// The part of a batch's response that says whether the node stopped partway.
+#[derive(Deserialize)]
+struct Completion {
+    stopped: Option<Stop>,
+}
+
+#[derive(Deserialize)]
+struct Stop {
+    line: usize,
+    problem: Problem,
+}
+
+impl Stop {
+    fn into_error(self) -> anyhow::Error {
+        Refused::new(self.problem.status.unwrap_or(500), self.problem).into()
+    }
+}
+
+/// The part of `GET /v1/status` that shows the node's release. Release 0.1 has no levels.
+#[derive(Deserialize)]
+struct Status {
+    level: Option<Levels>,
+}
+
+#[derive(Deserialize)]
+struct Levels {
+    supported: u64,
+}
 
 /// One import.
 struct Job<'a> {
@@ -73,13 +114,12 @@ pub(crate) fn policies(
     options.overwrites = args.overwrite;
     options.mapping.id_prefix.clone_from(&args.id_prefix);
     options.mapping.statuses.extend(args.status.iter().cloned());
-    let (scope, parameters) =
-        (String::new(), format!("&overwrite={}&amend={}", args.overwrite, args.amend));
+    let parameters = format!("&overwrite={}&amend={}", args.overwrite, args.amend);
     Job {
         file: &args.file,
         options,
         source: &args.source,
-        scope,
+        scope: String::new(),
         parameters,
         reason: args.reason.text.as_deref(),
         dry_run: args.dry_run,
@@ -120,15 +160,30 @@ fn parameter(name: &str, value: Option<&str>) -> String {
 
 fn options(subject: Subject, format: &FileFormatArgs) -> Options {
     let mut options = Options::new(subject);
-    (options.date_order, options.unpacked_bytes_max) = (format.date_order, FILE_BYTES_MAX);
+    options.date_order = format.date_order;
+    options.unpacked_bytes_max = FILE_BYTES_MAX;
     options.encoding.clone_from(&format.encoding);
-    (options.include_hidden, options.mapping.header_row) =
-        (format.include_hidden, format.header_row);
+    options.include_hidden = format.include_hidden;
+    options.mapping.header_row = format.header_row;
     options.mapping.columns.extend(format.column.iter().cloned());
     for (names, is_read) in [(&format.sheet, true), (&format.skip_sheet, false)] {
         options.mapping.sheets.extend(names.iter().map(|name| (name.clone(), is_read)));
     }
     options
+}
+
+/// The command-line spelling of an import option, for error messages.
+fn flag(option: &str) -> String {
+    match option {
+        "column" => "--column NAME=FIELD".into(),
+        "header_row" => "--header-row NUMBER or none".into(),
+        _ => format!("--{}", option.replace('_', "-")),
+    }
+}
+
+/// A warning about the whole import, and not about one line.
+fn general_warning(reason: String) -> Message {
+    Message { source: None, line: 0, item: None, reason, is_error: false }
 }
 
 impl Job<'_> {
@@ -137,26 +192,31 @@ impl Job<'_> {
         client: impl Fn() -> anyhow::Result<Client>,
         json: bool,
     ) -> anyhow::Result<String> {
-        let (name, bytes) = (self.file.display(), read_file(self.file)?);
-        let mut report = Report::default();
+        let name = self.file.display();
+        let bytes = read_file(self.file)?;
+        // Without a node, a dry run still checks the file.
         let is_offline =
             self.dry_run && client().and_then(|client| client.get("/v1/status")).is_err();
         let has_source = self.source_name().is_some();
         if self.source.cancel_missing && !has_source {
             bail!("--cancel-missing needs --source when the file is standard input");
         }
+
         // Without its remembered choices, an import could publish a skipped column.
         let node = if is_offline { None } else { Some(client()?) };
         self.options.source = self.source_name();
-        (self.options.is_same_list, self.options.cancels_missing) =
-            (self.source.same_list, self.source.cancel_missing);
+        self.options.is_same_list = self.source.same_list;
+        self.options.cancels_missing = self.source.cancel_missing;
         if let Some(client) = &node {
             self.load_source(client)?;
         }
+
+        let mut report = Report::default();
         // Items are written while the file is read, because they may not all fit into memory.
         let (sender, groups) = mpsc::sync_channel(2 * BATCH);
         let summary = thread::scope(|scope| {
             let reading = scope.spawn(|| {
+                // The thread owns the sender, so the channel closes when the file ends.
                 let sender = sender;
                 let send = |group| sender.send(group).is_ok();
                 // The node predicts the items about one UID only if they come in one request.
@@ -168,21 +228,19 @@ impl Job<'_> {
             }
             reading.join().map_err(|_| anyhow!("cannot read {name}; please report this"))
         })?;
-        let flag = |option: &str| match option {
-            "column" => "--column NAME=FIELD".into(),
-            "header_row" => "--header-row NUMBER or none".into(),
-            _ => format!("--{}", option.replace('_', "-")),
-        };
         let mut summary =
             summary.map_err(|error| anyhow!("{name}: {}", clean(&error.explain(flag))))?;
         report.skipped += summary.skipped;
-        if let Some(client) = node.filter(|_| has_source) {
+
+        if has_source && let Some(client) = node {
             let missing = summary.missing(&self.options.earlier_rows, &report);
             self.finish(&client, &summary.mapping, &missing, &mut report).context(
                 "the rows were imported, but missing ones were not checked; import the file again",
             )?;
         }
-        (report.sheets, report.continues) = (summary.sheets, summary.continues);
+
+        report.sheets = summary.sheets;
+        report.continues = summary.continues;
         // The node sees only one batch at a time.
         let is_unchanged =
             report.created + report.changed + report.canceled + report.pending_cancellations == 0;
@@ -191,22 +249,23 @@ impl Job<'_> {
             && is_unchanged
             && !is_offline
         {
-            report.warnings.push(Message {
-                source: None,
-                line: 0,
-                item: None,
-                reason,
-                is_error: false,
-            });
+            report.warnings.push(general_warning(reason));
         }
         report.finish(summary.messages);
-        let text = if json { self.as_json(&report) } else { self.as_text(&report, is_offline) };
+        self.conclude(&report, is_offline, json)
+    }
+
+    /// Returns the report. If the file has problems or nothing to import, prints the report and fails.
+    fn conclude(&self, report: &Report, is_offline: bool, json: bool) -> anyhow::Result<String> {
+        let text = if json { self.as_json(report) } else { self.as_text(report, is_offline) };
         if report.problems.is_empty() && report.found > 0 {
             return Ok(text);
         }
         print::out(&text)?;
-        if report.found == 0 || !is_offline && report.created + report.updated + report.skipped == 0
-        {
+
+        let name = self.file.display();
+        let node_took_none = !is_offline && report.created + report.updated + report.skipped == 0;
+        if report.found == 0 || node_took_none {
             let missing =
                 if self.options.subject == Subject::Events { "event or task" } else { "policy" };
             bail!("{name} has no {missing} that could be imported");
@@ -215,12 +274,15 @@ impl Job<'_> {
         bail!("{name} has {count} problem{}, listed above", if count == 1 { "" } else { "s" })
     }
 
+    /// The name from `--source`, or else that of the file, if it is a regular one.
     fn source_name(&self) -> Option<String> {
-        let file = self
-            .file
-            .file_name()
-            .filter(|_| self.file.is_file() && self.file != Path::new("/dev/stdin"));
-        self.source.source.clone().or(file.map(|name| name.to_string_lossy().into_owned()))
+        if let Some(name) = &self.source.source {
+            return Some(name.clone());
+        }
+        if !self.file.is_file() || self.file == Path::new("/dev/stdin") {
+            return None;
+        }
+        self.file.file_name().map(|name| name.to_string_lossy().into_owned())
     }
 
     /// The path of a request about this source.
@@ -231,8 +293,8 @@ impl Job<'_> {
     }
 
     fn write_path(&self, route: &str) -> String {
-        let (path, ids) =
-            (self.source_path(route), parameter("changed_ids", self.source.changed_ids.as_deref()));
+        let path = self.source_path(route);
+        let ids = parameter("changed_ids", self.source.changed_ids.as_deref());
         format!(
             "{path}&dry_run={}&cancel_missing={}{ids}{}{}",
             self.dry_run,
@@ -246,17 +308,18 @@ impl Job<'_> {
     fn load_source(&mut self, client: &Client) -> anyhow::Result<()> {
         let mut next = Some(String::new());
         while let Some(after) = next {
-            let page =
-                client.get(&(self.source_path("source") + &parameter("after", Some(&after))))?;
+            let path = self.source_path("source") + &parameter("after", Some(&after));
+            let mut page: SourcePage = client.fetch(&path)?;
             if after.is_empty() {
-                self.options.remembered = read(&page["mapping"])?;
+                self.options.remembered = page.mapping;
             }
-            self.options.earlier_rows.append(&mut read(&page["rows"])?);
-            next = read(&page["next"])?;
+            self.options.earlier_rows.append(&mut page.rows);
+            next = page.next;
         }
         Ok(())
     }
 
+    /// Saves the columns' meanings, and sends the keys of the rows that the file no longer has.
     fn finish(
         &self,
         client: &Client,
@@ -266,12 +329,11 @@ impl Job<'_> {
     ) -> anyhow::Result<()> {
         let missing = missing.chunks(BATCH).map(|keys| json!({ "missing": keys }));
         for body in [json!({ "mapping": mapping })].into_iter().chain(missing) {
-            let answer = client.scan("POST", &self.write_path("finish"), &body)?;
-            report.add(read(&answer)?);
-            if let Some(stop) = answer.get("stopped") {
-                return Err(
-                    Refused::new(read(&stop["problem"]["status"])?, &stop["problem"]).into()
-                );
+            let response = client.scan("POST", &self.write_path("finish"), &body)?;
+            report.add(read(&response)?);
+            let Completion { stopped } = read(&response)?;
+            if let Some(stop) = stopped {
+                return Err(stop.into_error());
             }
         }
         Ok(())
@@ -287,20 +349,16 @@ impl Job<'_> {
         if groups.peek().is_none() {
             return Ok(());
         }
-        let (client, progress) = (client()?, Progress::start());
+        let client = client()?;
+        let progress = Progress::start();
+
         // Release 0.4 refuses the field `namesakes`.
-        let level = client.get("/v1/status")?["level"]["supported"].as_u64();
-        let is_older_node = level.is_none_or(|level| level < 4);
+        let Status { level } = client.fetch("/v1/status")?;
+        let is_older_node = level.is_none_or(|level| level.supported < 4);
         if is_older_node {
-            let reason = OLDER_NODE.into();
-            report.warnings.push(Message {
-                source: None,
-                line: 0,
-                item: None,
-                reason,
-                is_error: false,
-            });
+            report.warnings.push(general_warning(OLDER_NODE.into()));
         }
+
         while groups.peek().is_some() {
             let mut batch = Vec::new();
             while let Some(group) = groups.next_if(|_| batch.len() < BATCH) {
@@ -310,7 +368,8 @@ impl Job<'_> {
                 batch.iter_mut().for_each(|item| item.namesakes = None);
             }
             self.send(&client, &batch, report).map_err(|(line, error)| {
-                let (name, count) = (self.file.display(), self.counted(report.created + report.updated));
+                let name = self.file.display();
+                let count = self.counted(report.created + report.updated);
                 error.context(format!(
                     "stopped at {name}:{line}, after {count}; fix the error, then import the file again"
                 ))
@@ -320,7 +379,7 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// An error comes with the line at which the import stopped.
+    /// Sends a batch, and splits it if the node finds it too large (413). An error comes with the line at which the import stopped.
     fn send(
         &self,
         client: &Client,
@@ -329,21 +388,18 @@ impl Job<'_> {
     ) -> Result<(), (usize, anyhow::Error)> {
         let path = self.write_path("items");
         let first = &batch[0];
-        let answer = match client.scan("POST", &path, &json!(batch)) {
-            Ok(answer) => answer,
-            Err(error)
-                if error.downcast_ref::<Refused>().is_none_or(|refused| refused.status != 413) =>
-            {
+        let response = match client.scan("POST", &path, &json!(batch)) {
+            Ok(response) => response,
+            Err(error) if Refused::status_of(&error) != Some(413) => {
                 return Err((first.line, error));
             }
             Err(error) if batch.len() == 1 => {
-                let (source, reason) = (first.source.clone(), error.to_string());
                 report.found += 1;
                 report.problems.push(Message {
-                    source,
+                    source: first.source.clone(),
                     line: first.line,
                     item: None,
-                    reason,
+                    reason: error.to_string(),
                     is_error: true,
                 });
                 return Ok(());
@@ -355,18 +411,20 @@ impl Job<'_> {
                     .and_then(|()| self.send(client, back, report));
             }
         };
-        report.add(read(&answer).map_err(|error| (first.line, error))?);
-        let Some(stop) = answer.get("stopped") else { return Ok(()) };
-        let status = read(&stop["problem"]["status"]).unwrap_or(500);
-        Err((
-            read(&stop["line"]).unwrap_or(first.line),
-            Refused::new(status, &stop["problem"]).into(),
-        ))
+
+        let at_first_line = |error| (first.line, error);
+        report.add(read(&response).map_err(at_first_line)?);
+        let Completion { stopped } = read(&response).map_err(at_first_line)?;
+        match stopped {
+            Some(stop) => Err((stop.line, stop.into_error())),
+            None => Ok(()),
+        }
     }
 
     /// Where to split a batch of several items, if possible without separating those about one UID.
     fn middle(&self, batch: &[Item]) -> usize {
-        let (half, key) = (batch.len() / 2, |at: usize| batch[at].key(self.options.subject));
+        let half = batch.len() / 2;
+        let key = |at: usize| batch[at].key(self.options.subject);
         let boundaries = (1..batch.len()).filter(|at| key(at - 1) != key(*at));
         boundaries.min_by_key(|at| at.abs_diff(half)).unwrap_or(half)
     }
@@ -381,8 +439,8 @@ impl Job<'_> {
         print::pretty(&facts)
     }
 
-    /// Problems and warnings go to standard error, as a compiler's do.
-    fn as_text(&self, report: &Report, is_offline: bool) -> String {
+    /// Problems, warnings and advice go to standard error, as a compiler's do.
+    fn print_messages(&self, report: &Report) {
         for message in &report.problems {
             anstream::eprintln!("{}", self.located(message, ""));
         }
@@ -403,49 +461,67 @@ impl Job<'_> {
                 "to put a pending change into force, run `fasti policy approve ID`"
             );
         }
+    }
+
+    fn as_text(&self, report: &Report, is_offline: bool) -> String {
+        self.print_messages(report);
+
         let mut text = reading::source(report);
         text.extend(report.sheets.iter().map(|sheet| reading::describe(sheet, self.dry_run)));
         if is_offline {
             anstream::eprintln!(
-                "{label}no node is running, so the file was not compared with the calendar"
+                "{YELLOW}warning:{YELLOW:#} no node is running, so the file was not compared with the calendar"
             );
             return format!("{text}{} can be imported\n", self.counted(report.found));
         }
-        let Report { created, updated, changed, skipped, .. } = *report;
-        if created + updated + skipped == 0 {
+        if report.created + report.updated + report.skipped == 0 {
             return text;
         }
-        text.extend(
-            report
-                .changes
-                .iter()
-                .chain(&report.missing)
-                .map(|change| self.located(change, "") + "\n"),
-        );
-        // The summary counts the new policies.
-        let is_creation = |it: &&PolicyEffect| it.field == "start_date" && it.before.is_none();
+
+        for change in report.changes.iter().chain(&report.missing) {
+            let _ = writeln!(text, "{}", self.located(change, ""));
+        }
+        // The totals count the new policies, so their effects are left out.
+        let is_creation =
+            |effect: &&PolicyEffect| effect.field == "start_date" && effect.before.is_none();
         let new = Vec::from_iter(report.effects.effects.iter().filter(is_creation));
         let mut effects = report.effects.clone();
         effects.effects.retain(|effect| new.iter().all(|new| new.policy != effect.policy));
-        text.extend((!effects.effects.is_empty()).then(|| print::effect_list(&effects)));
-        text += &reading::effect(report);
+        if !effects.effects.is_empty() {
+            text += &print::effect_list(&effects);
+        }
+        text + &reading::effect(report) + &self.totals(report)
+    }
+
+    /// Such as `5 events imported: 3 new, 2 existing (1 changed); 1 skipped`.
+    fn totals(&self, report: &Report) -> String {
+        let Report { created, updated, changed, skipped, canceled, pending_cancellations, .. } =
+            *report;
         let mut columns = report.sheets.iter().flat_map(|sheet| &sheet.columns);
-        let counted =
-            match (columns.any(|column| column.meaning == "fasti:from"), created + updated) {
-                (true, count @ 2..) => format!("{count} policies and amendments"),
-                (_, count) => self.counted(count),
-            };
+        let has_amendments = columns.any(|column| column.meaning == "fasti:from");
+        let items = match created + updated {
+            count @ 2.. if has_amendments => format!("{count} policies and amendments"),
+            count => self.counted(count),
+        };
         let verb = if self.dry_run { "can be imported" } else { "imported" };
-        let _ = write!(text, "{counted} {verb}: {created} new, {updated} existing");
-        text.extend((changed > 0).then(|| format!(" ({changed} changed)")));
-        text.extend((skipped > 0).then(|| format!("; {skipped} skipped")));
-        let canceled = if self.dry_run { "to cancel" } else { "canceled" };
-        text.extend((report.canceled > 0).then(|| format!("; {} {canceled}", report.canceled)));
-        let pending = report.pending_cancellations;
-        text.extend((pending > 0).then(|| format!("; {pending} to cancel after approval")));
+
+        let mut text = format!("{items} {verb}: {created} new, {updated} existing");
+        if changed > 0 {
+            let _ = write!(text, " ({changed} changed)");
+        }
+        for (count, outcome) in [
+            (skipped, "skipped"),
+            (canceled, if self.dry_run { "to cancel" } else { "canceled" }),
+            (pending_cancellations, "to cancel after approval"),
+        ] {
+            if count > 0 {
+                let _ = write!(text, "; {count} {outcome}");
+            }
+        }
         text + "\n"
     }
 
+    /// A message with its place in the file, such as `plan.xlsx (Sheet1):12: warning: "Retreat": ...`.
     fn located(&self, message: &Message, label: &str) -> String {
         let source = message
             .source

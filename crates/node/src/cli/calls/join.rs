@@ -32,7 +32,8 @@ pub(crate) fn joined(dir: &Path, ticket: &Ticket, joined: &Joined, json: bool) -
                 facts["was_member"] = json!(admitted.was_member);
             }
             Joined::NewKey => {
-                (facts["name"], facts["was_member"]) = (json!(ticket.name), json!(false));
+                facts["name"] = json!(ticket.name);
+                facts["was_member"] = json!(false);
             }
             Joined::Unconfirmed => {}
         }

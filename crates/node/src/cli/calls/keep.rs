@@ -1,8 +1,12 @@
-//! `fasti retention`
+//! `fasti retention`: retention periods and legal holds.
+//!
+//! A *retention period* says how long a calendar's events are kept after they end. A *legal hold* blocks their erasure until it is
+//! *released*. Setting a period or releasing a hold can erase events at once, so both need a confirmation.
 
 use anyhow::bail;
-use fasti_core::command::{KeptView, NodeSummary, RetentionPreview};
-use serde_json::json;
+use fasti_core::command::{KeptView, RetentionPreview};
+use serde::Deserialize;
+use serde_json::{Value, json};
 
 use crate::args::{KeepArgs, Term};
 use crate::cli::ask;
@@ -12,85 +16,120 @@ use crate::cli::client::{Client, read};
 use crate::cli::print::{
     Cell, DRY_RUN, YELLOW, cell, clean, pretty, styled, table, time, warnings,
 };
+use crate::cli::response::Whole;
 
 const PATH: &str = "/v1/retention";
 
-pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Result<String> {
-    let KeepArgs { calendar, term, event, hold, release_hold, release, dry_run, csv, yes } = args;
-    if calendar.is_none() && event.is_none() {
-        if release_hold.is_some() || csv {
+/// The part of `GET /v1/status` with the periods and holds.
+#[derive(Deserialize)]
+struct Status {
+    kept: Whole<Vec<KeptView>>,
+}
+
+pub(crate) fn call(client: &Client, args: &KeepArgs, as_json: bool) -> anyhow::Result<String> {
+    if args.calendar.is_none() && args.event.is_none() {
+        if args.release_hold.is_some() || args.csv {
             bail!("specify a calendar or --event UID");
         }
         return list(client, as_json);
     }
-    let kind = if event.is_some() { "event" } else { "calendar" };
-    let mut asked = json!({});
-    for (name, value) in [("calendar", calendar), ("event", event)] {
-        if let Some(value) = value {
-            asked[name] = json!(value);
-        }
+    let body = request_body(args)?;
+    if args.csv {
+        return plan::csv(client, PATH, &body);
     }
-    if let Some(Term(months)) = term {
-        asked["months"] = json!(months);
+    change(client, args, &body, as_json)
+}
+
+fn request_body(args: &KeepArgs) -> anyhow::Result<Value> {
+    let mut body = json!({});
+    if let Some(calendar) = &args.calendar {
+        body["calendar"] = json!(calendar);
     }
-    if hold.is_some() || release {
-        asked["hold"] = json!(&hold);
+    if let Some(event) = &args.event {
+        body["event"] = json!(event);
     }
-    if let Some(reason) = &release_hold {
-        asked["release"] = json!(reason);
+    if let Some(Term(months)) = &args.term {
+        body["months"] = json!(months);
     }
-    let release = release || release_hold.is_some();
-    if asked.as_object().is_some_and(|it| it.len() == 1) {
+    // A null hold releases all holds.
+    if args.hold.is_some() || args.release {
+        body["hold"] = json!(args.hold);
+    }
+    if let Some(reason) = &args.release_hold {
+        body["release"] = json!(reason);
+    }
+
+    let has_only_subject = body.as_object().is_some_and(|fields| fields.len() == 1);
+    if has_only_subject {
         bail!("specify a period such as 7y or forever, or use --hold REASON or --release");
     }
-    if csv {
-        return plan::csv(client, PATH, &asked);
-    }
-    let may_erase = release || matches!(term, Some(Term(Some(_)))) && hold.is_none();
-    let apply = || client.ask("PUT", PATH, None, Some(&asked));
+    Ok(body)
+}
+
+/// Previews the change, asks if it may erase events, and applies it.
+fn change(client: &Client, args: &KeepArgs, body: &Value, as_json: bool) -> anyhow::Result<String> {
+    let sets_hold = args.hold.is_some();
+    let releases = args.release || args.release_hold.is_some();
+    let sets_finite_period = matches!(args.term, Some(Term(Some(_))));
+    let starts_expiry = sets_finite_period && !sets_hold;
+    let may_erase = releases || starts_expiry;
+
     // Counting takes a while in a large calendar, and protection must not wait for it.
-    let applies_first = hold.is_some() && !dry_run;
+    let applies_first = sets_hold && !args.dry_run;
     if applies_first {
-        apply()?;
+        client.put(PATH, body)?;
     }
-    let mut preview = asked.clone();
-    preview["dry_run"] = json!(true);
-    let mut answer = client.scan("PUT", PATH, &preview)?;
-    warnings(&answer);
-    let plan: RetentionPreview = read(&answer)?;
+
+    let mut dry_run_body = body.clone();
+    dry_run_body["dry_run"] = json!(true);
+    let mut response = client.scan("PUT", PATH, &dry_run_body)?;
+    warnings(&response);
+    let preview: RetentionPreview = read(&response)?;
     let events =
-        if dry_run { plan::complete(client, PATH, &asked, &mut answer)? } else { Vec::new() };
-    let mut text =
-        if hold.is_some() || release { coverage(kind, &plan, release) } else { String::new() };
+        if args.dry_run { plan::complete(client, PATH, body, &mut response)? } else { Vec::new() };
+
+    let mut text = String::new();
+    if sets_hold || releases {
+        let kind = if args.event.is_some() { "event" } else { "calendar" };
+        text += &coverage(kind, &preview, releases);
+    }
     // The erasure plan lists the events of other holds, which would seem to confirm this one.
-    if dry_run && hold.is_none() || may_erase {
-        text += &describe(&plan.plan, &events, "To erase now");
-        if plan.plan.erased.count > 0 || !plan.plan.kept.is_empty() {
+    let previews_without_hold = args.dry_run && !sets_hold;
+    if previews_without_hold || may_erase {
+        text += &describe(&preview.plan, &events, "To erase now");
+        if preview.plan.erased.count > 0 || !preview.plan.kept.is_empty() {
             text += "This plan covers all calendars, each under its own period.\n";
         }
     }
-    if dry_run {
-        return Ok(if as_json { pretty(&answer) } else { text + DRY_RUN });
+    if args.dry_run {
+        return Ok(if as_json { pretty(&response) } else { text + DRY_RUN });
     }
-    if may_erase && !yes {
+
+    if may_erase && !args.yes {
+        // The question shows the text, so the result does not repeat it.
         let text = std::mem::take(&mut text);
         ask::confirm(&format!(
             "{text}Every office also erases its own expired private events. This cannot be undone.\nContinue?"
         ))?;
     }
     if !applies_first {
-        apply()?;
+        client.put(PATH, body)?;
     }
+
     if as_json {
-        let kept = &client.get("/v1/status")?["kept"];
-        return Ok(pretty(
-            &json!({ "kept": kept, "matched": plan.matched, "held": plan.held, "released": plan.released, "warnings": plan.warnings }),
-        ));
+        let Status { kept } = client.fetch("/v1/status")?;
+        return Ok(pretty(&json!({
+            "kept": kept,
+            "matched": preview.matched,
+            "held": preview.held,
+            "released": preview.released,
+            "warnings": preview.warnings,
+        })));
     }
     Ok(text + &list(client, false)?)
 }
 
-/// Says what the name of a hold matched.
+/// The calendars or events that a hold or a release applies to.
 fn coverage(kind: &str, plan: &RetentionPreview, is_release: bool) -> String {
     let matched: Vec<String> = plan.matched.iter().map(|id| format!("{kind} {id}")).collect();
     let matched = if matched.is_empty() { "nothing".into() } else { clean(&matched.join(", ")) };
@@ -104,36 +143,38 @@ fn coverage(kind: &str, plan: &RetentionPreview, is_release: bool) -> String {
 }
 
 fn list(client: &Client, as_json: bool) -> anyhow::Result<String> {
-    let status: NodeSummary = read(&client.get("/v1/status")?)?;
+    let status: Status = client.fetch("/v1/status")?;
     if as_json {
         return Ok(pretty(&json!({ "kept": status.kept })));
     }
-    if status.kept.is_empty() {
+    if status.kept.fields.is_empty() {
         return Ok("all calendars are kept forever\n".into());
     }
-    Ok(kept(&status.kept))
+    Ok(kept(&status.kept.fields))
 }
 
-/// A table of what will go, and what stays.
+/// The table of retention periods and holds, with the events that expire soon.
 pub(crate) fn kept(all: &[KeptView]) -> String {
-    let row = |it: &KeptView| -> [Cell; 3] {
-        let what = match (&it.calendar, &it.event) {
-            (Some(id), _) => format!("calendar {id}"),
-            (_, Some(uid)) => format!("event {uid}"),
-            _ => String::new(),
-        };
-        let goes = match (it.next, it.holds.is_empty()) {
-            (_, false) => {
-                styled(format!("none (legal hold: {})", clean(&it.holds.join("; "))), YELLOW)
-            }
-            (Some(next), true) => {
-                let events = counted(it.going, "event", "events");
-                cell(format!("{events} within a month, starting {}", time(next)))
-            }
-            (None, true) => cell("none within a month"),
-        };
-        let term = it.months.map_or_else(|| "forever".into(), |it| Term(Some(it)).to_string());
-        [cell(what), cell(term), goes]
-    };
     table(["APPLIES TO", "RETENTION", "EXPIRING"], all.iter().map(row).collect())
+}
+
+fn row(rule: &KeptView) -> [Cell; 3] {
+    let subject = match (&rule.calendar, &rule.event) {
+        (Some(id), _) => format!("calendar {id}"),
+        (_, Some(uid)) => format!("event {uid}"),
+        _ => String::new(),
+    };
+    let period = match rule.months {
+        Some(months) => Term(Some(months)).to_string(),
+        None => "forever".into(),
+    };
+    let expiring = if !rule.holds.is_empty() {
+        styled(format!("none (legal hold: {})", clean(&rule.holds.join("; "))), YELLOW)
+    } else if let Some(next) = rule.next {
+        let events = counted(rule.going, "event", "events");
+        cell(format!("{events} within a month, starting {}", time(next)))
+    } else {
+        cell("none within a month")
+    };
+    [cell(subject), cell(period), expiring]
 }

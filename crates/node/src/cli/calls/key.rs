@@ -22,11 +22,11 @@ use fasti_store::Store;
 use serde_json::json;
 
 use crate::args::KeyReplaceArgs;
-use crate::cli::client::{Client, read};
+use crate::cli::client::Client;
 use crate::cli::print::{fact, pretty};
 
-/// How long the call waits for another member to hold the entry.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long the command waits for another member to hold the entry.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<String> {
     if dir.join(SUCCESSOR).exists() {
@@ -34,14 +34,15 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
     }
     let seed = keys::find_or_draw_as(dir, NEXT)?;
     let signer = Signer::from_seed(&seed);
-    let status = || read::<NodeSummary>(&client.get("/v1/status")?);
+    let status = || client.fetch::<NodeSummary>("/v1/status");
     let NodeSummary { office: old, network, members, .. } = status()?;
     let new = signer.office();
-    if members.iter().all(|it| it.office != new) {
+    if members.iter().all(|member| member.office != new) {
         let proof = hex::encode(Succeed::new(&network, &old, &signer).proof.to_bytes());
         client.post("/v1/successor", &json!({ "office": new, "proof": proof }))?;
     }
-    let end = Instant::now() + PATIENCE;
+
+    let end = Instant::now() + SYNC_TIMEOUT;
     while !is_held(&status()?.members, new) {
         if Instant::now() > end {
             bail!(
@@ -51,6 +52,7 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
         }
         std::thread::sleep(Duration::from_millis(100));
     }
+
     fs::rename(dir.join(NEXT), dir.join(SUCCESSOR))?;
     Ok(if json {
         pretty(&json!({ "office": new, "predecessor": old }))
@@ -62,6 +64,7 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
     })
 }
 
+/// Prepares a new key for an office whose key was lost or stolen, and prints the request that an admin must accept.
 pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::Result<String> {
     let pending = replacement::pending(dir);
     if args.cancel {
@@ -76,6 +79,7 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
             false => "canceled; the old key is still missing\n".into(),
         });
     }
+
     // The only copy of the old key waits in the file that a request would overwrite.
     if pending.is_none() && replacement::is_canceled(dir) && dir.join(SUCCESSOR).exists() {
         bail!("the node changes its key at the next start; restart it, then repeat this command");
@@ -83,6 +87,7 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
     if args.resume && pending.is_none() && !replacement::is_canceled(dir) {
         bail!("no key replacement was canceled; start one with `fasti key replace`");
     }
+
     let request = match pending {
         Some(request) if args.office.is_none_or(|office| office == request.previous) => request,
         _ => replacement::prepare(dir, args.office.map_or_else(|| own_key(dir), Ok)?, args.resume)?,
@@ -92,6 +97,7 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
             &json!({ "request": request.to_text(), "key": request.key, "previous": request.previous }),
         ));
     }
+
     let next =
         if folder::has_node(dir) { "restart this node" } else { "run `fasti recover ADDRESS`" };
     let unless = if args.resume { "unless it was already accepted, " } else { "" };
@@ -121,8 +127,9 @@ fn own_key(dir: &Path) -> anyhow::Result<OfficeId> {
     }
 }
 
-/// Whether a member besides this office holds all that it holds, or there is none.
+/// Whether another member has acknowledged all of this node's entries, or there is no other member.
 fn is_held(members: &[MemberStatus], new: OfficeId) -> bool {
-    let mut others = members.iter().filter(|it| !it.this && it.office != new).peekable();
-    others.peek().is_none() || others.any(|it| it.acknowledged)
+    let mut others =
+        members.iter().filter(|member| !member.this && member.office != new).peekable();
+    others.peek().is_none() || others.any(|member| member.acknowledged)
 }

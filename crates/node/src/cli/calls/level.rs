@@ -1,20 +1,31 @@
 //! Feature levels: `fasti member activate-level`, and the upgrade state in `fasti status`.
+//!
+//! A level is a set of features that a network may use. Each node *supports* the levels of its release, and an admin makes one
+//! *active* for all, permanently.
 
 use fasti_core::CommandError;
 use fasti_core::level::{Level, LevelView, OfficeLevel};
+use serde::Deserialize;
 use serde_json::json;
 
 use crate::args::ActivateLevelArgs;
 use crate::cli::ask;
-use crate::cli::client::{Client, read};
+use crate::cli::client::Client;
 use crate::cli::print::{Cell, RED, YELLOW, cell, clean, pretty, styled};
+use crate::cli::response::Whole;
+
+/// The part of `GET /v1/status` about levels.
+#[derive(Deserialize)]
+struct Status {
+    level: Whole<LevelView>,
+}
 
 pub(crate) fn activate(
     client: &Client,
     args: &ActivateLevelArgs,
     json: bool,
 ) -> anyhow::Result<String> {
-    let view: LevelView = read(&client.get("/v1/status")?["level"])?;
+    let view = client.fetch::<Status>("/v1/status")?.level.fields;
     let level = args.level.map_or(view.supported, Level);
     let outdated = view.waiting_for.into_iter().filter(|office| office.supported < level);
     let offices: Vec<String> = outdated.map(|office| office.name).collect();
@@ -30,9 +41,10 @@ pub(crate) fn activate(
             ask::confirm(&format!("{context}Activate level {level} permanently?"))?;
         }
     }
-    client.ask("PUT", "/v1/level", None, Some(&json!({ "level": level, "force": force })))?;
+
+    client.put("/v1/level", &json!({ "level": level, "force": force }))?;
     Ok(if json {
-        pretty(&client.get("/v1/status")?["level"])
+        pretty(&client.fetch::<Status>("/v1/status")?.level.json)
     } else {
         format!("feature level {level} is active\n")
     })

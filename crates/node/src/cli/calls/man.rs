@@ -20,7 +20,7 @@ pub(crate) fn completions(shell: Shell) -> anyhow::Result<String> {
     Ok(String::from_utf8(script)?)
 }
 
-/// One page, or all of them in a folder.
+/// Prints one page, or writes all of them to a directory.
 pub(crate) fn man(args: &ManArgs, json: bool) -> anyhow::Result<String> {
     match &args.output {
         None => page(find(&args.call)?),
@@ -36,9 +36,8 @@ pub(crate) fn man(args: &ManArgs, json: bool) -> anyhow::Result<String> {
     }
 }
 
-/// What a page that concerns the whole program says beyond what the command line knows: headings, and what stands there under
-/// which name.
-const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
+/// The main page's sections that clap does not generate: each a heading, and terms with their descriptions.
+const MAIN_PAGE_SECTIONS: [(&str, &[(&str, &str)]); 5] = [
     (
         "TIMES",
         &[
@@ -103,15 +102,15 @@ const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
 ];
 
 fn page(call: clap::Command) -> anyhow::Result<String> {
-    let of_the_program = call.get_name() == "fasti";
-    // Without a date, so that the same sources give the same page; left out, what follows would stand in its place.
+    let is_main_page = call.get_name() == "fasti";
+    // The date is blank, so that the same sources give the same page. If it were omitted, the next field would take its place.
     let man = Man::new(call).date(" ").source(concat!("fasti ", env!("CARGO_PKG_VERSION")));
     let man = man.manual("Fasti");
     let mut page = Vec::new();
     man.render(&mut page)?;
     let mut more = Roff::default();
-    if of_the_program {
-        for (heading, list) in OF_THE_PROGRAM {
+    if is_main_page {
+        for (heading, list) in MAIN_PAGE_SECTIONS {
             more.control("SH", [heading]);
             for (name, text) in list {
                 more.control("TP", []);
@@ -127,7 +126,7 @@ fn page(call: clap::Command) -> anyhow::Result<String> {
     Ok(String::from_utf8(page)?)
 }
 
-/// The program with all its calls, each of which knows its whole name.
+/// The root command, built so that each subcommand knows its full name.
 fn program() -> clap::Command {
     let mut program = Cli::command().disable_help_subcommand(true);
     program.build();
@@ -148,7 +147,7 @@ fn find(call: &[String]) -> anyhow::Result<clap::Command> {
     Ok(found)
 }
 
-/// The program and all its calls, and theirs.
+/// The root command and its subcommands at every depth.
 fn all() -> Vec<clap::Command> {
     let mut all = vec![program()];
     let mut next = 0;

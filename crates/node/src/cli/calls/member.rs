@@ -1,18 +1,20 @@
-//! `fasti member`: the network.
+//! `fasti member`: invites, lists, edits and removes the offices that are members of the network.
 
 use anyhow::Context as _;
 use fasti_api::doctor::duplicate_names_in_use;
 use fasti_core::command::{FormerMemberView, MemberStatus};
 use fasti_core::statement::Role;
 use jiff::Timestamp;
+use serde::Deserialize;
 use serde_json::json;
 
-use super::office;
+use super::office::{self, Members};
 use crate::args::{EditMemberArgs, InviteArgs, MemberCall};
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
-    Cell, GREEN, PLAIN, RED, YELLOW, ago, cell, clean, fact, plain, pretty, styled, table, warnings,
+    Cell, GREEN, PLAIN, RED, YELLOW, ago, cell, clean, fact, pretty, render, render_write, styled,
+    table,
 };
 
 pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Result<String> {
@@ -36,41 +38,38 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
     }
 }
 
+#[derive(Deserialize)]
+struct Invitation {
+    ticket: String,
+}
+
 fn invite(client: &Client, args: &InviteArgs, json: bool) -> anyhow::Result<String> {
     let roles: Vec<String> = args.roles.iter().map(ToString::to_string).collect();
-    let asked = json!({ "name": args.office, "roles": roles, "ttl_s": args.ttl.seconds() });
-    let answer = client.post("/v1/invite", &asked)?;
-    if json {
-        return Ok(pretty(&answer));
-    }
-    warnings(&answer);
-    Ok(fact("ticket", &plain(&answer["ticket"]), false))
+    let body = json!({ "name": args.office, "roles": roles, "ttl_s": args.ttl.seconds() });
+    let response = client.post("/v1/invite", &body)?;
+    render_write(&response, json, |Invitation { ticket }| fact("ticket", &ticket, false))
 }
 
 fn edit(client: &Client, args: &EditMemberArgs, json: bool) -> anyhow::Result<String> {
     let office = find(client, &args.office)?.office;
     let approver = (args.approver || args.no_approver).then_some(args.approver);
     let change = json!({ "name": args.name, "role": args.role, "approver": approver });
-    let (answer, _) = client.ask("PATCH", &format!("/v1/members/{office}"), None, Some(&change))?;
-    if json {
-        return Ok(pretty(&answer));
-    }
-    warnings(&answer);
-    let member: MemberStatus = read(&answer)?;
-    Ok(format!("{}: {}\n", clean(&member.name), roles(&member.roles)))
+    let response = client.patch(&format!("/v1/members/{office}"), &change)?;
+    render_write(&response, json, |member: MemberStatus| {
+        format!("{}: {}\n", clean(&member.name), roles(&member.roles))
+    })
 }
 
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get("/v1/members")?;
-    Ok(if json { pretty(&answer) } else { roster(&read::<Vec<_>>(&answer["members"])?) })
+    render(&client.get("/v1/members")?, json, |Members { members }| roster(&members))
 }
 
 fn former(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get("/v1/members/former")?;
+    let response = client.get("/v1/members/former")?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    let members: Vec<FormerMemberView> = read(&answer["members"])?;
+    let Members::<FormerMemberView> { members } = read(&response)?;
     if members.is_empty() {
         return Ok("no office was removed\n".into());
     }
@@ -112,7 +111,7 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
             ),
         )?;
     }
-    client.ask("DELETE", &format!("/v1/members/{office}"), None, None)?;
+    client.delete(&format!("/v1/members/{office}"))?;
     Ok(if json {
         pretty(&json!({ "office": office, "name": name }))
     } else {
@@ -125,7 +124,8 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
 
 /// All members.
 pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberStatus>> {
-    read(&client.get("/v1/members")?["members"])
+    let Members { members } = client.fetch("/v1/members")?;
+    Ok(members)
 }
 
 /// The member with this name or ID prefix. An office has two keys during a rotation, and its earlier keys name it too.
@@ -144,10 +144,12 @@ pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberStatus> {
         .with_context(|| format!("member {who:?} not found; see `fasti member list`"))
 }
 
+/// Such as `1 entry` or `2 entries`.
 pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { many })
 }
 
+/// The table of members, with warnings about names and keys that are used twice.
 pub(crate) fn roster(members: &[MemberStatus]) -> String {
     let now = Timestamp::now();
     let names = ["NAME", "ROLES", "CONNECTION", "SYNC", "LAST SEEN", "VERSION", "OFFICE"];
@@ -171,13 +173,13 @@ pub(super) fn roles(roles: &[Role]) -> String {
 }
 
 fn row(member: &MemberStatus, now: Timestamp) -> [Cell; 7] {
-    let link = match (member.this, member.connected) {
+    let connection = match (member.this, member.connected) {
         (true, _) => cell("this node"),
         (false, true) => styled("connected", GREEN),
         (false, false) if member.unused_key => cell("new key, awaits a restart"),
         (false, false) => styled("offline", YELLOW),
     };
-    let holds = match (member.behind, member.connected) {
+    let sync = match (member.behind, member.connected) {
         (0, true) => styled("up to date", GREEN),
         _ if member.unused_key => cell(""),
         (0, false) => styled("unknown", YELLOW),
@@ -195,8 +197,8 @@ fn row(member: &MemberStatus, now: Timestamp) -> [Cell; 7] {
     [
         name,
         cell(roles(&member.roles)),
-        link,
-        holds,
+        connection,
+        sync,
         cell(seen),
         cell(member.version.as_deref().unwrap_or("?")),
         cell(member.office.to_string()),

@@ -2,6 +2,7 @@
 
 use anyhow::anyhow;
 use fasti_core::command::MemberStatus;
+use serde::Deserialize;
 use serde_json::json;
 
 use crate::args::MemberAddressArgs;
@@ -10,6 +11,14 @@ use crate::cli::print::{cell, clean, pretty, table};
 
 /// Stands for the office that answers at an address, here and in the API.
 const ANY: &str = "-";
+
+#[derive(Deserialize)]
+struct Addresses {
+    /// Those that this command set.
+    addresses: Vec<String>,
+    /// Those in the configuration.
+    configured: Vec<String>,
+}
 
 /// `member` is the result of looking up the first argument, which may instead be an address.
 pub(crate) fn call(
@@ -38,18 +47,20 @@ pub(crate) fn call(
             ));
         }
     };
+
     let path = format!("/v1/members/{id}/addresses");
-    let answer = if clear || !addresses.is_empty() {
-        client.ask("PUT", &path, None, Some(&json!({ "addresses": addresses })))?.0
+    let response = if clear || !addresses.is_empty() {
+        client.put(&path, &json!({ "addresses": addresses }))?
     } else {
         client.get(&path)?
     };
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
+
+    let Addresses { addresses, configured } = read(&response)?;
     let mut rows = Vec::new();
-    for (field, source) in [("addresses", "command"), ("configured", "configuration")] {
-        let addresses: Vec<String> = read(&answer[field])?;
+    for (addresses, source) in [(addresses, "command"), (configured, "configuration")] {
         rows.extend(addresses.iter().map(|address| [cell(&name), cell(address), cell(source)]));
     }
     Ok(if !rows.is_empty() {

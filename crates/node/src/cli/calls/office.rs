@@ -1,4 +1,6 @@
 //! The `fasti member` commands that are about an office across its keys.
+//!
+//! An office keeps its ID, which is its first key, when it *rotates* its key or an admin *replaces* a lost one.
 
 use std::fmt::Write as _;
 
@@ -7,15 +9,28 @@ use fasti_core::OfficeId;
 use fasti_core::command::{KeyView, MemberStatus, OfficeView};
 use fasti_core::statement::{KeyRequest, Role};
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::json;
 
 use crate::args::ReplaceKeyArgs;
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{ago, cell, clean, composed, plain, pretty, table};
+use crate::cli::print::{ago, cell, clean, composed, pretty, table};
+
+/// `GET /v1/members`, or the same list of former members.
+#[derive(Deserialize)]
+pub(super) struct Members<T> {
+    pub(super) members: Vec<T>,
+}
+
+#[derive(Deserialize)]
+struct Offices {
+    offices: Vec<OfficeView>,
+}
 
 pub(super) fn all(client: &Client) -> anyhow::Result<Vec<OfficeView>> {
-    read(&client.get("/v1/offices")?["offices"])
+    let Offices { offices } = client.fetch("/v1/offices")?;
+    Ok(offices)
 }
 
 /// The office with this name, or with a current or earlier key that has this prefix. Members precede removed offices.
@@ -27,6 +42,7 @@ pub(super) fn find(client: &Client, who: &str) -> anyhow::Result<OfficeView> {
     let keys = fasti_core::names::offices(named.into_iter(), who);
     let members = offices.iter().filter(|office| office.member).map(|office| office.name.as_str());
     let choices = fasti_core::names::office_choices(members, who);
+
     offices.retain(|office| keys.iter().any(|key| office.has_key(key)));
     if offices.iter().any(|office| office.member) {
         offices.retain(|office| office.member);
@@ -49,8 +65,8 @@ pub(super) fn keys(client: &Client, who: &str, json: bool) -> anyhow::Result<Str
             false if key.key == office.id => "first key",
             false => "rotation",
         };
-        let (state, since) =
-            (if key.revoked { "revoked" } else { "valid" }, ago(key.by.time, Timestamp::now()));
+        let state = if key.revoked { "revoked" } else { "valid" };
+        let since = ago(key.by.time, Timestamp::now());
         [cell(state), cell(since), cell(how), cell(&key.by.name), cell(key.key.to_string())]
     };
     Ok(table(["STATE", "ADDED", "AS", "BY", "KEY"], office.keys.iter().map(row).collect()))
@@ -87,7 +103,7 @@ pub(super) fn replace_key(
 
 /// Warns before an admin's key is revoked.
 pub(super) fn warn_if_admin(client: &Client, key: OfficeId) -> anyhow::Result<()> {
-    let members: Vec<MemberStatus> = read(&client.get("/v1/members")?["members"])?;
+    let Members::<MemberStatus> { members } = client.fetch("/v1/members")?;
     let member = members.iter().find(|member| member.office == key);
     if let Some(office) = member.filter(|member| member.roles.contains(&Role::Admin)) {
         anstream::eprintln!(
@@ -99,29 +115,47 @@ pub(super) fn warn_if_admin(client: &Client, key: OfficeId) -> anyhow::Result<()
     Ok(())
 }
 
+/// The consequences of removing an office.
+#[derive(Deserialize)]
+struct Removal {
+    name: String,
+    connected: bool,
+    policies: Vec<AffectedPolicy>,
+    /// The number of policies that are not listed.
+    more_policies: u64,
+    resources: Vec<String>,
+    subscriptions: Vec<String>,
+    sign_offs: u64,
+}
+
+#[derive(Deserialize)]
+struct AffectedPolicy {
+    policy: String,
+    title: String,
+}
+
 pub(super) fn preview_removal(
     client: &Client,
     office: OfficeId,
     json: bool,
 ) -> anyhow::Result<String> {
-    let preview = client.get(&format!("/v1/members/{office}/removal"))?;
+    let response = client.get(&format!("/v1/members/{office}/removal"))?;
     if json {
-        return Ok(pretty(&preview));
+        return Ok(pretty(&response));
     }
-    let items = |field: &str| preview[field].as_array().cloned().unwrap_or_default();
-    let policy =
-        |policy: &Value| format!("{}  {}", plain(&policy["policy"]), plain(&policy["title"]));
-    let mut policies: Vec<String> = items("policies").iter().map(policy).collect();
-    let more = preview["more_policies"].as_u64().filter(|more| *more > 0);
-    policies.extend(more.map(|more| format!("and {more} more")));
-    let mut out = format!("Removing {} affects:\n", plain(&preview["name"]));
+    let removal: Removal = read(&response)?;
+
+    let policy_line = |AffectedPolicy { policy, title }| format!("{policy}  {title}");
+    let mut policies = Vec::from_iter(removal.policies.into_iter().map(policy_line));
+    if removal.more_policies > 0 {
+        policies.push(format!("and {} more", removal.more_policies));
+    }
+
+    let mut out = format!("Removing {} affects:\n", removal.name);
     for (heading, lines) in [
         ("policies that stop applying to it", policies),
-        ("resources that lose their owner", items("resources").iter().map(plain).collect()),
-        (
-            "subscriptions of this node that filter by it",
-            items("subscriptions").iter().map(plain).collect(),
-        ),
+        ("resources that lose their owner", removal.resources),
+        ("subscriptions of this node that filter by it", removal.subscriptions),
     ] {
         writeln!(out, "  {heading}:{}", if lines.is_empty() { " none" } else { "" })?;
         lines.iter().try_for_each(|line| writeln!(out, "    {}", clean(line)))?;
@@ -129,9 +163,9 @@ pub(super) fn preview_removal(
     writeln!(
         out,
         "  sign-offs that would not count for a newly invited office: {}",
-        preview["sign_offs"]
+        removal.sign_offs
     )?;
-    if preview["connected"] == false {
+    if !removal.connected {
         out.push_str(
             "It is offline. Its changes that this node has not received will be discarded.\n",
         );

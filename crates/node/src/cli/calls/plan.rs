@@ -1,31 +1,42 @@
-//! Prints the effect of a retention change or an erasure.
+//! Prints the *plan* of a retention change or an erasure: the events that it erases, and those that it keeps, by reason.
+//!
+//! A dry run's response has counts and a few examples. The route `plan` lists every event.
 
 use std::io;
 
 use anyhow::Context as _;
 use fasti_core::command::{ErasureAction, ErasurePlan, EventSample, KeepReason, PlannedEvent};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::cli::calls::member::counted;
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::clean;
 
-/// Reads every event in the plan of the write with this path and body, and adds them to its dry run's `answer`.
+#[derive(Deserialize)]
+struct Page {
+    events: Vec<PlannedEvent>,
+    next: Option<String>,
+}
+
+/// Reads every event in the plan of the write with this path and body, and adds them to its dry run's `response`.
 pub(crate) fn complete(
     client: &Client,
     path: &str,
     body: &Value,
-    answer: &mut Value,
+    response: &mut Value,
 ) -> anyhow::Result<Vec<PlannedEvent>> {
-    let (mut events, mut next) = (Vec::<PlannedEvent>::new(), Some(String::new()));
+    let mut events = Vec::new();
+    let mut next = Some(String::new());
     while let Some(after) = next {
         let query = parameters(&[("after", Some(&after))]);
         let page = client.scan("POST", &format!("{path}/plan?format=json{query}"), body)?;
-        events.append(&mut read(&page["events"])?);
-        next = read(&page["next"])?;
+        let page: Page = read(&page)?;
+        events.extend(page.events);
+        next = page.next;
     }
     events.sort_by(|a, b| a.date.cmp(&b.date));
-    answer["events"] = json!(events);
+    response["events"] = json!(events);
     Ok(events)
 }
 
@@ -53,13 +64,15 @@ pub(crate) fn describe(plan: &ErasurePlan, events: &[PlannedEvent], heading: &st
     text
 }
 
+/// A heading with a count, and then the events, or the sample's examples if there are none.
 pub(crate) fn section<'a>(
     heading: &str,
     sample: &EventSample,
     events: impl Iterator<Item = &'a PlannedEvent>,
 ) -> String {
     let line = |PlannedEvent { uid, title, date, calendar, .. }: &PlannedEvent| {
-        let [date, calendar] = [date, calendar].map(|text| text.as_deref().unwrap_or("-"));
+        let date = date.as_deref().unwrap_or("-");
+        let calendar = calendar.as_deref().unwrap_or("-");
         format!("{date:10}  {calendar}  {uid}  \"{title}\"")
     };
     let mut lines = Vec::from_iter(events.map(line));

@@ -44,6 +44,8 @@ pub(crate) fn repair(dir: &Path, dry_run: bool, json: bool) -> anyhow::Result<St
     })
 }
 
+/// Checks a copy of the database. If it is damaged, *salvages* the readable rows into a new one. If rows were lost, *rebuilds*
+/// the calendar from the salvaged log.
 fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
     let key = keys::read(dir)?;
     folder::keep_private(dir)?;
@@ -57,6 +59,7 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
     if work.path().metadata()?.uid() != dir.join(DATABASE).metadata()?.uid() {
         bail!("run this command as the owner of {DATABASE}, as in `sudo -u fasti fasti repair`");
     }
+
     let documents = Verified::of_directory(dir)?;
     let mut report = Report { dry_run, ..Report::default() };
     report.damaged_documents = documents.damaged.len();
@@ -70,6 +73,7 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
             return Ok(report);
         }
     }
+
     fs::remove_dir_all(&copy)?;
     folder::make(&kept)?;
     let salvaged = Store::salvage(dir, &salvage)?.context(UNREPAIRABLE)?;
@@ -79,14 +83,15 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
         report.add_all(Loss::Documents, documents.lacking(&salvaged.store)?);
         salvage
     } else {
-        rebuild::rebuild(&salvaged, &documents, &key, &rebuilt, &kept, &mut report)?
-            .then_some(rebuilt)
-            .context(UNREPAIRABLE)?
+        let can_run = rebuild::rebuild(&salvaged, &documents, &key, &rebuilt, &kept, &mut report)?;
+        anyhow::ensure!(can_run, UNREPAIRABLE);
+        rebuilt
     };
     drop(salvaged);
     if result.join(folder::JOURNAL).exists() {
         bail!("could not finish writing the database: free some disk space and try again");
     }
+
     if !dry_run {
         documents.set_aside(dir)?;
         install(dir, &result, &kept, &mut report)?;
@@ -143,7 +148,8 @@ fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyho
     report.kept = Some(destination.display().to_string());
     let files: Vec<_> = Store::FILES.into_iter().filter(|name| dir.join(name).exists()).collect();
     for name in &files {
-        let (from, to) = (dir.join(name), kept.join(name));
+        let from = dir.join(name);
+        let to = kept.join(name);
         fs::hard_link(&from, &to)
             .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))
             .with_context(|| format!("cannot keep {name}"))?;
@@ -155,12 +161,15 @@ fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyho
     File::open(kept)?.sync_all()?;
     fs::rename(kept, &destination)?;
     File::open(dir)?.sync_all()?;
+
+    // The damaged files are safe now, so the new database can take their place.
     fs::rename(result.join(DATABASE), dir.join(DATABASE))?;
     File::open(dir)?.sync_all()?;
     for name in files.into_iter().rev().filter(|name| *name != DATABASE) {
         fs::remove_file(dir.join(name))?;
     }
     File::open(dir)?.sync_all()?;
+
     let record = Record {
         time: now.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
         person: None,

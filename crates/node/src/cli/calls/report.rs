@@ -6,11 +6,12 @@ use anyhow::{Context as _, bail};
 use clap::ValueEnum as _;
 use fasti_api::path_segment;
 use fasti_core::command::RecordView;
-use jiff::civil::Date;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::office;
+use crate::cli::calls::room_zone::Resources;
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{BOLD, clean, composed, pretty, signer, time, warning, warnings};
 
@@ -35,38 +36,57 @@ pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::
     }
 }
 
-/// What is held of a person, whether there is more, and the offices that were not searched.
-pub(crate) fn records(
-    client: &Client,
-    person: &str,
-    from: Option<Date>,
-    to: Option<Date>,
-) -> anyhow::Result<(Vec<RecordView>, bool, Vec<String>)> {
-    let mut path = format!("/v1/records?person={}", path_segment(person));
-    for (name, day) in [("from", from), ("to", to)] {
-        path.extend(day.map(|day| format!("&{name}={day}")));
-    }
-    let answer = client.search(&path)?;
-    if let Some(user) = answer["matched"].as_str() {
-        anstream::eprintln!("Matched: {}", clean(user));
-    }
-    warnings(&answer);
-    let offices = answer.get("other_offices").map(read).transpose()?.unwrap_or_default();
-    Ok((read(&answer["records"])?, answer["more"] == json!(true), offices))
+/// The data that this office holds about a person.
+#[derive(Deserialize)]
+struct PersonRecords {
+    records: Vec<RecordView>,
+    #[serde(default)]
+    more: bool,
+    /// The user that the name was taken to mean.
+    matched: Option<String>,
+    /// The offices whose private events were not searched.
+    #[serde(default)]
+    other_offices: Vec<String>,
 }
 
+#[derive(Deserialize)]
+struct Resource {
+    id: String,
+    name: String,
+    kind: String,
+}
+
+fn search(client: &Client, person: &str, args: &ReportArgs) -> anyhow::Result<PersonRecords> {
+    let mut path = format!("/v1/records?person={}", path_segment(person));
+    for (name, day) in [("from", args.from), ("to", args.to)] {
+        path.extend(day.map(|day| format!("&{name}={day}")));
+    }
+    let response = client.search(&path)?;
+    let found: PersonRecords = read(&response)?;
+
+    if let Some(user) = &found.matched {
+        anstream::eprintln!("Matched: {}", clean(user));
+    }
+    warnings(&response);
+    Ok(found)
+}
+
+/// `fasti report --person`
 fn about(
     client: &Client,
     person: &str,
     args: &ReportArgs,
     as_json: bool,
 ) -> anyhow::Result<String> {
-    let (records, more, offices) = records(client, person, args.from, args.to)?;
+    let PersonRecords { records, more, other_offices, .. } = search(client, person, args)?;
     if as_json {
         warning(DOCUMENTS_NOTE);
-        return Ok(pretty(&json!({ "records": records, "more": more, "other_offices": offices })));
+        return Ok(pretty(
+            &json!({ "records": records, "more": more, "other_offices": other_offices }),
+        ));
     }
-    let note = match clean(&offices.join(", ")) {
+
+    let note = match clean(&other_offices.join(", ")) {
         offices if offices.is_empty() => offices,
         offices => format!(
             "Private events at other offices were not searched. Run this report at: {offices}\n"
@@ -76,16 +96,17 @@ fn about(
     if records.is_empty() {
         return Ok(format!("this office has no records about {}\n{note}", clean(person)));
     }
+
     let offices = office::all(client)?;
-    let resources = client.get("/v1/resources")?;
+    let Resources { resources } = client.fetch("/v1/resources")?;
     let mut out = String::new();
-    for mut it in records {
-        format_booking(&mut it.said, &resources["resources"]);
-        let office = offices.iter().find(|office| office.has_key(&it.office));
-        let office = office.map_or_else(|| it.office.to_string(), |member| member.name.clone());
-        let by = signer(&office, Some(it.person.as_str()).filter(|it| !it.is_empty()));
-        out.push_str(&format!("{BOLD}{}  {}{BOLD:#}\n", time(it.time), clean(&by)));
-        out.push_str(&composed(&pretty(&it.said)));
+    for mut record in records {
+        format_booking(&mut record.said, &resources);
+        let office = offices.iter().find(|office| office.has_key(&record.office));
+        let office = office.map_or_else(|| record.office.to_string(), |office| office.name.clone());
+        let by = signer(&office, Some(record.person.as_str()).filter(|name| !name.is_empty()));
+        out.push_str(&format!("{BOLD}{}  {}{BOLD:#}\n", time(record.time), clean(&by)));
+        out.push_str(&composed(&pretty(&record.said)));
         out.push('\n');
     }
     if more {
@@ -95,7 +116,7 @@ fn about(
 }
 
 /// Shows a booking's times in UTC, and its resource by name. A bookable person keeps the ID, because other people are redacted.
-fn format_booking(record: &mut Value, resources: &Value) {
+fn format_booking(record: &mut Value, resources: &[Resource]) {
     let Some(Value::Array(spans)) = record.get_mut("booked") else { return };
     for value in
         spans.iter_mut().filter_map(Value::as_object_mut).flat_map(|span| span.values_mut())
@@ -104,14 +125,15 @@ fn format_booking(record: &mut Value, resources: &Value) {
             *value = json!(time(seconds.saturating_mul(1000)));
         }
     }
-    let mut named =
-        resources.as_array().into_iter().flatten().filter(|one| one["kind"] != "person");
-    if let Some(resource) = named.find(|one| one["id"] == record["resource"]) {
-        record["resource"] = resource["name"].clone();
+
+    let id = record.get("resource").and_then(Value::as_str);
+    let mut named = resources.iter().filter(|resource| resource.kind != "person");
+    if let Some(resource) = named.find(|resource| Some(resource.id.as_str()) == id) {
+        record["resource"] = json!(resource.name);
     }
 }
 
-/// Writes it to standard output as it comes.
+/// Streams a report that can be verified offline to standard output.
 fn proof(client: &Client, format: &str, args: &ReportArgs) -> anyhow::Result<String> {
     let mut out = io::stdout().lock();
     if out.is_terminal() {
@@ -120,7 +142,7 @@ fn proof(client: &Client, format: &str, args: &ReportArgs) -> anyhow::Result<Str
         );
     }
     let Some(mut stream) = client.stream(&path(format, args))? else {
-        // Says what to do.
+        // The node is not running. This request fails with the error that says how to start it.
         return client.text("/v1/status");
     };
     io::copy(&mut stream, &mut out).context(
@@ -155,6 +177,7 @@ mod tests {
             { "id": "a1", "name": "Room 1", "kind": "room" },
             { "id": "b2", "name": "Kim Lee", "kind": "person" },
         ]);
+        let resources: Vec<Resource> = read(&resources).unwrap();
         for (id, shown) in [("a1", "Room 1"), ("b2", "b2")] {
             let mut record = json!({ "resource": id, "booked": [{ "start": 1_711_929_600, "end": 1_711_933_200 }] });
             format_booking(&mut record, &resources);

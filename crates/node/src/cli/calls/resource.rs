@@ -1,101 +1,103 @@
-//! `fasti resource`
+//! `fasti resource`: the rooms, vehicles and people that can be booked. Each is owned by one office, which settles its bookings.
 
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::OfficeId;
 use fasti_core::command::FreeView;
-use fasti_core::resource::{Description, Terms};
+use fasti_core::resource::Terms;
 use jiff::Timestamp;
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::booking::span;
 use super::member;
-use super::room_zone::Resource;
+use super::room_zone::{Resource, Resources};
 use crate::args::{Duration, FreeArgs, Local, ResourceCall, TermsArgs, Zone};
 use crate::cli::client::{Client, read};
-use crate::cli::print::{DIM, YELLOW, cell, pretty, styled, table, word};
+use crate::cli::print::{Cell, DIM, YELLOW, cell, pretty, render, styled, table};
 
 pub(crate) fn call(client: &Client, call: ResourceCall, json: bool) -> anyhow::Result<String> {
-    let told = |answer: Value| {
-        anyhow::Ok(if json { pretty(&answer) } else { resources(&[read(&answer)?]) })
-    };
     match call {
         ResourceCall::Add { name, terms, owner } => {
-            let mut body = wanted(&terms);
-            body.insert("name".into(), json!(name));
-            if let Some(owner) = owner {
-                body.insert("owner".into(), json!(office(client, &owner)?));
-            }
-            told(client.post("/v1/resources", &Value::Object(body))?)
+            let body = request_body(client, Some(name), &terms, owner)?;
+            let response = client.post("/v1/resources", &body)?;
+            render(&response, json, |resource| describe(&[resource]))
         }
-        ResourceCall::List => {
-            let answer = client.get("/v1/resources")?;
-            if json {
-                return Ok(pretty(&answer));
-            }
-            let all: Vec<Resource> = read(&answer["resources"])?;
-            Ok(match all.is_empty() {
-                true => "no resources; add one with fasti resource add NAME\n".into(),
-                false => resources(&all),
-            })
-        }
+        ResourceCall::List => render(&client.get("/v1/resources")?, json, list),
         ResourceCall::Edit { resource, name, terms, owner } => {
-            let mut body = wanted(&terms);
-            if let Some(name) = name {
-                body.insert("name".into(), json!(name));
-            }
-            if let Some(owner) = owner {
-                body.insert("owner".into(), json!(office(client, &owner)?));
-            }
+            let body = request_body(client, name, &terms, owner)?;
             let path = format!("/v1/resources/{}", path_segment(&resource));
-            let (answer, _) = client.ask("PATCH", &path, None, Some(&Value::Object(body)))?;
-            told(answer)
+            render(&client.patch(&path, &body)?, json, |resource| describe(&[resource]))
         }
         ResourceCall::Free(args) => free(client, &args, json),
     }
 }
 
-fn wanted(terms: &TermsArgs) -> Map<String, Value> {
-    let buffer = terms.buffer.map(|it| json!(it.seconds()));
-    let named = [
-        ("kind", terms.kind.as_ref().map(|it| json!(it))),
-        ("capacity", terms.capacity.map(|it| json!(it))),
-        ("before_s", buffer.clone()),
-        ("after_s", buffer),
-    ];
-    named.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+/// The fields that the options set.
+fn request_body(
+    client: &Client,
+    name: Option<String>,
+    terms: &TermsArgs,
+    owner: Option<String>,
+) -> anyhow::Result<Value> {
+    let mut body = Map::new();
+    if let Some(kind) = &terms.kind {
+        body.insert("kind".into(), json!(kind));
+    }
+    if let Some(capacity) = terms.capacity {
+        body.insert("capacity".into(), json!(capacity));
+    }
+    if let Some(buffer) = terms.buffer {
+        body.insert("before_s".into(), json!(buffer.seconds()));
+        body.insert("after_s".into(), json!(buffer.seconds()));
+    }
+    if let Some(name) = name {
+        body.insert("name".into(), json!(name));
+    }
+    if let Some(owner) = owner {
+        body.insert("owner".into(), json!(member::find(client, &owner)?.office));
+    }
+    Ok(Value::Object(body))
 }
 
-/// The id of an office that people name.
-fn office(client: &Client, name: &str) -> anyhow::Result<OfficeId> {
-    Ok(member::find(client, name)?.office)
+fn list(Resources { resources }: Resources) -> String {
+    match resources.is_empty() {
+        true => "no resources; add one with fasti resource add NAME\n".into(),
+        false => describe(&resources),
+    }
 }
 
-fn resources(all: &[Resource]) -> String {
-    let row = |Resource { view: it, time_zone }: &Resource| {
-        let Description { name, kind, terms: Terms { capacity, before, after } } = &it.description;
-        let buffer = match before.max(after) {
-            0 => String::new(),
-            seconds => Duration::from_seconds(u64::from(*seconds)).to_string(),
-        };
-        [
-            cell(name),
-            cell(word(kind)),
-            cell(capacity.to_string()),
-            cell(buffer),
-            cell(&it.owner.name),
-            match it.owner.member {
-                true => cell(""),
-                false => styled("is no longer a member: set another --owner", YELLOW),
-            },
-            cell(time_zone.as_deref().unwrap_or("unknown")),
-            cell(&it.address),
-            cell(it.id.to_string()),
-        ]
-    };
+fn describe(resources: &[Resource]) -> String {
     let names = ["NAME", "KIND", "CAPACITY", "BUFFER", "OWNER", "", "TIME ZONE", "INVITE AS", "ID"];
-    table(names, all.iter().map(row).collect())
+    table(names, resources.iter().map(row).collect())
+}
+
+fn row(resource: &Resource) -> [Cell; 9] {
+    let Terms { capacity, before, after } = resource.terms;
+    let buffer = match before.max(after) {
+        0 => String::new(),
+        seconds => Duration::from_seconds(u64::from(seconds)).to_string(),
+    };
+    let owner_note = match resource.owner.member {
+        true => cell(""),
+        false => styled("is no longer a member: set another --owner", YELLOW),
+    };
+    [
+        cell(&resource.name),
+        cell(&resource.kind),
+        cell(capacity.to_string()),
+        cell(buffer),
+        cell(&resource.owner.name),
+        owner_note,
+        cell(resource.time_zone.as_deref().unwrap_or("unknown")),
+        cell(&resource.address),
+        cell(&resource.id),
+    ]
+}
+
+#[derive(Deserialize)]
+struct FreePeriods {
+    free: Vec<FreeView>,
 }
 
 fn free(client: &Client, args: &FreeArgs, json: bool) -> anyhow::Result<String> {
@@ -111,17 +113,18 @@ fn free(client: &Client, args: &FreeArgs, json: bool) -> anyhow::Result<String> 
         path_segment(&from),
         path_segment(&to)
     );
-    let answer = client.get(&path)?;
+    let response = client.get(&path)?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    let all: Vec<FreeView> = read(&answer["free"])?;
-    if all.is_empty() {
+
+    let FreePeriods { free } = read(&response)?;
+    if free.is_empty() {
         return Ok("it is fully booked in that period; extend it with --to\n".into());
     }
     let mut out = String::new();
-    for it in all {
-        let _ = writeln!(out, "{}", span(&it.start, &it.end, &rules));
+    for period in free {
+        let _ = writeln!(out, "{}", span(&period.start, &period.end, &rules));
     }
     let _ = writeln!(out, "{DIM}times in {}{DIM:#}", zone.as_str());
     Ok(out)

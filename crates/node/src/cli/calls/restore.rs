@@ -27,10 +27,10 @@ use crate::cli::calls::backup::{cells, facts};
 use crate::cli::client::Client;
 use crate::cli::print;
 
-/// What the root of a file system may hold.
-const OF_THE_SYSTEM: &str = "lost+found";
+/// A mount point counts as empty if it has only this directory.
+const LOST_AND_FOUND: &str = "lost+found";
 
-/// What a restored node cannot detect.
+/// The risks that a restored node cannot detect.
 const WARNINGS: [&str; 3] = [
     "the node admits every listed office. If one was removed or had its key replaced after the backup, use a newer backup, or \
      firewall the node from all but an office that knows of it until `fasti member list` shows the change",
@@ -41,14 +41,15 @@ const WARNINGS: [&str; 3] = [
      http.crt and http.key from the old directory before the start. Otherwise give Prometheus and other clients the new http.crt",
 ];
 
-/// Checks the backup, and makes the folder if that is asked.
+/// Verifies the backup, and restores it unless `--check` or `--dry-run` is given.
 pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Result<String> {
     let name = args.file.display().to_string();
     let mut file = open(&args.file).with_context(|| format!("cannot read {name}"))?;
     if !args.check && !args.dry_run {
         refuse_if_taken(dir)?;
     }
-    let room = if encryption::is_encrypted(&file) {
+
+    let trial_dir = if encryption::is_encrypted(&file) {
         let Some(identity) = &args.identity else {
             bail!("{name} is encrypted; add --identity with the file that has its age secret key");
         };
@@ -59,9 +60,10 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         if args.identity.is_some() {
             anstream::eprintln!("warning: {name} is not encrypted");
         }
-        room_for(&args.file)
+        trial_directory(&args.file)
     };
-    // To its end before anything is written.
+
+    // The whole file is verified before anything is written.
     let contents = check(BufReader::new(&file)).with_context(|| name.clone())?;
     let Some(key) = contents.key else {
         bail!(
@@ -70,24 +72,11 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         );
     };
     if args.check {
-        let (store, frontier) = trial::open(&file, &contents, &room)
-            .with_context(|| format!("{name} failed verification"))?;
-        if let Some(problem) = document_problem(&contents, &store)? {
-            bail!("{name} can be restored, but {problem}");
-        }
-        let frontier = frontier.to_string();
-        if json {
-            let mut facts = facts(&contents);
-            facts["frontier"] = frontier.into();
-            return Ok(print::pretty(&facts));
-        }
-        let mut cells = cells(&contents);
-        cells.push(("frontier", print::cell(frontier)));
-        let whole = "the backup is intact: a trial restore opened and contained every entry\n";
-        return Ok(print::card(&name, cells) + whole);
+        return try_restore(&name, &file, &contents, &trial_dir, json);
     }
+
     let plan = if args.dry_run {
-        plan_and_warn(&contents, &trial::open(&file, &contents, &room)?.0, &key)?
+        plan_and_warn(&contents, &trial::open(&file, &contents, &trial_dir)?.0, &key)?
     } else {
         file.rewind()?;
         let plan = make(dir, &file, &contents, &key)
@@ -95,6 +84,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         warn_of_other_owner(dir);
         plan
     };
+
     if json {
         let mut facts = facts(&contents);
         plan.add_to(&mut facts);
@@ -116,6 +106,32 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
          the node delivers nothing and grants no bookings until it has caught up with the other offices, if any\n",
         dir = dir.display()
     ))
+}
+
+/// `--check`: restores the backup to a temporary directory, and fails if anything is missing.
+fn try_restore(
+    name: &str,
+    file: &File,
+    contents: &Contents,
+    trial_dir: &Path,
+    json: bool,
+) -> anyhow::Result<String> {
+    let (store, frontier) = trial::open(file, contents, trial_dir)
+        .with_context(|| format!("{name} failed verification"))?;
+    if let Some(problem) = document_problem(contents, &store)? {
+        bail!("{name} can be restored, but {problem}");
+    }
+
+    let frontier = frontier.to_string();
+    if json {
+        let mut facts = facts(contents);
+        facts["frontier"] = frontier.into();
+        return Ok(print::pretty(&facts));
+    }
+    let mut cells = cells(contents);
+    cells.push(("frontier", print::cell(frontier)));
+    let whole = "the backup is intact: a trial restore opened and contained every entry\n";
+    Ok(print::card(name, cells) + whole)
 }
 
 /// `sudo fasti restore` leaves files that the service cannot read.
@@ -156,17 +172,23 @@ fn document_problem(backup: &Contents, store: &Store) -> anyhow::Result<Option<S
     }))
 }
 
+#[derive(serde::Deserialize)]
+struct CatchUp {
+    skipped: bool,
+}
+
 /// `fasti restore --skip-catch-up`
 pub(crate) fn skip_catch_up(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.post("/v1/restore/skip-catch-up", &serde_json::json!({}))?;
-    Ok(match answer["skipped"] == true {
-        _ if json => print::pretty(&answer),
+    let response = client.post("/v1/restore/skip-catch-up", &serde_json::json!({}))?;
+    print::render(&response, json, |CatchUp { skipped }| {
+        match skipped {
         true => "deliveries and booking grants have resumed; the node may resend erased text or double-book a resource\n".into(),
         false => "the node is not waiting to catch up\n".into(),
+    }
     })
 }
 
-/// A file, or (`-`) the one that is the standard input: whoever runs this need not be able to open it.
+/// Opens a file, or standard input for `-`. With that, the user who runs the command needs no permission to open the backup.
 fn open(file: &Path) -> anyhow::Result<File> {
     if file != Path::new("-") {
         return Ok(File::open(file)?);
@@ -178,8 +200,8 @@ fn open(file: &Path) -> anyhow::Result<File> {
     Ok(input)
 }
 
-/// Where a backup is restored to see whether that can be done: beside it, or else where the system has room for such things.
-fn room_for(file: &Path) -> PathBuf {
+/// The directory for a trial restore: the backup's own if it is writable, or else the temporary one.
+fn trial_directory(file: &Path) -> PathBuf {
     let beside = unfinished::folder_of(file);
     let is_usable = file != Path::new("-") && tempfile::tempfile_in(beside).is_ok();
     if is_usable { beside.into() } else { env::temp_dir() }
@@ -192,7 +214,7 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
             dir.display()
         );
     }
-    // What was made before it broke off is made anew.
+    // An interrupted restore starts over.
     if is_half_restored(dir) {
         return Ok(());
     }
@@ -202,20 +224,20 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
         Err(error) => return Err(error).context(format!("cannot read {}", dir.display())),
     };
     for file in files {
-        if file?.file_name() != OF_THE_SYSTEM {
+        if file?.file_name() != LOST_AND_FOUND {
             bail!("{} is not empty; choose an empty or new directory with --dir", dir.display());
         }
     }
     Ok(())
 }
 
-/// Makes the node in the folder, whole or not at all.
+/// Creates the node in the directory, completely or not at all.
 fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<Plan> {
     let is_new = !dir.exists();
     folder::make(dir).context("cannot create the directory")?;
     let made = fill(dir, backup, checked, key);
     if made.is_err() && is_new {
-        // It says more why it was not made than why it can't be removed.
+        // The restore's error matters more than this one.
         let _ = fs::remove_dir(dir);
     }
     made
@@ -232,6 +254,8 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
         .rand_bytes(0)
         .tempdir_in(dir)
         .context("cannot write to the directory")?;
+
+    // Unpack the database, and then the audit log and the documents.
     let (store, contents) = Store::restore(unfinished.path(), BufReader::new(backup))?;
     let log = AuditLog::new(unfinished.path(), None);
     backup.rewind()?;
@@ -245,6 +269,8 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     if contents != *checked || reread != *checked {
         bail!("the backup changed while it was read: try again");
     }
+
+    // The node must sync with another office before it delivers anything.
     store.set(settings::RESTORED, contents.head.time.to_string().as_bytes())?;
     store.commit(&[fasti_core::backup::require_catch_up()])?;
     let store = Arc::new(store);
@@ -254,6 +280,8 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
         bail!("could not finish writing the database: free some disk space and try again");
     }
     log.write(&plan.audit_record(&contents))?;
+
+    // Move everything into place, the database last.
     let audit = dir.join(audit::FOLDER);
     // Only an interrupted restore can have left it: the directory was empty before.
     if audit.exists() {

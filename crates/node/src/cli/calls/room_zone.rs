@@ -1,24 +1,41 @@
-//! Resources with the time zones of their offices.
+//! Resources, such as rooms, with the time zones of the offices that own them.
 
-use fasti_core::command::ResourceView;
+use fasti_core::command::OwnerView;
+use fasti_core::resource::Terms;
 use serde::Deserialize;
 
 use crate::args::Zone;
-use crate::cli::client::{Client, read};
+use crate::cli::client::Client;
+
+/// `GET /v1/resources`
+#[derive(Deserialize)]
+pub(super) struct Resources<T = Resource> {
+    pub(super) resources: Vec<T>,
+}
 
 #[derive(Deserialize)]
 pub(super) struct Resource {
-    #[serde(flatten)]
-    pub(super) view: ResourceView,
+    pub(super) id: String,
+    pub(super) name: String,
+    pub(super) kind: String,
+    pub(super) terms: Terms,
+    /// The address under which calendar apps invite it.
+    pub(super) address: String,
+    pub(super) owner: OwnerView,
+    /// Whether this office owns it. An older node does not say.
+    pub(super) local: Option<bool>,
     /// Absent if its office has announced none.
     pub(super) time_zone: Option<String>,
 }
 
+pub(super) fn all(client: &Client) -> anyhow::Result<Vec<Resource>> {
+    let Resources { resources } = client.fetch("/v1/resources")?;
+    Ok(resources)
+}
+
 /// The time zone of the resource with this name or ID.
 pub(super) fn find(client: &Client, name: &str) -> anyhow::Result<Option<Zone>> {
-    let all: Vec<Resource> = read(&client.get("/v1/resources")?["resources"])?;
-    let found = all
-        .into_iter()
-        .find(|Resource { view, .. }| view.description.name == name || view.id.to_string() == name);
+    let mut resources = all(client)?.into_iter();
+    let found = resources.find(|resource| resource.name == name || resource.id == name);
     Ok(found.and_then(|resource| resource.time_zone?.parse().ok()))
 }

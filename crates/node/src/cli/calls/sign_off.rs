@@ -1,4 +1,4 @@
-//! `fasti policy sign-off`
+//! `fasti policy sign-off`: records that this office has implemented a policy, which answers the open requests to do so.
 
 use fasti_api::path_segment;
 use fasti_core::command::{AnsweredRequests, SignOffView};
@@ -19,12 +19,13 @@ pub(crate) fn sign_off(client: &Client, args: &SignOffArgs, json: bool) -> anyho
     if !args.requests.is_empty() {
         body["requests"] = json!(args.requests);
     }
-    let (answer, _) = client.ask("POST", &path, None, Some(&body))?;
+    let response = client.post(&path, &body)?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    warnings(&answer);
-    let AnsweredRequests { sign_off, answered, open, .. } = read(&answer)?;
+
+    warnings(&response);
+    let AnsweredRequests { sign_off, answered, open, .. } = read(&response)?;
     let SignOffView { policy, version, by, note, repeated, .. } = sign_off;
     let signed = format!("by {} at {}", signer(&by.name, by.person.as_deref()), time(by.time));
     let mut facts = vec![("version", cell(version))];
@@ -40,6 +41,7 @@ pub(crate) fn sign_off(client: &Client, args: &SignOffArgs, json: bool) -> anyho
                 .map(|view| (label, cell(format!("request {}, due {}", view.request, view.due)))),
         );
     }
+
     if args.dry_run && !repeated {
         return Ok(card(&format!("{policy} would be signed off"), facts) + DRY_RUN);
     }

@@ -1,6 +1,6 @@
 //! `--meeting-except` without `--meeting`, which adds to the days that a policy's meeting skips.
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{anyhow, ensure};
 use fasti_api::path_segment;
 use fasti_core::CommandError;
 use fasti_core::command::Object;
@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::args::PolicyTermsArgs;
 use crate::cli::client::Client;
+use crate::cli::response::WorkingCopy;
 
 /// Adds the meeting with its new skipped days to a payload. Returns the ETag of the version whose meeting it edited.
 pub(super) fn apply(
@@ -25,15 +26,17 @@ pub(super) fn apply(
         ["fasti:meeting", "fasti:amendments"].iter().all(|field| !payload.contains_key(*field)),
         "--meeting-except: this command also changes the meeting or an amendment; skip the days in a separate one"
     );
-    let current = client.get(&format!("/v1/policies/{}", path_segment(policy)))?;
-    let day = |value: &Value| value.as_str()?.parse::<Date>().ok();
-    let (from, today) = (payload.get("fasti:from").and_then(day), day(&current["terms"]["on"]));
+
     // The working copy has the pending days too.
-    let content = current["content"].as_object().context("the response has no policy")?;
-    let fields = skip_meetings(content, &args.meeting_except, from, today.unwrap_or(Date::MIN));
+    let current: WorkingCopy = client.fetch(&format!("/v1/policies/{}", path_segment(policy)))?;
+    let day = |text: &str| text.parse::<Date>().ok();
+    let from = payload.get("fasti:from").and_then(Value::as_str).and_then(day);
+    let today = current.today().and_then(day).unwrap_or(Date::MIN);
+
+    let fields = skip_meetings(&current.content, &args.meeting_except, from, today);
     payload.extend(fields.map_err(|error| match error {
         CommandError::Invalid { problem, .. } => anyhow!("--meeting-except: {problem}"),
         other => other.into(),
     })?);
-    Ok(current["etag"].as_str().map(str::to_owned))
+    Ok(Some(current.etag))
 }

@@ -1,38 +1,54 @@
-//! `fasti member tickets` and `fasti member revoke-ticket`
+//! `fasti member tickets` and `fasti member revoke-ticket`. A ticket is a single-use code with which an office joins the network.
 
 use fasti_api::path_segment;
-use serde_json::{Value, json};
+use fasti_core::command::SignatureView;
+use serde::Deserialize;
+use serde_json::json;
 
 use crate::cli::client::Client;
-use crate::cli::print::{cell, clean, plain, pretty, signer, table, texts, time, warnings};
+use crate::cli::print::{Cell, cell, clean, pretty, render_write, signer, table, time};
+use crate::cli::response::Whole;
+
+#[derive(Deserialize)]
+struct Ticket {
+    id: String,
+    /// The name of the invited office.
+    name: String,
+    roles: Vec<String>,
+    by: SignatureView,
+    expires: i64,
+}
+
+#[derive(Deserialize)]
+struct RevokedTicket {
+    name: String,
+}
 
 pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let tickets: Vec<Value> = client.all("/v1/tickets?limit=100", "tickets")?;
+    let tickets: Vec<Whole<Ticket>> = client.all("/v1/tickets?limit=100", "tickets")?;
     if json {
         return Ok(pretty(&json!({ "tickets": tickets })));
     }
     if tickets.is_empty() {
         return Ok("no unused tickets\n".into());
     }
-    let row = |ticket: &Value| {
-        [
-            plain(&ticket["id"]),
-            plain(&ticket["name"]),
-            texts(&ticket["roles"]).join(", "),
-            signer(&plain(&ticket["by"]["name"]), ticket["by"]["person"].as_str()),
-            ticket["expires"].as_i64().map(time).unwrap_or_default(),
-        ]
-        .map(cell)
-    };
-    Ok(table(["ID", "OFFICE", "ROLES", "ISSUED BY", "EXPIRES"], tickets.iter().map(row).collect()))
+    let rows = tickets.iter().map(|ticket| row(&ticket.fields));
+    Ok(table(["ID", "OFFICE", "ROLES", "ISSUED BY", "EXPIRES"], rows.collect()))
+}
+
+fn row(ticket: &Ticket) -> [Cell; 5] {
+    [
+        cell(&ticket.id),
+        cell(&ticket.name),
+        cell(ticket.roles.join(", ")),
+        cell(signer(&ticket.by.name, ticket.by.person.as_deref())),
+        cell(time(ticket.expires)),
+    ]
 }
 
 pub(super) fn revoke(client: &Client, id: &str, json: bool) -> anyhow::Result<String> {
-    let (answer, _) =
-        client.ask("DELETE", &format!("/v1/tickets/{}", path_segment(id)), None, None)?;
-    if json {
-        return Ok(pretty(&answer));
-    }
-    warnings(&answer);
-    Ok(format!("revoked the ticket for {}\n", clean(&plain(&answer["name"]))))
+    let response = client.delete(&format!("/v1/tickets/{}", path_segment(id)))?;
+    render_write(&response, json, |ticket: RevokedTicket| {
+        format!("revoked the ticket for {}\n", clean(&ticket.name))
+    })
 }

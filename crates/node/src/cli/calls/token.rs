@@ -1,52 +1,87 @@
 //! `fasti token`: named API tokens.
 
 use fasti_api::path_segment;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::json;
 
 use crate::args::TokenCall;
 use crate::cli::client::Client;
-use crate::cli::print::{RED, cell, clean, fact, plain, pretty, styled, table, time};
+use crate::cli::print::{
+    Cell, RED, cell, clean, fact, optional_time, pretty, render, styled, table, time,
+};
+use crate::cli::response::Whole;
+
+#[derive(Deserialize)]
+struct Token {
+    name: String,
+    scope: String,
+    added: i64,
+    last_used: Option<i64>,
+    expires: Option<i64>,
+    expired: bool,
+}
+
+#[derive(Deserialize)]
+struct AddedToken {
+    /// The secret.
+    token: String,
+}
+
+#[derive(Deserialize)]
+struct RemovedToken {
+    /// The subscriptions that the node paused because of the removal.
+    #[serde(default)]
+    paused: Vec<String>,
+}
 
 pub(crate) fn call(client: &Client, call: TokenCall, json: bool) -> anyhow::Result<String> {
-    let (text, answer) = match call {
+    match call {
         TokenCall::Add { name, scope, ttl } => {
             let body =
                 json!({ "name": name, "scope": scope, "ttl_s": ttl.map(|ttl| ttl.seconds()) });
-            let answer = client.post("/v1/tokens", &body)?;
-            (fact("token", &plain(&answer["token"]), false), answer)
+            let response = client.post("/v1/tokens", &body)?;
+            render(&response, json, |added: AddedToken| fact("token", &added.token, false))
         }
-        TokenCall::List => {
-            let tokens: Vec<Value> = client.all("/v1/tokens?limit=100", "tokens")?;
-            (list(&tokens), json!({ "tokens": tokens }))
-        }
-        TokenCall::Remove { name } => {
-            let path = format!("/v1/tokens/{}", path_segment(&name));
-            let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            let mut lines = vec![format!("removed token {}\n", clean(&name))];
-            lines.extend(answer["paused"].as_array().into_iter().flatten().map(|system| {
-                let system = clean(&plain(system));
-                format!("paused subscription {system}; check its URL before you run fasti subscription resume\n")
-            }));
-            (lines.concat(), answer)
-        }
-    };
-    Ok(if json { pretty(&answer) } else { text })
+        TokenCall::List => list(client, json),
+        TokenCall::Remove { name } => remove(client, &name, json),
+    }
 }
 
-fn list(tokens: &[Value]) -> String {
-    if tokens.is_empty() {
-        return "no tokens at this office; add one with fasti token add NAME --scope SCOPE\n"
-            .into();
+fn list(client: &Client, json: bool) -> anyhow::Result<String> {
+    let tokens: Vec<Whole<Token>> = client.all("/v1/tokens?limit=100", "tokens")?;
+    if json {
+        return Ok(pretty(&json!({ "tokens": tokens })));
     }
-    let rows = tokens.iter().map(|token| {
-        let at = |field: &str| token[field].as_i64().map_or_else(|| "never".into(), time);
-        let expires = match token["expired"].as_bool() {
-            Some(true) => styled(format!("{} (expired)", at("expires")), RED),
-            _ => cell(at("expires")),
-        };
-        let last_used = cell(token["last_used"].as_i64().map(time).unwrap_or_default());
-        let [name, scope] = ["name", "scope"].map(|field| cell(plain(&token[field])));
-        [name, scope, cell(at("added")), last_used, expires]
-    });
-    table(["NAME", "SCOPE", "ADDED", "LAST USED", "EXPIRES"], rows.collect())
+    if tokens.is_empty() {
+        let advice = "no tokens at this office; add one with fasti token add NAME --scope SCOPE\n";
+        return Ok(advice.into());
+    }
+    let rows = tokens.iter().map(|token| row(&token.fields));
+    Ok(table(["NAME", "SCOPE", "ADDED", "LAST USED", "EXPIRES"], rows.collect()))
+}
+
+fn row(token: &Token) -> [Cell; 5] {
+    let end = token.expires.map_or_else(|| "never".into(), time);
+    let expires = if token.expired { styled(format!("{end} (expired)"), RED) } else { cell(end) };
+    [
+        cell(&token.name),
+        cell(&token.scope),
+        cell(time(token.added)),
+        cell(optional_time(token.last_used)),
+        expires,
+    ]
+}
+
+fn remove(client: &Client, name: &str, json: bool) -> anyhow::Result<String> {
+    let response = client.delete(&format!("/v1/tokens/{}", path_segment(name)))?;
+    render(&response, json, |removed: RemovedToken| {
+        let mut out = format!("removed token {}\n", clean(name));
+        for system in &removed.paused {
+            let system = clean(system);
+            out += &format!(
+                "paused subscription {system}; check its URL before you run fasti subscription resume\n"
+            );
+        }
+        out
+    })
 }

@@ -1,4 +1,6 @@
-//! `fasti user`: the office's users.
+//! `fasti user`: the users of this office's node, with their roles, addresses and credentials.
+
+mod responses;
 
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
@@ -6,16 +8,14 @@ use fasti_core::address::in_uri;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
+use self::responses::{ChangedUser, Credentials, HandOver, NewPassword, Revocation, User, Users};
 use crate::args::{AccountCall, Local, UserCall};
 use crate::cli::client::Client;
-use crate::cli::print::DRY_RUN;
-use crate::cli::print::{cell, clean, fact, plain, pretty, table, texts, time, warnings};
-
-/// The output as text and as JSON.
-type Output = anyhow::Result<(String, Value)>;
+use crate::cli::print::{DRY_RUN, clean, pretty, render_write, time};
+use crate::cli::response::Whole;
 
 pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Result<String> {
-    let (text, answer) = match call {
+    match call {
         UserCall::Add { name, role, addresses, reuse_addresses, expires } => {
             let mut body = json!({ "name": name, "role": role });
             // A node of an earlier release refuses these fields.
@@ -26,209 +26,133 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
             if let Some(end) = &expires {
                 body["expires"] = json!(milliseconds(end)?);
             }
-            password(client.post("/v1/users", &body)?)
+            render_write(&client.post("/v1/users", &body)?, json, NewPassword::text)
         }
         UserCall::Edit { name, role } => {
-            edit(client, &name, &json!({ "role": role }), &format!("now has the role {role}"))?
+            let result = format!("now has the role {role}");
+            edit(client, &name, &json!({ "role": role }), &result, json)
         }
-        UserCall::Privacy { visibility } => {
-            let body = json!({ "visibility": visibility });
-            client.ask("PUT", "/v1/privacy", None, Some(&body))?;
-            let audience = match visibility.as_str() {
-                "user" => "only to their owners and invitees",
-                _ => "to all users and subscriptions of this office",
-            };
-            (format!("private events are visible {audience}\n"), body)
-        }
-        UserCall::List => {
-            list(client, "", "no users at this office; add one with fasti user add NAME")?
-        }
+        UserCall::Privacy { visibility } => set_privacy(client, &visibility, json),
+        UserCall::List => render_write(&client.get("/v1/users")?, json, |users: Users| {
+            users.table("no users at this office; add one with fasti user add NAME")
+        }),
         UserCall::Remove { name } => {
-            let (answer, _) = client.ask("DELETE", &path(&name), None, None)?;
-            (
-                format!("removed user {}\n{}", clean(&plain(&answer["name"])), revoked(&answer)),
-                answer,
-            )
+            render_write(&client.delete(&path(&name))?, json, |user: ChangedUser| {
+                format!("removed user {}\n{}", clean(&user.name), user.revocation.text())
+            })
         }
-        UserCall::Account(call) => account(client, call)?,
-    };
-    if json {
-        return Ok(pretty(&answer));
+        UserCall::Account(call) => account(client, call, json),
     }
-    warnings(&answer);
-    Ok(text)
 }
 
-fn account(client: &Client, call: AccountCall) -> Output {
+fn account(client: &Client, call: AccountCall, json: bool) -> anyhow::Result<String> {
     match call {
         AccountCall::Addresses { name, add, remove, primary, reuse_addresses } => {
-            let all = client.get("/v1/users")?;
-            let find =
-                |field: &str| items(&all["users"]).iter().find(|user| user[field] == name.as_str());
-            let mut user = find("id")
-                .or_else(|| find("name"))
-                .context("user not found at this office; see fasti user list")?
-                .clone();
-            let mut kept = texts(&user["addresses"]);
-            for address in remove.iter().map(|address| in_uri(address)) {
-                ensure!(
-                    kept.contains(&address),
-                    "{} is not an assigned address of this user",
-                    clean(&address)
-                );
-                kept.retain(|other| *other != address);
-            }
-            let addresses = json!([Vec::from_iter(primary), kept, add].concat());
-            if addresses != user["addresses"] {
+            let Whole { fields: user, json: mut response } = find(client, &name)?;
+            let kept = without(user.addresses.clone().unwrap_or_default(), &remove)?;
+            let addresses = [Vec::from_iter(primary), kept, add].concat();
+            if user.addresses.as_ref() != Some(&addresses) {
                 let body = json!({ "addresses": addresses, "reuse_addresses": reuse_addresses });
-                user = client.ask("PATCH", &path(&name), None, Some(&body))?.0;
+                response = client.patch(&path(&name), &body)?;
             }
-            Ok((
-                texts(&user["calendar_addresses"])
-                    .iter()
-                    .map(|address| clean(address) + "\n")
-                    .collect(),
-                user,
-            ))
+            render_write(&response, json, |user: User| user.address_lines())
         }
         AccountCall::Responsible { name, remove } => {
             let result =
                 format!("is {}responsible for sign-offs", if remove { "not " } else { "" });
-            edit(client, &name, &json!({ "responsible": !remove }), &result)
+            edit(client, &name, &json!({ "responsible": !remove }), &result, json)
         }
-        AccountCall::Rename { name, new_name } => edit(
-            client,
-            &name,
-            &json!({ "name": new_name }),
-            "is the new user name; enter it in the user's calendar apps",
-        ),
+        AccountCall::Rename { name, new_name } => {
+            let result = "is the new user name; enter it in the user's calendar apps";
+            edit(client, &name, &json!({ "name": new_name }), result, json)
+        }
         AccountCall::Disable { name } => {
-            edit(client, &name, &json!({ "disabled": true }), "is disabled")
+            edit(client, &name, &json!({ "disabled": true }), "is disabled", json)
         }
         AccountCall::Expire { name, when, .. } => {
             let expires = when.as_ref().map(milliseconds).transpose()?;
-            let result = expires
-                .map_or_else(|| "never expires".into(), |end| format!("expires at {}", time(end)));
-            edit(client, &name, &json!({ "expires": expires }), &result)
+            let result = match expires {
+                Some(end) => format!("expires at {}", time(end)),
+                None => "never expires".into(),
+            };
+            edit(client, &name, &json!({ "expires": expires }), &result, json)
         }
         AccountCall::Enable { name } => {
-            edit(client, &name, &json!({ "disabled": false }), "is enabled")
+            edit(client, &name, &json!({ "disabled": false }), "is enabled", json)
         }
         AccountCall::ResetPassword { name } => {
-            Ok(password(client.post(&(path(&name) + "/password"), &json!({}))?))
+            let response = client.post(&(path(&name) + "/password"), &json!({}))?;
+            render_write(&response, json, NewPassword::text)
         }
         AccountCall::HandOver { name, to, private, dry_run } => {
             let body = json!({ "to": to, "private": private, "dry_run": dry_run });
-            let answer = client.scan("POST", &(path(&name) + "/hand-over"), &body)?;
-            let row = |event: &Value| {
-                ["uid", "title", "outcome", "reason"].map(|field| text(&event[field]))
-            };
-            let events = rows(
-                &answer["events"],
-                ["UID", "TITLE", "OUTCOME", "REASON"],
-                row,
-                "no events to hand over",
-            );
+            let response = client.scan("POST", &(path(&name) + "/hand-over"), &body)?;
             let note = if dry_run { DRY_RUN } else { "" };
-            Ok((format!("New organizer: {}\n{events}{note}", clean(&text(&answer["to"]))), answer))
+            render_write(&response, json, |result: HandOver| result.text() + note)
         }
         AccountCall::Credentials { name } => {
-            let answer = client.get(&(path(&name) + "/credentials"))?;
-            let row = |credential: &Value| {
-                ["id", "label", "added", "last_used"].map(|field| text(&credential[field]))
-            };
-            Ok((
-                rows(
-                    &answer["credentials"],
-                    ["ID", "FOR", "ADDED", "LAST USED"],
-                    row,
-                    "no credentials",
-                ),
-                answer,
-            ))
+            render_write(&client.get(&(path(&name) + "/credentials"))?, json, Credentials::text)
         }
         AccountCall::Revoke { id } => {
-            let (answer, _) = client.ask(
-                "DELETE",
-                &format!("/v1/credentials/{}", path_segment(&id)),
-                None,
-                None,
-            )?;
-            Ok((revoked(&answer), answer))
+            let response = client.delete(&format!("/v1/credentials/{}", path_segment(&id)))?;
+            render_write(&response, json, Revocation::text)
         }
-        AccountCall::Removed => list(client, "?removed=true", "no removed users at this office"),
+        AccountCall::Removed => {
+            let response = client.get("/v1/users?removed=true")?;
+            render_write(&response, json, |users: Users| {
+                users.table("no removed users at this office")
+            })
+        }
     }
 }
 
-fn edit(client: &Client, name: &str, body: &Value, result: &str) -> Output {
-    let (answer, _) = client.ask("PATCH", &path(name), None, Some(body))?;
-    Ok((format!("{} {result}\n{}", clean(&text(&answer["name"])), revoked(&answer)), answer))
+/// Patches a user. `result` completes a sentence that starts with the user's name.
+fn edit(
+    client: &Client,
+    name: &str,
+    patch: &Value,
+    result: &str,
+    json: bool,
+) -> anyhow::Result<String> {
+    render_write(&client.patch(&path(name), patch)?, json, |user: ChangedUser| {
+        format!("{} {result}\n{}", clean(&user.name), user.revocation.text())
+    })
 }
 
-fn list(client: &Client, query: &str, if_empty: &str) -> Output {
-    let answer = client.get(&format!("/v1/users{query}"))?;
-    let row = |user: &Value| {
-        let flag =
-            ["disabled", "ambiguous", "responsible"].into_iter().find(|flag| user[*flag] == true);
-        let state = if user["removed"].is_null() { flag.unwrap_or("active") } else { "removed" };
-        let [name, role, added, last_used, expires, signed_on, id] =
-            ["name", "role", "added", "last_used", "expires", "signed_on", "id"]
-                .map(|field| text(&user[field]));
-        [
-            name,
-            role,
-            if user["added"] == 0 { "unknown".to_owned() } else { added },
-            last_used,
-            expires,
-            signed_on,
-            plain(&user["passwords"]),
-            state.to_owned(),
-            text(&user["calendar_addresses"][0]),
-            id,
-        ]
-    };
-    let head = [
-        "NAME",
-        "ROLE",
-        "ADDED",
-        "LAST USED",
-        "EXPIRES",
-        "LAST SSO SIGN-IN",
-        "PASSWORDS",
-        "STATE",
-        "ADDRESS",
-        "ID",
-    ];
-    Ok((rows(&answer["users"], head, row, if_empty), answer))
-}
-
-fn rows<const N: usize>(
-    array: &Value,
-    head: [&str; N],
-    row: impl Fn(&Value) -> [String; N],
-    if_empty: &str,
-) -> String {
-    let rows: Vec<_> = items(array).iter().map(|item| row(item).map(cell)).collect();
-    if rows.is_empty() { format!("{if_empty}\n") } else { table(head, rows) }
-}
-
-fn password(answer: Value) -> (String, Value) {
-    (fact("password", &plain(&answer["password"]), false), answer)
-}
-
-/// The credentials that a request ended, and what their user had set up.
-fn revoked(answer: &Value) -> String {
-    let line = |credential: &Value| {
-        let line = format!("revoked {} {}", text(&credential["id"]), text(&credential["label"]));
-        clean(line.trim_end()) + "\n"
-    };
-    let mut lines: String = items(&answer["revoked"]).iter().map(line).collect();
-    if !items(&answer["set_up"]).is_empty() {
-        let row = |item: &Value| ["kind", "name", "detail"].map(|field| text(&item[field]));
-        lines += "Set up by this user, and still working:\n";
-        lines += &rows(&answer["set_up"], ["KIND", "NAME", "DETAIL"], row, "");
+fn set_privacy(client: &Client, visibility: &str, json: bool) -> anyhow::Result<String> {
+    let body = json!({ "visibility": visibility });
+    client.put("/v1/privacy", &body)?;
+    if json {
+        return Ok(pretty(&body));
     }
-    lines
+    let audience = match visibility {
+        "user" => "only to their owners and invitees",
+        _ => "to all users and subscriptions of this office",
+    };
+    Ok(format!("private events are visible {audience}\n"))
+}
+
+/// The user with this ID, or else with this name.
+fn find(client: &Client, id_or_name: &str) -> anyhow::Result<Whole<User>> {
+    let Users::<Whole<User>> { mut users } = client.fetch("/v1/users")?;
+    let by_id = users.iter().position(|user| user.fields.id.as_deref() == Some(id_or_name));
+    let position = by_id
+        .or_else(|| users.iter().position(|user| user.fields.name == id_or_name))
+        .context("user not found at this office; see fasti user list")?;
+    Ok(users.swap_remove(position))
+}
+
+/// The assigned addresses that remain. Removing one that is not assigned is an error.
+fn without(mut assigned: Vec<String>, removed: &[String]) -> anyhow::Result<Vec<String>> {
+    for address in removed.iter().map(|address| in_uri(address)) {
+        ensure!(
+            assigned.contains(&address),
+            "{} is not an assigned address of this user",
+            clean(&address)
+        );
+        assigned.retain(|other| *other != address);
+    }
+    Ok(assigned)
 }
 
 /// The end of a day or a local time, in Unix milliseconds.
@@ -238,13 +162,4 @@ fn milliseconds(end: &Local) -> anyhow::Result<i64> {
 
 fn path(name: &str) -> String {
     format!("/v1/users/{}", path_segment(name))
-}
-
-fn items(array: &Value) -> &[Value] {
-    array.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// A string or a time. Empty for null.
-fn text(value: &Value) -> String {
-    value.as_i64().map_or_else(|| value.as_str().unwrap_or_default().to_owned(), time)
 }

@@ -1,4 +1,5 @@
-//! `fasti report verify`: verifies a report bundle without a node.
+//! `fasti report verify`: verifies a report bundle without a node. A *bundle* is a report with the signed log entries that it was
+//! computed from. The command also accepts a short proof of receipt, which it recognizes by its first bytes.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};
@@ -31,12 +32,14 @@ pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
             File::open(&args.file).with_context(|| format!("cannot read {name}"))?,
         )),
     };
+
     let mut magic = Vec::new();
     (&mut source)
         .take(ReceiptProof::MAGIC.len() as u64)
         .read_to_end(&mut magic)
         .with_context(|| format!("cannot read {name}"))?;
     let source = magic.as_slice().chain(source);
+
     if magic == ReceiptProof::MAGIC {
         let (proven, withdrawals) = verify_receipts::check(source).with_context(|| name.clone())?;
         check_network(&name, proven.network, args)?;
@@ -48,7 +51,7 @@ pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
     }
     let verified = check_bundle(source).with_context(|| name.clone())?;
     check_network(&name, verified.question.network, args)?;
-    Ok(if json { print::pretty(&facts(&verified)) } else { told(&name, &verified, args) })
+    Ok(if json { print::pretty(&facts(&verified)) } else { describe(&name, &verified, args) })
 }
 
 fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::Result<()> {
@@ -60,7 +63,7 @@ fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::R
     Ok(())
 }
 
-/// For programs.
+/// The result for `--json`.
 fn facts(verified: &Verified) -> serde_json::Value {
     let Verified { question, entries, left_out, rejected, deferred, .. } = verified;
     json!({
@@ -75,8 +78,8 @@ fn facts(verified: &Verified) -> serde_json::Value {
     })
 }
 
-/// For people.
-fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
+/// The result as a card, and then the report.
+fn describe(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     let Verified { question, entries, left_out, rejected, deferred, .. } = verified;
     let mut cells = vec![("network", cell(question.network.to_string()))];
     if args.network.is_none() {
@@ -88,6 +91,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     let made = format!("at {} by {}", print::time(question.made), question.name);
     cells.push(("created", cell(made)));
     cells.push(("signed", cell(format!("key {}", question.office))));
+
     let rejected = if *rejected == 0 { String::new() } else { format!("; {rejected} rejected") };
     cells
         .push(("entries", cell(format!("{entries}, all signatures and rules verified{rejected}"))));
@@ -102,6 +106,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
         );
         cells.push(("", cell(problem)));
     }
+
     let report_check = if question.has_legacy_report() {
         "matches the entries exactly"
     } else {
@@ -109,7 +114,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     };
     cells.push(("report", cell(report_check)));
     if !matches!(question.as_of, AsOf::Entries(_)) {
-        // What nobody can prove, so that nobody takes it for proved.
+        // Completeness up to a time cannot be proved, and the reader must not assume that it was.
         let vouched = format!("completeness is attested by the signature of {}", question.name);
         cells.push(("", cell(vouched)));
     }

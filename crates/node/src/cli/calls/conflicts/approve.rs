@@ -1,4 +1,6 @@
-//! `fasti conflicts approve`
+//! `fasti conflicts approve`: resolves a conflict in a policy, and approves the chosen side in the same step.
+//!
+//! Other pending terms may have to be approved with it. A dry run finds them, so that the user can confirm them first.
 
 use std::fmt::Write as _;
 
@@ -23,8 +25,8 @@ pub(super) fn call(client: &Client, args: &ApproveSideArgs, json: bool) -> anyho
 
     let path = format!("/v1/conflicts/{}/approve", path_segment(id));
     let mut body = args.reason.added_to(json!({ "keep": keep, "etag": etag, "with_others": true }));
-    let mut answer = client.post(&write_path(&path, true), &body)?;
-    let side: ApprovedSide = read(&answer)?;
+    let mut response = client.post(&write_path(&path, true), &body)?;
+    let side: ApprovedSide = read(&response)?;
 
     if !args.dry_run {
         let has_others = !side.others.is_empty();
@@ -32,14 +34,14 @@ pub(super) fn call(client: &Client, args: &ApproveSideArgs, json: bool) -> anyho
             confirm_effects(&others(&side), "Approve all of this?")?;
         }
         body["with_others"] = json!(has_others);
-        answer = client.post(&path, &body)?;
+        response = client.post(&path, &body)?;
     }
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
 
-    warnings(&answer);
-    let effects = effects(&answer)?;
+    warnings(&response);
+    let effects = effects(&response)?;
     Ok(match (args.dry_run, side.approved) {
         (true, _) => others(&side) + &effects + DRY_RUN,
         (false, true) => format!("approved; the conflict is resolved\n{effects}"),

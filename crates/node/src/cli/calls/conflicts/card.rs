@@ -1,4 +1,7 @@
 //! Prints a conflict's choices: the argument that selects each one, its author and its result.
+//!
+//! The node prepares each conflict for display as a *card*. A *passage* is a part of a long text in which the choices differ, with
+//! the text around it.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -7,6 +10,7 @@ use fasti_calendar::Zone;
 use fasti_core::command::{CardChoice, CardDays, CardTime, ConflictCard, Passage};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::cli::print::{BOLD, DIM, clean, clean_lines, plain, signer};
@@ -27,24 +31,8 @@ pub(super) fn choices(
 ) -> String {
     let mut out = String::new();
     for (nth, choice) in card.choices.iter().enumerate() {
-        let from = choice.from.as_ref().map(|day| format!("from {}", clean(day)));
-        let flags = [
-            (from.is_some(), from.as_deref().unwrap_or_default()),
-            (choice.shown && !card.awaits_approval, "shown now"),
-            (choice.adopted && card.awaits_approval, "adopted"),
-            (choice.rejection, "the rejection"),
-            (choice.makes_author && !card.may_approve, "counts as writing"),
-            (!choice.may, "not yours to choose"),
-        ];
-        let authors = match choice.keep.as_str() {
-            Some("approve") if !card.authors.is_empty() => &card.authors[..],
-            _ => choice.by.as_slice(),
-        };
-        let authors =
-            Vec::from_iter(authors.iter().map(|by| clean(&signer(&by.name, by.person.as_deref()))));
-        let flags = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag));
-        let facts = Vec::from_iter(authors.iter().map(String::as_str).chain(flags)).join(", ");
-        let heading = format!("  {BOLD}{}{BOLD:#}  {facts}", clean(&argument(choice, has_sides)));
+        let option = clean(&argument(choice, has_sides));
+        let heading = format!("  {BOLD}{option}{BOLD:#}  {}", facts(card, choice).join(", "));
         let _ = writeln!(out, "{}", heading.trim_end());
 
         let terms = terms.get(nth).into_iter().flat_map(|terms| terms.lines());
@@ -54,6 +42,30 @@ pub(super) fn choices(
         }
     }
     out
+}
+
+/// A choice's authors, and the notes that apply to it.
+fn facts(card: &ConflictCard, choice: &CardChoice) -> Vec<String> {
+    let authors = match choice.keep.as_str() {
+        Some("approve") if !card.authors.is_empty() => &card.authors[..],
+        _ => choice.by.as_slice(),
+    };
+    let mut facts =
+        Vec::from_iter(authors.iter().map(|by| clean(&signer(&by.name, by.person.as_deref()))));
+    facts.extend(choice.from.as_ref().map(|day| format!("from {}", clean(day))));
+
+    for (applies, note) in [
+        (choice.shown && !card.awaits_approval, "shown now"),
+        (choice.adopted && card.awaits_approval, "adopted"),
+        (choice.rejection, "the rejection"),
+        (choice.makes_author && !card.may_approve, "counts as writing"),
+        (!choice.may, "not yours to choose"),
+    ] {
+        if applies {
+            facts.push(note.into());
+        }
+    }
+    facts
 }
 
 /// The day on which a choice starts, as the list shows it.
@@ -86,21 +98,24 @@ pub(super) fn argument(choice: &CardChoice, has_sides: bool) -> String {
     }
 }
 
+/// The result of the `nth` choice: its days and times, its passages, its marked text, or else the node's description.
 fn result(card: &ConflictCard, nth: usize, zone: &Zone) -> String {
     let choice = &card.choices[nth];
-    let when =
-        choice.days.iter().map(days).chain(choice.time.iter().filter_map(|own| time(own, zone)));
-    let when = Vec::from_iter(when).join(", ");
-    let texts = Option::<Vec<_>>::from_iter(
-        card.choices.iter().map(|choice| choice.value.as_ref()?.as_str()),
-    );
-    let mut lines = match texts {
-        _ if !when.is_empty() => return clean(&when),
-        _ if !card.passages.is_empty() => {
-            Vec::from_iter(card.passages.iter().map(|found| passage(found, nth)))
-        }
-        Some(texts) => vec![marked(&texts, nth)],
-        None => return clean_lines(&choice.text),
+    let mut when = Vec::from_iter(choice.days.as_ref().map(days));
+    when.extend(choice.time.as_ref().and_then(|own| time(own, zone)));
+    if !when.is_empty() {
+        return clean(&when.join(", "));
+    }
+
+    // Words can be compared only if every choice is a text.
+    let texts: Option<Vec<&str>> =
+        card.choices.iter().map(|choice| choice.value.as_ref()?.as_str()).collect();
+    let mut lines = if !card.passages.is_empty() {
+        Vec::from_iter(card.passages.iter().map(|found| passage(found, nth)))
+    } else if let Some(texts) = texts {
+        vec![marked(&texts, nth)]
+    } else {
+        return clean_lines(&choice.text);
     };
     // Keeping or removing an amendment has more effects than its text.
     if choice.value.as_ref().and_then(Value::as_str).is_some_and(|text| text != choice.text) {
@@ -109,16 +124,32 @@ fn result(card: &ConflictCard, nth: usize, zone: &Zone) -> String {
     lines.join("\n")
 }
 
+/// The members of a policy's `fasti:meeting` that give its start.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct MeetingTime {
+    time: String,
+    time_zone: String,
+}
+
 /// A meeting's rule is stated in its own zone. This is its start in the reader's, today or on the amendment's first day.
 fn meeting_start(card: &ConflictCard, choice: &CardChoice, reader: &Zone) -> Option<String> {
-    let value = choice.value.as_ref().filter(|_| card.field.as_deref() == Some("fasti:meeting"))?;
-    let meeting = value.get(0).unwrap_or(value);
-    let own = Zone::iana(meeting["timeZone"].as_str().filter(|own| *own != reader.name())?)?;
+    if card.field.as_deref() != Some("fasti:meeting") {
+        return None;
+    }
+    let value = choice.value.as_ref()?;
+    // Of a list, the first meeting counts.
+    let meeting = MeetingTime::deserialize(value.get(0).unwrap_or(value)).ok()?;
+    if meeting.time_zone == reader.name() {
+        return None;
+    }
+
+    let own = Zone::iana(&meeting.time_zone)?;
     let day: Date = match &card.amendment {
         Some(day) => day.parse().ok()?,
         None => own.to_local(Timestamp::now()).date(),
     };
-    let start = own.to_timestamp(day.to_datetime(meeting["time"].as_str()?.parse().ok()?))?;
+    let start = own.to_timestamp(day.to_datetime(meeting.time.parse().ok()?))?;
     Some(format!("your time: {} ({})", reader.to_local(start).strftime("%R"), reader.name()))
 }
 
@@ -138,36 +169,51 @@ fn passage(Passage { before, after, values, .. }: &Passage, nth: usize) -> Strin
 /// One of several texts, with brackets around the words that differ. They also show without color.
 pub(super) fn marked(texts: &[&str], nth: usize) -> String {
     let texts = Vec::from_iter(texts.iter().map(|text| clean_lines(text)));
-    let words = Vec::from_iter(
-        texts.iter().map(|text| Vec::from_iter(text.split_inclusive(char::is_whitespace))),
-    );
+    // Each word keeps the space that follows it.
+    let words: Vec<Vec<&str>> =
+        texts.iter().map(|text| text.split_inclusive(char::is_whitespace).collect()).collect();
     let Some(own) = words.get(nth).filter(|own| !own.is_empty()) else { return "[nothing]".into() };
-    let trimmed =
-        Vec::from_iter(words.iter().map(|all| Vec::from_iter(all.iter().map(|word| word.trim()))));
-    let words = Vec::from_iter(own.iter().copied().zip(differing(&trimmed, nth)));
-    let run = |run: &[(&str, bool)]| {
+    let trimmed: Vec<Vec<&str>> =
+        words.iter().map(|all| all.iter().map(|word| word.trim()).collect()).collect();
+    let flagged = Vec::from_iter(own.iter().copied().zip(differing(&trimmed, nth)));
+
+    // Neighbors that all differ share one pair of brackets.
+    let mut out = String::new();
+    for run in flagged.chunk_by(|(_, first), (_, second)| first == second) {
+        let (_, differs) = run[0];
         let text = String::from_iter(run.iter().map(|(word, _)| *word));
         let (words, space) = text.split_at(text.trim_end().len());
-        if run[0].1 && !words.is_empty() { format!("{BOLD}[{words}]{BOLD:#}{space}") } else { text }
-    };
-    words.chunk_by(|a, b| a.1 == b.1).map(run).collect()
+        if differs && !words.is_empty() {
+            let _ = write!(out, "{BOLD}[{words}]{BOLD:#}{space}");
+        } else {
+            out += &text;
+        }
+    }
+    out
 }
 
-/// Whether each word of one text differs. Between the common start and end, those are the words that another text lacks
-/// there, or else all of them.
+/// Whether each word of one text differs. A text's *middle* is the part between the start and the end that all texts share. A word
+/// differs if it is in the middle, and another text's middle lacks it.
+///
+/// If the middles have the same words in another order, as in "Ana or Ben" and "Ben or Ana", the whole middle differs.
 fn differing(texts: &[Vec<&str>], nth: usize) -> Vec<bool> {
-    let (own, shortest) = (&texts[nth], texts.iter().map(Vec::len).min().unwrap_or_default());
-    let start =
-        (0..shortest).take_while(|at| texts.iter().all(|text| text[*at] == own[*at])).count();
-    let is_common =
+    let own = &texts[nth];
+    let shortest = texts.iter().map(Vec::len).min().unwrap_or_default();
+    let is_shared_from_start = |at: &usize| texts.iter().all(|text| text[*at] == own[*at]);
+    let is_shared_from_end =
         |back: &usize| texts.iter().all(|text| text[text.len() - back] == own[own.len() - back]);
-    let end = (1..=shortest - start).take_while(is_common).count();
-    let middles = Vec::from_iter(
-        texts.iter().map(|text| BTreeSet::from_iter(&text[start..text.len() - end])),
-    );
+    let prefix = (0..shortest).take_while(is_shared_from_start).count();
+    let suffix = (1..=shortest - prefix).take_while(is_shared_from_end).count();
+
+    let middles: Vec<BTreeSet<_>> =
+        texts.iter().map(|text| text[prefix..text.len() - suffix].iter().collect()).collect();
     let is_reordered = middles.iter().all(|words| *words == middles[nth]);
-    let differs = |at: usize| is_reordered || middles.iter().any(|words| !words.contains(&own[at]));
-    (0..own.len()).map(|at| (start..own.len() - end).contains(&at) && differs(at)).collect()
+
+    let mut differs = vec![false; own.len()];
+    for at in prefix..own.len() - suffix {
+        differs[at] = is_reordered || middles.iter().any(|words| !words.contains(&own[at]));
+    }
+    differs
 }
 
 fn days(CardDays { first, last, .. }: &CardDays) -> String {

@@ -1,21 +1,24 @@
-//! The terms that result from each choice of a pending change or a dispute.
+//! The terms that result from each choice in a conflict about a policy's approval.
+//!
+//! A *pending change* is an edit that awaits a decision. In a *dispute*, approvers decided differently at the same time.
 
 use std::collections::BTreeSet;
 
 use fasti_api::path_segment;
-use fasti_core::command::{ConflictKind, ConflictView, DatedPolicy, Object, PolicyView};
+use fasti_core::command::{ConflictKind, DatedPolicy, Object, PolicyView};
 use fasti_core::policy::differences;
 
 use super::card::marked;
-use crate::cli::client::{Client, read};
+use super::listed::Conflict;
+use crate::cli::client::Client;
 use crate::cli::print::clean;
 
 /// For each choice, a line for each term in which another choice differs. Empty for other conflicts, and if the policy
 /// can no longer be read.
-pub(super) fn terms(client: &Client, conflict: &ConflictView) -> Vec<String> {
+pub(super) fn terms(client: &Client, conflict: &Conflict) -> Vec<String> {
     let Some(dated) = policy_of(client, conflict) else { return Vec::new() };
     let keeps = conflict.choices.iter().map(|choice| choice.keep.as_str().unwrap_or_default());
-    if conflict.kind == ConflictKind::Approval {
+    if conflict.kind.is(ConflictKind::Approval) {
         return keeps.map(|keep| of_change(&dated, keep == "approve")).collect();
     }
     let versions = Vec::from_iter(keeps.map(|keep| version(&dated.policy, keep)));
@@ -25,34 +28,49 @@ pub(super) fn terms(client: &Client, conflict: &ConflictView) -> Vec<String> {
         .collect()
 }
 
-fn policy_of(client: &Client, conflict: &ConflictView) -> Option<DatedPolicy> {
-    if !matches!(conflict.kind, ConflictKind::Approval | ConflictKind::Dispute) {
+fn policy_of(client: &Client, conflict: &Conflict) -> Option<DatedPolicy> {
+    if !matches!(conflict.kind.known(), Some(ConflictKind::Approval | ConflictKind::Dispute)) {
         return None;
     }
-    let answer = client.get(&format!("/v1/policies/{}", path_segment(&conflict.uid))).ok()?;
+    let path = format!("/v1/policies/{}", path_segment(&conflict.uid));
+    let dated: DatedPolicy = client.fetch(&path).ok()?;
     // Another policy's ID can equal this event's UID.
-    read(&answer).ok().filter(|dated: &DatedPolicy| dated.policy.uid == conflict.uid)
+    (dated.policy.uid == conflict.uid).then_some(dated)
 }
 
+/// The changed terms as they are after an approval, or else as they were before the change.
 fn of_change(dated: &DatedPolicy, is_approved: bool) -> String {
-    let terms = dated.changed_terms.iter();
-    terms.map(|term| line(&term.label, [&term.before, &term.after], is_approved.into())).collect()
+    let lines = dated.changed_terms.iter().map(|term| match is_approved {
+        true => line(&term.label, [&term.before, &term.after], 1),
+        false => line(&term.label, [&term.before, &term.after], 0),
+    });
+    lines.collect()
 }
 
-/// `None` for a withdrawal.
+/// The content that a choice keeps: an approved version, or the working copy for `approve`. `None` for a withdrawal.
 fn version<'a>(policy: &'a PolicyView, keep: &str) -> Option<&'a Object> {
-    let approved = policy.approved.iter().find(|approved| approved.version == keep);
-    approved.map(|approved| &approved.content).or((keep == "approve").then_some(&policy.content))
+    match policy.approved.iter().find(|approved| approved.version == keep) {
+        Some(approved) => Some(&approved.content),
+        None if keep == "approve" => Some(&policy.content),
+        None => None,
+    }
 }
 
+/// The terms in which one version differs from any other, each once.
 fn of_version(own: &Object, all: &[Option<&Object>]) -> String {
     let mut listed = BTreeSet::new();
-    (all.iter().flatten().flat_map(|other| differences(own, other)))
-        .filter(|(label, value, _)| listed.insert((label.clone(), value.clone())))
-        .map(|(label, value, other)| line(&label, [&value, &other], 0))
-        .collect()
+    let mut out = String::new();
+    for other in all.iter().flatten() {
+        for (label, own_value, other_value) in differences(own, other) {
+            if listed.insert((label.clone(), own_value.clone())) {
+                out += &line(&label, [&own_value, &other_value], 0);
+            }
+        }
+    }
+    out
 }
 
+/// Shows the `nth` of two values, with the words marked in which they differ.
 fn line(label: &str, values: [&str; 2], nth: usize) -> String {
     format!("{}: {}\n", clean(label), marked(&values, nth))
 }

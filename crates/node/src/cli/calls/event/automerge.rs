@@ -6,54 +6,60 @@ use std::collections::HashMap;
 use anyhow::Context as _;
 use automerge::transaction::Transactable as _;
 use automerge::{ActorId, AutoCommit, ObjId, ROOT, ReadDoc as _, ScalarValue, hydrate};
-use fasti_core::command::{ConflictKind, ConflictValue, ConflictView, Object};
+use fasti_core::command::{ConflictKind, Object};
 use serde_json::Value;
 
-/// Makes the document of events, each with its uid, and of what `/v1/conflicts` says.
-pub(crate) fn document(events: &[Object], conflicts: &[ConflictView]) -> anyhow::Result<Vec<u8>> {
+use crate::cli::calls::conflicts::{Conflict, Side};
+
+/// Builds and saves the document. An event without a `uid` is left out.
+pub(crate) fn document(events: &[Object], conflicts: &[Conflict]) -> anyhow::Result<Vec<u8>> {
     let by_uid = events.iter().filter_map(|event| Some((event.get("uid")?.as_str()?, map(event))));
     let export = ActorId::random();
     let mut document = AutoCommit::new().with_actor(actor(&export, 0));
     document.init_root_from_hydrate(&hydrate::Map::from(by_uid.collect::<HashMap<_, _>>()))?;
+
     // A participant stays removed until its conflict is decided.
     let of_fields = conflicts.iter().filter(|conflict| {
-        conflict.kind == ConflictKind::Field
-            && conflict.values.first().is_some_and(|winner| !winner.value.is_null())
+        conflict.kind.is(ConflictKind::Field)
+            && conflict.sides.first().is_some_and(|winner| !winner.value.is_null())
     });
-    for ConflictView { uid, path, values, .. } in of_fields {
-        add_sides(&mut document, &export, uid, path, values)
+    for Conflict { uid, path, sides, .. } in of_fields {
+        add_sides(&mut document, &export, uid, path, sides)
             .with_context(|| format!("cannot export the values of {path:?} in event {uid:?}"))?;
     }
     Ok(document.save())
 }
 
-/// The first one has the highest actor, and so shows.
+/// Writes each side's value in a fork of its own, and merges the forks, so that Automerge sees a conflict too. The first side gets
+/// the highest actor, and so wins.
 fn add_sides(
     document: &mut AutoCommit,
     export: &ActorId,
     uid: &str,
     path: &str,
-    values: &[ConflictValue],
+    sides: &[Side],
 ) -> anyhow::Result<()> {
     let mut keys = fasti_core::event::keys(path);
     let Some(last) = keys.next_back() else { return Ok(()) };
     let mut at = ROOT;
     for key in std::iter::once(uid.to_owned()).chain(keys) {
-        // What is around it shows otherwise, or is of a calendar that isn't exported.
+        // The field's parent lost another conflict, or its calendar is not exported.
         let Some((_, inner)) = document.get(&at, key)? else { return Ok(()) };
         at = inner;
     }
-    // A side that says what is there already would write nothing.
+
+    // Automerge ignores a write of the value that is already there.
     document.delete(&at, last.as_str())?;
-    let sides = values.iter().rev().map(|it| &it.value).filter(|it| !it.is_null());
-    let mut sides: Vec<AutoCommit> = sides
-        .zip(1..)
-        .map(|(value, rank)| {
-            let mut side = document.fork().with_actor(actor(export, rank));
-            put(&mut side, &at, &last, value).map(|()| side)
-        })
-        .collect::<Result<_, _>>()?;
-    sides.iter_mut().try_for_each(|side| document.merge(side).map(drop))?;
+    let values = sides.iter().rev().map(|side| &side.value).filter(|value| !value.is_null());
+    let mut forks = Vec::new();
+    for (value, rank) in values.zip(1..) {
+        let mut fork = document.fork().with_actor(actor(export, rank));
+        put(&mut fork, &at, &last, value)?;
+        forks.push(fork);
+    }
+    for fork in &mut forks {
+        document.merge(fork)?;
+    }
     Ok(())
 }
 
@@ -97,7 +103,6 @@ fn hydrated(value: &Value) -> hydrate::Value {
 #[cfg(test)]
 mod tests {
     use automerge::Automerge;
-    use fasti_core::{EntryHash, OfficeId};
     use serde_json::json;
 
     use super::*;
@@ -119,32 +124,21 @@ mod tests {
             "uid": "a", "title": "Hall", "locations": { "1": { "name": "Room 2" } }, "days": [1, 2.5, true],
         });
         let Value::Object(event) = event else { unreachable!() };
-        let conflict = |path: &str, values: [&str; 2]| {
-            let values = values.map(|value| ConflictValue {
-                value: json!(value),
-                what: String::new(),
-                office: OfficeId([0; 32]),
-                name: String::new(),
-                person: None,
-                time: 0,
-                entry: EntryHash([0; 32]),
+        let conflict = |kind: &str, path: &str, values: [&str; 2]| -> Conflict {
+            let hash = "0".repeat(64);
+            let values = values.map(|value| {
+                json!({ "value": value, "what": "", "office": hash, "name": "", "time": 0, "entry": hash })
             });
-            ConflictView {
-                id: String::new(),
-                kind: ConflictKind::Field,
-                problem: String::new(),
-                uid: "a".into(),
-                title: String::new(),
-                resource: String::new(),
-                path: path.into(),
-                values: values.into(),
-                choices: Vec::new(),
-            }
+            let conflict = json!({
+                "id": "", "kind": kind, "uid": "a", "title": "", "problem": "", "path": path,
+                "values": values, "choices": [],
+            });
+            serde_json::from_value(conflict).unwrap()
         };
         let conflicts = [
-            conflict("title", ["Hall", "Gym"]),
-            conflict("locations/1/name", ["Room 2", "Room 1"]),
-            ConflictView { kind: ConflictKind::Booking, ..conflict("title", ["", ""]) },
+            conflict("field", "title", ["Hall", "Gym"]),
+            conflict("field", "locations/1/name", ["Room 2", "Room 1"]),
+            conflict("booking", "title", ["", ""]),
         ];
         let document = Automerge::load(&document(&[event], &conflicts).unwrap()).unwrap();
         let (_, a) = document.get(ROOT, "a").unwrap().unwrap();

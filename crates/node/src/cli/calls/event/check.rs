@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use crate::args::CheckArgs;
 use crate::cli::client::{Client, Refused};
 use crate::cli::print::{self, BOLD, GREEN, clean};
+use crate::cli::response::ListedEvent;
 
 /// An event with diagnostics.
 #[derive(Serialize)]
@@ -30,21 +31,23 @@ struct Checked {
 }
 
 pub(super) fn check(client: &Client, args: &CheckArgs, json: bool) -> anyhow::Result<String> {
-    let mut views = Vec::new();
+    let mut stored = Vec::new();
     for uid in &args.uids {
-        let (event, etag) = client.ask("GET", &super::path(uid), None, None)?;
-        views.push(json!({ "uid": uid, "etag": etag, "event": event }));
+        stored.push(client.ask("GET", &super::path(uid), None, None)?);
     }
     if args.uids.is_empty() {
-        views = super::all(client, None, None)?;
+        let all = super::all::<ListedEvent>(client, None, None)?.into_iter();
+        stored.extend(all.map(|listed| (listed.event, listed.etag)));
     }
+
     let mut found = Vec::new();
-    for view in &views {
-        let event = view["event"].as_object().filter(|event| Status::of(event) != Status::Canceled);
+    for (event, etag) in &stored {
+        let event = event.as_object().filter(|event| Status::of(event) != Status::Canceled);
         if let Some(event) = event {
-            found.extend(check_one(client, event, view["etag"].as_str(), args)?);
+            found.extend(check_one(client, event, etag, args)?);
         }
     }
+
     let text = if json { print::pretty(&json!({ "events": found })) } else { describe(&found) };
     let left = found.iter().filter(|event| !event.repaired).count();
     if left == 0 {
@@ -54,10 +57,11 @@ pub(super) fn check(client: &Client, args: &CheckArgs, json: bool) -> anyhow::Re
     bail!("{left} of the events {} attention", if left == 1 { "needs" } else { "need" })
 }
 
+/// Diagnoses an event, and stores its repair with `--repair`. `None` if it has no problem.
 fn check_one(
     client: &Client,
     event: &Object,
-    etag: Option<&str>,
+    etag: &str,
     args: &CheckArgs,
 ) -> anyhow::Result<Option<Checked>> {
     let diagnostics = diagnose(event);
@@ -78,12 +82,13 @@ fn check_one(
         time_zone: fixed.as_ref().and_then(|fixed| text(fixed, "timeZone")),
         needs_zone: remaining.iter().any(|found| matches!(found, Diagnostic::UnknownZone(_))),
     };
-    if let Some(fixed) = fixed.filter(|_| args.repair) {
+
+    if args.repair
+        && let Some(fixed) = fixed
+    {
         match store(client, &checked.uid, etag, fixed) {
             Ok(()) => checked.repaired = checked.repairable,
-            Err(error)
-                if error.downcast_ref::<Refused>().is_some_and(|refused| refused.status < 500) =>
-            {
+            Err(error) if Refused::status_of(&error).is_some_and(|status| status < 500) => {
                 checked.problems.push(format!("the repair was refused: {error}"));
             }
             Err(error) => return Err(error),
@@ -93,13 +98,14 @@ fn check_one(
 }
 
 /// A repair moves nothing for the attendees, so it sends no mail and keeps their responses.
-fn store(client: &Client, uid: &str, etag: Option<&str>, mut event: Object) -> anyhow::Result<()> {
+fn store(client: &Client, uid: &str, etag: &str, mut event: Object) -> anyhow::Result<()> {
     let is_meeting = !Participant::all(&event).is_empty();
     if is_meeting {
         event.insert(INVITE.into(), json!(false));
     }
-    let (path, event) = (super::path(uid), Value::Object(event));
-    let (_, etag) = client.ask("PUT", &path, etag, Some(&event))?;
+    let path = super::path(uid);
+    let event = Value::Object(event);
+    let (_, etag) = client.ask("PUT", &path, Some(etag), Some(&event))?;
     // The node took the new zone for a new time, and reset the responses.
     if is_meeting {
         client.ask("PUT", &path, Some(&etag), Some(&event))?;
@@ -113,7 +119,8 @@ fn describe(found: &[Checked]) -> String {
     }
     let mut text = String::new();
     for event in found {
-        let (uid, title) = (clean(&event.uid), clean(&event.title));
+        let uid = clean(&event.uid);
+        let title = clean(&event.title);
         let _ = writeln!(text, "{BOLD}{title}{BOLD:#} ({uid})");
         let zone = event
             .time_zone

@@ -1,4 +1,6 @@
-//! `fasti event erase`
+//! `fasti event erase`: destroys events, or only their history, at every office. Without arguments, it lists earlier erasures.
+//!
+//! An erasure is *pending* until every office has received it. Its text can then stay on a disk until the next compaction.
 
 use fasti_api::path_segment;
 use fasti_core::command::{ErasurePlan, ErasureState, ErasureView, PersonErasureView};
@@ -11,7 +13,7 @@ use crate::cli::calls::member::counted;
 use crate::cli::calls::plan::{self, describe};
 use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{
-    DRY_RUN, GREEN, PLAIN, YELLOW, ago, cell, clean, effects, pretty, signer, styled, table,
+    Cell, DRY_RUN, GREEN, PLAIN, YELLOW, ago, cell, clean, effects, pretty, signer, styled, table,
     warnings,
 };
 
@@ -19,9 +21,18 @@ const PATH: &str = "/v1/erasures";
 const COMPACTING: &str = "deleted; the text stays on this disk until compaction";
 
 #[derive(Deserialize)]
+struct Erasures {
+    erasures: Vec<Listed<ErasureView>>,
+    /// The requests to erase a person.
+    #[serde(default)]
+    people: Vec<Listed<PersonErasureView>>,
+}
+
+#[derive(Deserialize)]
 struct Listed<T> {
     #[serde(flatten)]
     erasure: T,
+    /// The number of its events that lost only their history.
     #[serde(default)]
     history_only: u64,
     #[serde(default)]
@@ -44,10 +55,11 @@ pub(super) fn erase(
     options: Options,
 ) -> anyhow::Result<String> {
     erase_uids(client, uids, past, options).map_err(|error| {
-        let is_unknown =
-            error.downcast_ref::<Refused>().is_some_and(|refused| refused.status == 404);
+        if Refused::status_of(&error) != Some(404) {
+            return error;
+        }
         let exists = |uid: &str| client.get(&format!("/v1/events/{}", path_segment(uid))).is_ok();
-        match uids.iter().find(|id| is_unknown && exists(&format!("policy-{id}")) && !exists(id)) {
+        match uids.iter().find(|id| exists(&format!("policy-{id}")) && !exists(id)) {
             Some(id) => error.context(format!("to erase policy {id}, use its UID, policy-{id}")),
             None => error,
         }
@@ -64,37 +76,41 @@ fn erase_uids(
     if csv {
         return plan::csv(client, PATH, &body);
     }
+
     if dry_run || !yes {
-        let mut answer =
+        let mut response =
             client.post(PATH, &json!({ "events": uids, "keep_present": past, "dry_run": true }))?;
         if !json {
-            warnings(&answer);
+            warnings(&response);
         }
-        let plan: ErasurePlan = read(&answer)?;
+        let plan: ErasurePlan = read(&response)?;
         let events =
-            if dry_run { plan::complete(client, PATH, &body, &mut answer)? } else { Vec::new() };
+            if dry_run { plan::complete(client, PATH, &body, &mut response)? } else { Vec::new() };
         let plan = describe(&plan, &events, if past { "History to erase" } else { "To erase" })
-            + &effects(&answer)?;
+            + &effects(&response)?;
         if dry_run {
-            return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });
+            return Ok(if json { pretty(&response) } else { plan + DRY_RUN });
         }
-        let what = match past {
+
+        let scope = match past {
             true => "all its earlier versions and approvals",
             false => "all its data and history",
         };
         let events = counted(uids.len() as u64, "event", "events");
         ask::confirm(&format!(
-            "{plan}This destroys {what}, permanently and at every office. Earlier backups still contain it.\nErase {events}?"
+            "{plan}This destroys {scope}, permanently and at every office. Earlier backups still contain it.\nErase {events}?"
         ))?;
     }
-    let answer = client.post(PATH, &body)?;
+
+    let response = client.post(PATH, &body)?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
+    // Without --yes, the question has shown the warnings and the effects.
     if yes {
-        warnings(&answer);
+        warnings(&response);
     }
-    let ErasureView { waits_for, .. } = read(&answer)?;
+    let ErasureView { waits_for, .. } = read(&response)?;
     let text = match waits_for.is_empty() {
         true => "erased\n".to_owned(),
         false => format!(
@@ -102,67 +118,72 @@ fn erase_uids(
             clean(&waits_for.join(", "))
         ),
     };
-    Ok(if yes { text + &effects(&answer)? } else { text })
+    Ok(if yes { text + &effects(&response)? } else { text })
 }
 
 pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get(PATH)?;
+    let response = client.get(PATH)?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    let erasures: Vec<Listed<ErasureView>> = read(&answer["erasures"])?;
-    let people = answer
-        .get("people")
-        .map(read::<Vec<Listed<PersonErasureView>>>)
-        .transpose()?
-        .unwrap_or_default();
+    let Erasures { erasures, people } = read(&response)?;
     if erasures.is_empty() && people.is_empty() {
         return Ok("nothing was erased\n".into());
     }
+
     let now = Timestamp::now();
-    let rows = erasures.iter().map(|Listed { erasure: it, history_only, awaits_compaction }| {
-        let state = match it.state {
-            ErasureState::Done if *awaits_compaction => styled(COMPACTING, YELLOW),
-            ErasureState::Done => match (it.events.saturating_sub(*history_only), history_only) {
-                (_, 0) => styled("destroyed", GREEN),
-                (0, _) => styled("history erased", GREEN),
-                (whole, _) => {
-                    styled(format!("{whole} destroyed, history of {history_only} erased"), GREEN)
-                }
-            },
-            ErasureState::Void => styled("void: its office was removed", PLAIN),
-            ErasureState::Pending if it.held > 0 => styled(
-                format!("a legal hold keeps {}", counted(it.held, "event", "events")),
-                YELLOW,
-            ),
-            ErasureState::Pending => {
-                styled(format!("waiting for {}", it.waits_for.join(", ")), YELLOW)
-            }
-        };
-        let by = signer(&it.by.name, it.by.person.as_deref());
-        [cell(ago(it.by.time, now)), cell(by), cell(it.events.to_string()), state]
-    });
-    let requests = people.iter().map(|Listed { erasure: request, awaits_compaction, .. }| {
-        let pending = request.pending.iter().map(|office| format!("{office} is pending"));
-        let remaining = request
-            .remaining
-            .iter()
-            .map(|(office, count)| format!("still named in {count} at {office}"));
-        let compacting = awaits_compaction.then(|| COMPACTING.to_owned());
-        let open = pending.chain(remaining).chain(compacting).collect::<Vec<_>>().join(", ");
-        let state = if open.is_empty() { styled("complete", GREEN) } else { styled(open, YELLOW) };
-        let by = signer(&request.by.name, request.by.person.as_deref());
-        [
-            cell(ago(request.by.time, now)),
-            cell(by),
-            cell(format!("private (person {:?})", request.by.entry)),
-            state,
-        ]
-    });
-    let mut text = table(["ERASED", "BY", "EVENTS", "STATE"], rows.chain(requests).collect());
+    let mut rows = Vec::from_iter(erasures.iter().map(|listed| erasure_row(listed, now)));
+    rows.extend(people.iter().map(|listed| person_row(listed, now)));
+    let mut text = table(["ERASED", "BY", "EVENTS", "STATE"], rows);
     // Each request has its own salt, so the node cannot tell which ones concern the same person.
     if people.len() > 1 && people.iter().any(|listed| !listed.erasure.remaining.is_empty()) {
         text.push_str("Offices count again only after a restore. If you repeated an erasure, see its latest row.\n");
     }
     Ok(text)
+}
+
+fn erasure_row(listed: &Listed<ErasureView>, now: Timestamp) -> [Cell; 4] {
+    let Listed { erasure, history_only, awaits_compaction } = listed;
+    let destroyed = erasure.events.saturating_sub(*history_only);
+    let state = match erasure.state {
+        ErasureState::Done if *awaits_compaction => styled(COMPACTING, YELLOW),
+        ErasureState::Done if *history_only == 0 => styled("destroyed", GREEN),
+        ErasureState::Done if destroyed == 0 => styled("history erased", GREEN),
+        ErasureState::Done => {
+            styled(format!("{destroyed} destroyed, history of {history_only} erased"), GREEN)
+        }
+        ErasureState::Void => styled("void: its office was removed", PLAIN),
+        ErasureState::Pending if erasure.held > 0 => styled(
+            format!("a legal hold keeps {}", counted(erasure.held, "event", "events")),
+            YELLOW,
+        ),
+        ErasureState::Pending => {
+            styled(format!("waiting for {}", erasure.waits_for.join(", ")), YELLOW)
+        }
+    };
+    let by = signer(&erasure.by.name, erasure.by.person.as_deref());
+    [cell(ago(erasure.by.time, now)), cell(by), cell(erasure.events.to_string()), state]
+}
+
+fn person_row(listed: &Listed<PersonErasureView>, now: Timestamp) -> [Cell; 4] {
+    let request = &listed.erasure;
+    let mut open =
+        Vec::from_iter(request.pending.iter().map(|office| format!("{office} is pending")));
+    for (office, count) in &request.remaining {
+        open.push(format!("still named in {count} at {office}"));
+    }
+    if listed.awaits_compaction {
+        open.push(COMPACTING.into());
+    }
+
+    let state = match open.is_empty() {
+        true => styled("complete", GREEN),
+        false => styled(open.join(", "), YELLOW),
+    };
+    [
+        cell(ago(request.by.time, now)),
+        cell(signer(&request.by.name, request.by.person.as_deref())),
+        cell(format!("private (person {:?})", request.by.entry)),
+        state,
+    ]
 }

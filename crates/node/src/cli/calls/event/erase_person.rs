@@ -1,7 +1,8 @@
-//! `fasti event erase --person`
+//! `fasti event erase --person`: removes a person from all events and their history, and destroys their private appointments.
+//! Other offices are asked to do the same for their own private events.
 
 use anyhow::bail;
-use fasti_core::command::{ErasureAction, KeepReason, PersonErasureView, UserErasurePlan};
+use fasti_core::command::{ErasureAction, KeepReason, Object, PersonErasureView, UserErasurePlan};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -15,15 +16,20 @@ const PATH: &str = "/v1/erasures/people";
 
 #[derive(Deserialize)]
 struct Outcome {
+    /// The names and addresses that were searched for.
     names: Vec<String>,
+    /// The user that the argument was taken to mean.
     matched: Option<String>,
     #[serde(default)]
     warnings: Vec<String>,
     plan: UserErasurePlan,
     other_records: u64,
     other_offices: Vec<String>,
+    /// Why the other offices were not asked.
     not_requested: Option<String>,
     request: Option<PersonErasureView>,
+    /// The last erasure that was written.
+    erasure: Option<Object>,
 }
 
 pub(super) fn call(
@@ -37,28 +43,30 @@ pub(super) fn call(
     if options.csv {
         return plan::csv(client, PATH, &body(true));
     }
+
     if options.dry_run || !options.yes {
-        let mut answer = send(true)?;
-        let mut outcome: Outcome = read(&answer)?;
+        let mut response = send(true)?;
+        let mut outcome: Outcome = read(&response)?;
         if options.dry_run {
-            outcome.plan.events = plan::complete(client, PATH, &body(true), &mut answer)?;
+            outcome.plan.events = plan::complete(client, PATH, &body(true), &mut response)?;
         }
-        let text = summary(&outcome, "to erase") + &effects(&answer)?;
+        let text = summary(&outcome, "to erase") + &effects(&response)?;
         if options.dry_run {
-            return Ok(if options.json { pretty(&answer) } else { text + DRY_RUN });
+            return Ok(if options.json { pretty(&response) } else { text + DRY_RUN });
         }
         ask::confirm(&format!("{text}This cannot be undone. Erase this person?"))?;
     }
-    let mut answer = send(false)?;
+
+    let mut response = send(false)?;
+    let mut outcome: Outcome = read(&response)?;
     // Fasti 0.1 printed the fields of the last erasure at the top level.
-    for (key, value) in answer["erasure"].as_object().cloned().unwrap_or_default() {
-        answer[key] = value;
+    if let (Some(top_level), Some(erasure)) = (response.as_object_mut(), outcome.erasure.take()) {
+        top_level.extend(erasure);
     }
-    let outcome: Outcome = read(&answer)?;
     let text = if options.json {
-        pretty(&answer)
+        pretty(&response)
     } else {
-        summary(&outcome, "erased") + &effects(&answer)?
+        summary(&outcome, "erased") + &effects(&response)?
     };
     if !outcome.plan.plan.kept.is_empty() {
         print::out(&text)?;
@@ -68,9 +76,16 @@ pub(super) fn call(
 }
 
 fn summary(outcome: &Outcome, verb: &str) -> String {
-    let mut text = format!("Searched for: {}\n", clean(&outcome.names.join(", ")));
+    let mut text = String::new();
+    if let Some(user) = &outcome.matched {
+        text += &format!("Matched: {}\n", clean(user));
+    }
+    text += &format!("Searched for: {}\n", clean(&outcome.names.join(", ")));
+
     let UserErasurePlan { plan, destroyed, edited, events, .. } = &outcome.plan;
-    let (mut rest, mut other_events) = (plan.clone(), events.clone());
+    // Private appointments get a section of their own, and the rest of the plan follows.
+    let mut rest = plan.clone();
+    let mut other_events = events.clone();
     if destroyed.count > 0 {
         let events = events.iter().filter(|event| event.action == ErasureAction::Erase);
         text.push_str(&section(
@@ -82,6 +97,8 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
         rest.erased = edited.clone();
     }
     text.push_str(&describe(&rest, &other_events, &format!("Person and history {verb}")));
+
+    // A calendar or a resource that names the person is no event, so it needs another remedy.
     let in_text = plan.kept.get(&KeepReason::Text).into_iter().flat_map(|kept| &kept.examples);
     for (prefix, note) in [
         (
@@ -94,9 +111,7 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
             text.push_str(&format!("Note: {note}\n"));
         }
     }
-    if let Some(user) = &outcome.matched {
-        text.insert_str(0, &format!("Matched: {}\n", clean(user)));
-    }
+
     text.extend(outcome.warnings.iter().map(|warning| format!("Note: {}\n", clean(warning))));
     if outcome.other_records > 0 {
         text.push_str(&format!(

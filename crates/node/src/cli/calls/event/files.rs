@@ -6,14 +6,16 @@ use std::io::{IsTerminal as _, Write as _};
 use anyhow::{Context as _, bail};
 use fasti_calendar::ical;
 use fasti_core::command::Object;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{automerge, unadopted};
 use crate::args::{ExportArgs, ExportFormat};
 use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
-use crate::cli::client::{Client, parameters, read};
+use crate::cli::client::{Client, parameters};
 use crate::cli::print;
+use crate::cli::response::{EventFields, ListedEvent};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
     let Selected { events, private, reviewed } = select(client, args)?;
@@ -54,7 +56,8 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         return Ok(String::new());
     };
     std::fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
-    let (count, file) = (events.len(), file.display().to_string());
+    let count = events.len();
+    let file = file.display().to_string();
     Ok(match json {
         true => print::pretty(&json!({ "exported": count, "private": private, "file": file })),
         false => format!("{count} event{} exported to {file}\n", if count == 1 { "" } else { "s" }),
@@ -71,6 +74,15 @@ struct Selected {
     reviewed: BTreeSet<String>,
 }
 
+#[derive(Deserialize)]
+struct Page {
+    events: Vec<ListedEvent>,
+    /// The UIDs of the private and confidential ones.
+    #[serde(default)]
+    private: BTreeSet<String>,
+    next: Option<String>,
+}
+
 fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
     let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
     let mut selected = Selected::default();
@@ -81,23 +93,22 @@ fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
             ("version", args.effective.then_some("effective")),
             ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
         ]);
-        let mut page =
-            client.get(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
-        let private_uids = BTreeSet::from_iter(print::texts(&page["private"]));
+        let page: Page =
+            client.fetch(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
 
-        for view in page["events"].as_array_mut().into_iter().flatten() {
-            let Value::Object(event) = view["event"].take() else { continue };
-            if !is_wanted(event.get("fasti:calendar")) {
+        for listed in page.events {
+            if !is_wanted(EventFields::of(&listed.event).calendar) {
                 continue;
             }
-            let uid = print::plain(&view["uid"]);
-            selected.private += u64::from(private_uids.contains(&uid));
-            if view["approval"].is_object() {
-                selected.reviewed.insert(uid);
+            let is_reviewed = listed.is_reviewed();
+            let Value::Object(event) = listed.event else { continue };
+            selected.private += u64::from(page.private.contains(&listed.uid));
+            if is_reviewed {
+                selected.reviewed.insert(listed.uid);
             }
             selected.events.push(without_room_mark(event));
         }
-        next = read(&page["next"])?;
+        next = page.next;
     }
     Ok(selected)
 }

@@ -2,56 +2,64 @@
 
 use fasti_api::path_segment;
 use fasti_core::command::{HistoryEntry, PolicyView};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::path;
 use crate::args::RestoreEventArgs;
 use crate::cli::client::{Client, Refused, read, write_path};
-use crate::cli::print::{cell, clean, pretty, signer, table, time, written};
+use crate::cli::print::{Cell, cell, clean, pretty, signer, table, time, written};
+
+#[derive(Deserialize)]
+struct History {
+    edits: Vec<HistoryEntry>,
+    /// Whether there are earlier edits.
+    #[serde(default)]
+    more: bool,
+}
 
 pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<String> {
-    let answer = fetch(client, uid)?;
+    let response = fetch(client, uid)?;
     if json {
-        return Ok(pretty(&answer));
+        return Ok(pretty(&response));
     }
-    let edits: Vec<HistoryEntry> = read(&answer["edits"])?;
-    let row = |HistoryEntry { edit: it, effects, withdrawal, .. }: &HistoryEntry| {
-        let by = signer(&it.by.name, it.by.person.as_deref());
-        let entry = it.by.entry.to_string();
-        let what = match it.decision {
-            Some(decision) => decision.word(*withdrawal).into(),
-            None if effects.effects.is_empty() => it.fields.join(", "),
-            None => "edited".into(),
-        };
-        [cell(time(it.by.time)), cell(by), cell(what), cell(entry)]
-    };
-    let rows = table(["WHEN", "BY", "CHANGES", "ENTRY"], edits.iter().map(row).collect());
-    let (mut out, mut lists) = (String::new(), edits.iter().map(details));
-    for (at, row) in rows.split_inclusive('\n').enumerate() {
-        out.push_str(row);
-        let effects = if at > 0 { lists.next().unwrap_or_default() } else { Vec::new() };
-        out.extend(effects.iter().map(|line| format!("  {}\n", clean(line))));
+    let History { edits, more } = read(&response)?;
+
+    // The table is aligned first, and then each edit's details go below its line.
+    let table = table(["WHEN", "BY", "CHANGES", "ENTRY"], edits.iter().map(row).collect());
+    let mut lines = table.split_inclusive('\n');
+    let mut out = lines.next().unwrap_or_default().to_owned();
+    for (line, edit) in lines.zip(&edits) {
+        out.push_str(line);
+        out.extend(details(edit).iter().map(|detail| format!("  {}\n", clean(detail))));
     }
-    if answer["more"] == json!(true) {
+    if more {
         out.push_str("earlier versions are not shown\n");
     }
     Ok(out)
+}
+
+fn row(HistoryEntry { edit, effects, withdrawal, .. }: &HistoryEntry) -> [Cell; 4] {
+    let by = signer(&edit.by.name, edit.by.person.as_deref());
+    let changes = match edit.decision {
+        Some(decision) => decision.word(*withdrawal).into(),
+        None if effects.effects.is_empty() => edit.fields.join(", "),
+        None => "edited".into(),
+    };
+    [cell(time(edit.by.time)), cell(by), cell(changes), cell(edit.by.entry.to_string())]
 }
 
 /// The history of the event with this UID, or else of the policy with this ID.
 fn fetch(client: &Client, name: &str) -> anyhow::Result<Value> {
     let history_of =
         |uid: &str| client.joined(&format!("{}/history?limit=1000", path(uid)), "edits", true);
-    let is_unknown = |error: &anyhow::Error| {
-        error.downcast_ref::<Refused>().is_some_and(|refused| refused.status == 404)
-    };
     match history_of(name) {
-        Err(error) if is_unknown(&error) => {
+        Err(error) if Refused::status_of(&error) == Some(404) => {
             let policy =
                 client.get(&format!("/v1/policies/{}", path_segment(name))).or(Err(error))?;
             history_of(&read::<PolicyView>(&policy)?.uid)
         }
-        answer => answer,
+        other => other,
     }
 }
 
@@ -75,9 +83,10 @@ pub(super) fn restore(
     json: bool,
 ) -> anyhow::Result<String> {
     let RestoreEventArgs { uid, as_of, fields, occurrences, dry_run, reason } = args;
-    let of_series = occurrences.iter().map(|it| format!("recurrenceOverrides/{}", it.date_time()));
+    let of_series =
+        occurrences.iter().map(|start| format!("recurrenceOverrides/{}", start.date_time()));
     let fields: Vec<String> = fields.iter().cloned().chain(of_series).collect();
-    let asked = reason.added_to(json!({ "as_of": as_of.as_str(), "fields": fields }));
+    let body = reason.added_to(json!({ "as_of": as_of.as_str(), "fields": fields }));
     let path = write_path(&format!("{}/restore", path(uid)), *dry_run);
-    written(&client.post(&path, &asked)?, json)
+    written(&client.post(&path, &body)?, json)
 }

@@ -1,4 +1,5 @@
-//! `fasti event list`
+//! `fasti event list`: events by their start in this machine's time zone. With both `--from` and `--to`, each occurrence of a series
+//! has its own row.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -11,58 +12,85 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::{all, start, status, unadopted};
+use super::{all, start_text, status, unadopted};
 use crate::args::{Local, Zone};
-use crate::cli::calls::agenda::occurrences;
+use crate::cli::calls::occurrences;
 use crate::cli::client::Client;
-use crate::cli::print::{DIM, cell, plain, pretty, table};
+use crate::cli::print::{DIM, cell, pretty, table};
+use crate::cli::response::{EventFields, ListedEvent, Whole};
 
 /// The members of an event that decide the moment of its start.
 const START_MEMBERS: [&str; 3] = ["start", "timeZone", "timeZones"];
 
+/// An event, with its start in the list's zone.
+struct Row {
+    listed: Whole<ListedEvent>,
+    /// `None` if the start is the same in every zone.
+    local_start: Option<DateTime>,
+}
+
+impl Row {
+    fn start(&self) -> Option<String> {
+        match self.local_start {
+            Some(local) => Some(local.to_string()),
+            None => EventFields::of(&self.listed.fields.event).start.map(str::to_owned),
+        }
+    }
+}
+
 pub(super) fn list(
     client: &Client,
-    range: [Option<Local>; 2],
+    from: Option<Local>,
+    to: Option<Local>,
     json: bool,
 ) -> anyhow::Result<String> {
     // Programs get the same times on every machine.
     let zone = if json { "UTC".parse().map_err(anyhow::Error::msg)? } else { Zone::or_here(None) };
     let rules = zone.rules();
-    let events = match range.map(|time| time.map(|time| time.in_zone(&rules))) {
-        // Each occurrence is an event.
-        [Some(from), Some(to)] => {
-            let (all, more) =
-                occurrences(client, from.as_str(), to.as_str(), zone.as_str(), Version::Working)?;
-            anyhow::ensure!(!more, "too many results; request fewer days");
-            all
+    let from = from.map(|time| time.in_zone(&rules));
+    let to = to.map(|time| time.in_zone(&rules));
+    let events: Vec<Whole<ListedEvent>> = match (&from, &to) {
+        (Some(from), Some(to)) => {
+            let found = occurrences::fetch(
+                client,
+                from.as_str(),
+                to.as_str(),
+                zone.as_str(),
+                Version::Working,
+            )?;
+            anyhow::ensure!(!found.more, "too many results; request fewer days");
+            found.items
         }
-        [from, to] => all(client, from, to)?,
+        _ => all(client, from.as_ref(), to.as_ref())?,
     };
-    let mut events =
-        Vec::from_iter(events.into_iter().map(|view| (local_start(&view["event"], &rules), view)));
-    let shown_start = |(local, view): &(Option<DateTime>, Value)| {
-        local.map_or_else(|| view["event"]["start"].clone(), |local| json!(local.to_string()))
-    };
-    events.sort_by_cached_key(|item| shown_start(item).as_str().map(str::to_owned));
+
+    let mut rows = Vec::from_iter(events.into_iter().map(|listed| {
+        let local_start = local_start(&listed.fields.event, &rules);
+        Row { listed, local_start }
+    }));
+    rows.sort_by_cached_key(Row::start);
     if json {
-        let events = Vec::from_iter(events.into_iter().map(|(_, view)| view));
+        let events = Vec::from_iter(rows.into_iter().map(|row| row.listed));
         return Ok(pretty(&json!({ "events": events })));
     }
-    if events.is_empty() {
+    if rows.is_empty() {
         return Ok("no events\n".into());
     }
-    let has_reviewed = events.iter().any(|(_, view)| view["approval"].is_object());
+
+    let has_reviewed = rows.iter().any(|row| row.listed.fields.is_reviewed());
     let marks = if has_reviewed { unadopted::all(client)? } else { BTreeMap::new() };
-    let row = |item: &(Option<DateTime>, Value)| {
-        let (view, event) = (&item.1, &item.1["event"]);
-        let when =
-            json!({ "start": shown_start(item), "showWithoutTime": event["showWithoutTime"] });
-        let title = cell(event["title"].as_str().unwrap_or_default());
-        let uid = plain(&view["uid"]);
-        [cell(start(&when)), title, status(event, marks.get(&uid)), cell(uid)]
-    };
-    let mut text = table(["DATE", "TITLE", "STATUS", "UID"], events.iter().map(row).collect());
-    if events.iter().any(|(local, _)| local.is_some()) {
+    let cells = rows.iter().map(|row| {
+        let ListedEvent { uid, event, .. } = &row.listed.fields;
+        let event = EventFields::of(event);
+        [
+            cell(start_text(row.start().as_deref(), event.is_all_day)),
+            cell(event.title.unwrap_or_default()),
+            status(event.status, marks.get(uid)),
+            cell(uid),
+        ]
+    });
+    let mut text = table(["DATE", "TITLE", "STATUS", "UID"], cells.collect());
+    if rows.iter().any(|row| row.local_start.is_some()) {
         let _ = writeln!(text, "{DIM}times in {}{DIM:#}", zone.as_str());
     }
     Ok(text)
@@ -70,18 +98,22 @@ pub(super) fn list(
 
 /// An event's start on the clocks of a zone. `None` if it is the same everywhere, as for a whole day.
 fn local_start(event: &Value, zone: &TimeZone) -> Option<DateTime> {
-    if event["showWithoutTime"] == true || !event["timeZone"].is_string() {
+    let fields = EventFields::of(event);
+    if fields.is_all_day || fields.time_zone.is_none() {
         return None;
     }
+
+    // The event may define its own zone, which only `Series` resolves. Without its rules, it has one occurrence.
     let members = START_MEMBERS
         .iter()
         .filter_map(|name| Some(((*name).to_owned(), event.get(*name)?.clone())));
     let single = Series::new(Arc::new(Object::from_iter(members))).ok()?;
-    let near: Timestamp =
-        TimeZone::UTC.to_timestamp(event["start"].as_str()?.parse().ok()?).ok()?;
+    // In any zone, that occurrence is within two days of the same time in UTC.
+    let near: Timestamp = TimeZone::UTC.to_timestamp(fields.start?.parse().ok()?).ok()?;
     let margin = SignedDuration::from_hours(48);
     let range = near.checked_sub(margin).ok()?..near.checked_add(margin).ok()?;
     let found = single.occurrences(range, &fasti_calendar::Zone::utc(), 1);
-    let first = found.occurrences.first().filter(|it| it.anchor == fasti_calendar::Anchor::Zone)?;
+    let first =
+        found.occurrences.first().filter(|first| first.anchor == fasti_calendar::Anchor::Zone)?;
     Some(zone.to_datetime(first.starts_at))
 }

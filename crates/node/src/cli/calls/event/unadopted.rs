@@ -1,4 +1,6 @@
 //! Marks the policies whose working copy does not apply, for the event commands that show working copies.
+//!
+//! A policy is an event. Its *working copy* is its latest edit, which applies only once it is *adopted*: published or approved.
 
 use std::collections::BTreeMap;
 
@@ -32,8 +34,8 @@ pub(super) fn all(client: &Client) -> anyhow::Result<BTreeMap<String, Mark>> {
 /// The mark of one event.
 pub(super) fn of_event(client: &Client, uid: &str) -> anyhow::Result<Option<Mark>> {
     match client.get(&format!("/v1/policies/{}", path_segment(uid))) {
-        Ok(answer) => {
-            let dated: DatedPolicy = read(&answer)?;
+        Ok(response) => {
+            let dated: DatedPolicy = read(&response)?;
             // The route prefers a policy whose ID equals this UID.
             Ok(if dated.policy.uid == uid { mark(&dated) } else { None })
         }

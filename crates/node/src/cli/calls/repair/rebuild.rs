@@ -1,4 +1,6 @@
 //! Builds a database from an incomplete salvage, and records the losses.
+//!
+//! The *salvage* is a store with the rows that were still readable. The calendar is derived again from the log entries among them.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -25,20 +27,24 @@ pub(super) fn rebuild(
     kept: &Path,
     report: &mut Report,
 ) -> anyhow::Result<bool> {
-    let (old, signer) = (&salvaged.store, Signer::from_seed(key));
+    let old = &salvaged.store;
+    let signer = Signer::from_seed(key);
     let meta = if salvaged.lost_meta {
+        // A network's ID is the hash of its first entry.
         let Ok(founding) = log::row(old, 0) else { return Ok(false) };
         let network = NetworkId(founding.hash.0);
         Meta { network, office: signer.office(), name: folder::UNKNOWN_NAME.into() }
     } else {
         old.meta().clone()
     };
+
     let store = Arc::new(Store::create(target, &meta, &[], &[])?);
     for (name, value) in old.settings()? {
         if !settings::OF_THIS_MACHINE.contains(&name.as_str()) {
             store.set(&name, &value)?;
         }
     }
+
     let bootstrap = old.setting(settings::BOOTSTRAP)?.unwrap_or_default();
     let mut bootstrap: BTreeMap<OfficeId, Vec<String>> =
         postcard::from_bytes(&bootstrap).unwrap_or_default();
@@ -57,6 +63,7 @@ pub(super) fn rebuild(
     };
     let now = Now { monotonic: Instant::default(), wall: Timestamp::now().as_millisecond() };
     let rebuilt = repair.rebuild(config, now)?;
+
     // A part of the log may not name the other offices yet.
     for peer in &rebuilt.peers {
         bootstrap.entry(*peer).or_default();
@@ -64,7 +71,8 @@ pub(super) fn rebuild(
     store.set(settings::BOOTSTRAP, &postcard::to_stdvec(&bootstrap)?)?;
 
     report.rebuilt = true;
-    (report.entries, report.missing_entries) = (rebuilt.entries, rebuilt.missing_entries);
+    report.entries = rebuilt.entries;
+    report.missing_entries = rebuilt.missing_entries;
     report.peers = rebuilt.peers.len();
     report.add_all(Loss::Owners, rebuilt.ownerless);
     report.add_all(Loss::Documents, documents.lacking(&*store)?);
@@ -104,7 +112,8 @@ fn note_local_losses(salvaged: &Salvaged, report: &mut Report) -> anyhow::Result
 }
 
 fn save_affected(repair: &Repair<'_>, path: &Path, report: &mut Report) -> anyhow::Result<()> {
-    let (mut file, mut written) = (BufWriter::new(File::create(path)?), Ok(()));
+    let mut file = BufWriter::new(File::create(path)?);
+    let mut written = Ok(());
     repair.each_affected(|event| {
         let loss =
             if event.lost_private_details { Loss::PrivateDetails } else { Loss::SharedChanges };

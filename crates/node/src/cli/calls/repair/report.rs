@@ -56,10 +56,14 @@ pub(super) struct Names {
 }
 
 impl Report {
+    /// Records a kind of loss, with the name of a lost item if it is known.
     pub(super) fn add(&mut self, loss: Loss, name: Option<String>) {
         let Names { count, names } = self.lost.entry(loss).or_default();
-        *count += usize::from(name.is_some());
-        names.extend(name.filter(|_| *count <= NAMES_MAX));
+        let Some(name) = name else { return };
+        *count += 1;
+        if *count <= NAMES_MAX {
+            names.push(name);
+        }
     }
 
     pub(super) fn add_all(&mut self, loss: Loss, names: impl IntoIterator<Item = String>) {

@@ -91,6 +91,7 @@ impl Plan {
 }
 
 impl Group {
+    /// Reads a stored setting that maps keys to users, tokens or feeds. `fields` names the two members to show.
     fn of_setting(
         store: &Store,
         label: &'static str,

@@ -1,0 +1,43 @@
+//! The response of `GET /v1/status`.
+
+use fasti_api::Backups;
+use fasti_core::command::NodeSummary;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::cli::calls::documents::DocumentStatus;
+use crate::cli::calls::system::health::Systems;
+use crate::cli::client::read;
+
+pub(super) struct Status {
+    /// The facts that the node's core knows. Its `systems` are empty: see the next field.
+    pub(super) node: NodeSummary,
+    pub(super) systems: Systems,
+    pub(super) services: Services,
+}
+
+/// The members that the API adds to the core's. An older node may lack any of them.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Services {
+    /// Why the other offices refuse this node.
+    pub(super) not_admitted: Option<String>,
+    /// Why the readiness probe fails.
+    pub(super) not_ready: Option<String>,
+    /// Whether the node was restored, and has yet to sync with another office.
+    pub(super) catching_up: bool,
+    /// The backups that the node takes on a schedule.
+    pub(super) backups: Option<Backups>,
+    pub(super) documents: DocumentStatus,
+}
+
+impl Status {
+    pub(super) fn read(response: &Value) -> anyhow::Result<Self> {
+        // `NodeSummary` would refuse a system whose state only a later release knows.
+        let mut summary = response.clone();
+        if let Some(systems) = summary.get_mut("systems") {
+            *systems = json!([]);
+        }
+        Ok(Self { node: read(&summary)?, systems: read(response)?, services: read(response)? })
+    }
+}
