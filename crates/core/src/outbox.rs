@@ -1,12 +1,17 @@
-//! What is owed to external systems. Each subscription has a line: of every event that it wants the newest state, until
-//! the system confirms that. Rows are written in the transaction of the change that makes them due, so that a crash
-//! loses none; a newer state takes the place of an older one that waits, so that a system that is down for days is
-//! owed each event once. Leaves how a system is reached to `fasti-delivery`.
+//! The outbox: the deliveries that this node still has to make to external systems.
 //!
-//! - A change only marks events (`marks`). `plan` compares each `row` with the `desired` state, without knowing why.
-//! - One attempt for an event of a line is under way at a time, so that no state overtakes another.
-//! - After a failure an event waits longer each time; a target that fails at everything is left alone as a whole.
-//! - How final an event is may change without anybody writing: tentative ones are watched.
+//! A *system* is a webhook, broker, synced calendar or mail server that has a subscription at this node. Each subscription
+//! has a queue, its [`Line`], with at most one delivery ([`Owed`]) for each event. A newer state replaces a waiting one, so a
+//! system that is down for days then gets each event once. Deliveries are stored in the transaction of the change that causes
+//! them, so a crash loses none. `fasti-delivery` does the sending.
+//!
+//! - A change only *marks* events (`marks`). `plan` then compares the `row` about each system's copy with the `desired`
+//!   state, without knowing why the event was marked.
+//! - Each subscription has at most one attempt in flight for an event, so that no state overtakes another (`attempts`).
+//! - The wait grows with each failure of a delivery. A target that fails every delivery backs off as a whole.
+//! - An event is *tentative* until all offices hold it and its bookings are decided, and then *settled*. That `finality` can
+//!   change without a new entry, so tentative events are *watched*.
+//! - A *backlog* is the existing events that a new subscription or a replay still has to queue.
 
 mod answers;
 mod attempts;
@@ -78,15 +83,15 @@ pub use crate::model::systems::{
 use crate::state::CalendarState;
 pub use crate::state::calendars::copies::edit_notes;
 
-/// The name in [`Table::Meta`] of the last version that a delivery was given.
+/// The key in [`Table::Meta`] of the highest version that a delivery was given.
 const VERSION: &[u8] = b"version";
-/// Events of backlogs that are looked at in a step.
+/// The number of a backlog's events that one step examines.
 const BACKLOG_STEP: usize = 128;
-/// After watched events were looked at they are left alone for so long: it costs a walk over the entries.
+/// The minimum time between two checks of the watched events. A check costs a walk over the entries.
 const WATCH_PAUSE: u64 = 200 * MILLISECOND;
-/// How often it is looked for what to give up.
+/// The interval between searches for deliveries to give up.
 const SWEEP_EVERY: u64 = 3600 * SECOND;
-/// The longest wait that is taken over from the disk: the clock may have been set back.
+/// The longest wait for a retry that is loaded from the disk, because the clock may have been set back.
 const WAIT_MAX: u64 = 3600 * SECOND;
 
 /// The state that the outbox reads in one step.
@@ -98,27 +103,34 @@ pub(crate) struct StepContext<'a> {
     pub(crate) now: Now,
 }
 
+/// The queues of all subscriptions.
 #[derive(Clone)]
 pub(crate) struct Outbox {
+    /// The outbox's tables, with this step's uncommitted writes.
     pages: Pages,
     lines: BTreeMap<SubscriptionId, Line>,
     /// The number of entries before this step.
     entries: Index,
+    /// The highest version that a delivery was given.
     version: u64,
-    /// Events that were told of and are not final, as they were told to be.
+    /// The events that were queued as tentative or displaced, with that state.
     watched: BTreeMap<String, DeliveryState>,
-    /// How far all offices held each log once. What they say of it later may be less, as only the latest is kept.
+    /// For each log, the highest sequence number that all offices have held. Gossip keeps only their latest
+    /// acknowledgments, which may show less.
     held: BTreeMap<LogId, u64>,
+    /// When the watched events are checked next.
     watch_due: Option<Instant>,
+    /// The earliest time for that check.
     watch_pause: Instant,
     sweep_due: Instant,
     rng: Rng,
+    /// Warnings for the operator.
     alarms: Vec<String>,
-    /// Whether there is something to be said of systems since it was said last.
-    news: bool,
-    /// Whether subscriptions are other than they were when they were last told.
-    changed: bool,
-    /// The policies and parts whose confirmations are checked at the end of this step.
+    /// Whether the status that other offices get has changed since [`Outbox::take_news`].
+    status_changed: bool,
+    /// Whether a subscription has changed since [`Outbox::take_subscriptions`].
+    subscriptions_changed: bool,
+    /// The policies, meetings and deadlines whose confirmations are checked at the end of this step.
     rechecks: BTreeSet<String>,
     /// Where [`Outbox::review`] continues. `None` once it is done.
     review_after: Option<String>,
@@ -137,7 +149,13 @@ impl Outbox {
         seed: u64,
         now: Now,
     ) -> Result<Self, DiskError> {
-        let (pages, disk) = (Pages::new(Arc::clone(disk)), &**disk);
+        let pages = Pages::new(Arc::clone(disk));
+        let disk = &**disk;
+        let lines = subscriptions(disk)?
+            .into_iter()
+            .map(|subscription| (subscription.id, Line::new(subscription)))
+            .collect();
+
         let mut outbox = Self {
             review_after: None,
             redirected: BTreeSet::new(),
@@ -145,7 +163,7 @@ impl Outbox {
             exchanged: BTreeSet::new(),
             rechecks: BTreeSet::new(),
             pages,
-            lines: subscriptions(disk)?.into_iter().map(|it| (it.id, Line::new(it))).collect(),
+            lines,
             entries,
             version: read(disk, Table::Meta, VERSION)?.unwrap_or_default(),
             watched: rows::all(disk, Table::Watched, |uid| Some(key_text(uid)))?,
@@ -155,12 +173,13 @@ impl Outbox {
             sweep_due: now.monotonic,
             rng: Rng(seed),
             alarms: Vec::new(),
-            news: false,
-            changed: true,
+            status_changed: false,
+            subscriptions_changed: true,
         };
+
         for ((subscription, uid), owed) in rows::all::<_, Owed>(disk, Table::Owed, row::split)? {
-            let wait = u64::try_from(owed.next.saturating_sub(now.wall)).unwrap_or(0);
-            let due = now.monotonic.after(wait.saturating_mul(MILLISECOND).min(WAIT_MAX));
+            let wait_millis = u64::try_from(owed.next.saturating_sub(now.wall)).unwrap_or(0);
+            let due = now.monotonic.after(wait_millis.saturating_mul(MILLISECOND).min(WAIT_MAX));
             if let Some(line) = outbox.lines.get_mut(&subscription) {
                 line.put(&uid, owed, due);
             }
@@ -168,11 +187,12 @@ impl Outbox {
         for (id, line) in &mut outbox.lines {
             line.failed_test = read(disk, Table::Meta, &progress::FAILED_TEST.key(*id))?;
         }
+
         outbox.begin_review();
         Ok(outbox)
     }
 
-    /// What others hold may be known better now.
+    /// Schedules a check of the watched events, because more may be known of which entries other offices hold.
     pub(crate) fn acknowledged(&mut self, now: Now) {
         if !self.watched.is_empty() && !self.lines.is_empty() {
             let due = now.monotonic.max(self.watch_pause);
@@ -181,7 +201,9 @@ impl Outbox {
     }
 
     /// Takes a step's changes, and returns the attempts to start. Bookings must be refreshed.
-    /// `redisplayed` has the events that changed only in how this release shows them in calendars.
+    ///
+    /// `redisplayed` has the events that changed only in how this release shows them in calendars. With `is_paused`, as
+    /// while a restored node catches up, deliveries are queued but not attempted.
     pub(crate) fn advance(
         &mut self,
         cx: StepContext<'_>,
@@ -191,31 +213,27 @@ impl Outbox {
     ) -> Vec<Attempt> {
         let StepContext { log, now, .. } = cx;
         self.track_catch_up(cx, is_paused);
-        let entries = std::mem::replace(&mut self.entries, log.graph().len());
+        let first_new = std::mem::replace(&mut self.entries, log.graph().len());
         if self.lines.is_empty() {
             return Vec::new();
         }
-        if self.changed {
-            for (id, line) in &self.lines {
-                let backlog = line.subscription.backlog.as_ref();
-                let wants_all = backlog.is_some_and(|backlog| backlog.since == i64::MIN);
-                progress::START.begin(&mut self.pages, *id, &if wants_all { 0 } else { entries });
-                if line.subscription.target.is_mail() {
-                    progress::RECEIPTS_SINCE.begin(&mut self.pages, *id, &now.wall);
-                }
-            }
+
+        if self.subscriptions_changed {
+            self.begin_progress(first_new, now);
         }
-        // What others hear of systems says how far it goes.
-        self.news |= !appended.is_empty();
-        self.take_changes(cx, appended, redisplayed, entries);
+        // The status names the entries that it covers, so any new entry outdates it.
+        self.status_changed |= !appended.is_empty();
+
+        self.take_changes(cx, appended, redisplayed, first_new);
         self.follow_rooms(cx, appended);
         for id in std::mem::take(&mut self.redirected) {
             self.forget_recipient(cx, id);
         }
         if self.review_after.is_none() && self.watch_due.is_some_and(|due| due <= now.monotonic) {
-            self.look_again(cx);
+            self.check_watched(cx);
         }
         self.take_backlogs(cx);
+
         if is_paused {
             // Time spent waiting must not expire deliveries before their first attempt.
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
@@ -228,6 +246,20 @@ impl Outbox {
         self.launch(cx)
     }
 
+    /// Records where each new subscription starts. Other subscriptions keep their values.
+    fn begin_progress(&mut self, first_new: Index, now: Now) {
+        for (id, line) in &self.lines {
+            let backlog = line.subscription.backlog.as_ref();
+            let wants_all = backlog.is_some_and(|backlog| backlog.since == i64::MIN);
+            let start = if wants_all { 0 } else { first_new };
+            progress::START.begin(&mut self.pages, *id, &start);
+
+            if line.subscription.target.is_mail() {
+                progress::RECEIPTS_SINCE.begin(&mut self.pages, *id, &now.wall);
+            }
+        }
+    }
+
     /// The subscriptions whose lines meet a condition.
     fn ids(&self, selects: impl Fn(&Line) -> bool) -> Vec<SubscriptionId> {
         self.lines.iter().filter(|(_, line)| selects(line)).map(|(id, _)| *id).collect()
@@ -238,6 +270,7 @@ impl Outbox {
         self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled)
     }
 
+    /// An event's current state, with the finality that it had when it was last marked.
     fn current<'a>(
         &self,
         log: &'a Replica,
@@ -247,20 +280,23 @@ impl Outbox {
         Current::of(log, calendars, uid, self.finality(uid))
     }
 
-    /// Rises over all that were given before, whatever became of the disk that they were kept on, as it follows the
-    /// clock: in microseconds, as no node tells more states than there are.
+    /// A version above all earlier ones. It follows the clock, so it rises even if the stored counter was lost. The unit is
+    /// the microsecond, because no node produces states faster than that.
     fn next_version(&self, now: Now) -> u64 {
         let wall = u64::try_from(now.wall).unwrap_or(0);
         (self.version + 1).max(wall.saturating_mul(1000))
     }
 
-    fn watch(&mut self, uid: &str, state: DeliveryState, wanted: bool) {
+    /// Updates the watch on an event. It begins only if a subscription wants the event, and ends once the event is final.
+    fn watch(&mut self, uid: &str, state: DeliveryState, is_wanted: bool) {
         let is_final = matches!(state, DeliveryState::Settled | DeliveryState::Cancelled);
         let before = self.watched.get(uid).copied();
+        let is_relevant = is_wanted || before.is_some();
+
         if is_final && before.is_some() {
             self.watched.remove(uid);
             self.pages.remove(Table::Watched, uid.as_bytes());
-        } else if !is_final && before != Some(state) && (wanted || before.is_some()) {
+        } else if !is_final && is_relevant && before != Some(state) {
             self.watched.insert(uid.to_owned(), state);
             self.pages.put_as(Table::Watched, uid.as_bytes(), &state);
         }
@@ -275,14 +311,16 @@ impl Outbox {
         }
         self.pages.put_as(Table::Owed, &key(id, uid), &owed);
         line.put(uid, owed, due);
-        self.news = true;
+        self.status_changed = true;
     }
 
     fn dequeue(&mut self, id: SubscriptionId, uid: &str) {
-        self.lines.get_mut(&id).and_then(|line| line.take(uid));
+        if let Some(line) = self.lines.get_mut(&id) {
+            line.take(uid);
+        }
         self.pages.remove(Table::Owed, &key(id, uid));
         self.exchanged.insert((id, uid.to_owned()));
-        self.news = true;
+        self.status_changed = true;
     }
 
     /// Gives a queued delivery a new version, because its content changed and the system may know the present one.
@@ -303,21 +341,24 @@ impl Outbox {
         let Some(line) = self.lines.get_mut(&id) else { return };
         change(Arc::make_mut(&mut line.subscription));
         self.pages.put_as(Table::Subscriptions, &key(id, ""), &*line.subscription);
-        (self.changed, self.news) = (true, true);
+        self.subscriptions_changed = true;
+        self.status_changed = true;
     }
 
     /// Whether a state of an event is on its way to a system.
     pub(crate) fn is_in_flight(&self, id: SubscriptionId, uid: &str) -> bool {
-        self.lines[&id].slots.get(uid).is_some_and(|slot| slot.flying.is_some())
+        self.lines[&id].slots.get(uid).is_some_and(|slot| slot.in_flight.is_some())
     }
 
-    /// All subscriptions, if one has changed since that was asked last.
+    /// All subscriptions, if one has changed since the last call.
     pub(crate) fn take_subscriptions(&mut self) -> Option<Vec<Arc<Subscription>>> {
-        let all = || self.lines.values().map(|line| Arc::clone(&line.subscription)).collect();
-        std::mem::take(&mut self.changed).then(all)
+        if !std::mem::take(&mut self.subscriptions_changed) {
+            return None;
+        }
+        Some(self.lines.values().map(|line| Arc::clone(&line.subscription)).collect())
     }
 
-    /// When [`Outbox::advance`] has something to do.
+    /// When [`Outbox::advance`] next has work, and a description of it. `Instant::default()` means at once.
     pub(crate) fn next_due(&self) -> Option<(Instant, &'static str)> {
         if self.review_after.is_some() {
             return Some((Instant::default(), "review older policies"));
@@ -325,18 +366,20 @@ impl Outbox {
         if self.lines.is_empty() {
             return None;
         }
+
         let attempts = self.lines.values().filter_map(Line::next_due);
-        let backlogs = self.lines.values().filter(|it| it.wants_backlog());
-        let attempts = attempts.chain(backlogs.map(|_| Instant::default()));
-        let due = attempts.map(|due| (due, "a delivery is due"));
+        let backlogs = self.lines.values().filter(|line| line.wants_backlog());
+        let deliveries = attempts.chain(backlogs.map(|_| Instant::default()));
+
+        let deliveries = deliveries.map(|due| (due, "a delivery is due"));
         let watch = self.watch_due.map(|due| (due, "look whether events are final"));
         let sweep = Some((self.sweep_due, "give up deliveries"));
-        due.chain(watch).chain(sweep).min_by_key(|it| it.0)
+        deliveries.chain(watch).chain(sweep).min_by_key(|(due, _)| *due)
     }
 
-    /// Whether there is something to be said of systems since that was asked last.
+    /// Whether the status that other offices get has changed since the last call.
     pub(crate) fn take_news(&mut self) -> bool {
-        std::mem::take(&mut self.news)
+        std::mem::take(&mut self.status_changed)
     }
 
     pub(crate) fn take_alarms(&mut self) -> Vec<String> {

@@ -1,6 +1,9 @@
-//! What people ask of subscriptions and deliveries.
+//! Handles operators' requests: to add, edit and remove subscriptions, to send events again, and to list deliveries.
+//!
+//! A request names a subscription as `system`. Its [`Line`] is its queue, with one [`Slot`] for each unconfirmed event. A
+//! delivery is *dead* once its retries were given up, and a *replay* sends an event again.
 
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use fasti_base::disk::Table;
@@ -10,10 +13,11 @@ use fasti_policy::write_back::{Base, Salt};
 use fasti_policy::{PolicyKind, parts};
 use fasti_replication::replica::Replica;
 
+use super::backlog::BEGINNING;
 use super::row::{Row, key};
 use super::{
-    Current, DeliveryState, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext, Subscription,
-    SubscriptionId, TargetKind, delivery, former, origin, progress,
+    Current, DeliveryState, Filter, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext,
+    Subscription, SubscriptionId, TargetKind, delivery, former, origin, progress,
 };
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
@@ -30,19 +34,20 @@ use crate::state::rules::history;
 use crate::write::interpret::check_uid;
 use crate::write::transaction::Transaction;
 
-/// Most deliveries on one page.
+/// The maximum number of deliveries on one page.
 const PAGE_MAX: usize = 1000;
 
 impl Outbox {
-    /// By its name, or its id.
+    /// Finds a subscription by its name or its ID.
     pub(super) fn find(&self, system: &str) -> Result<SubscriptionId, CommandError> {
-        let is_it = |it: &&Subscription| it.name == system || it.id.to_string() == system;
-        let mut all = self.lines.values().map(|it| &*it.subscription);
-        let found = all.find(is_it).map(|it| it.id);
-        found.ok_or_else(|| CommandError::UnknownSystem(system.to_owned()))
+        let mut all = self.lines.values().map(|line| &line.subscription);
+        match all.find(|one| one.name == system || one.id.to_string() == system) {
+            Some(subscription) => Ok(subscription.id),
+            None => Err(CommandError::UnknownSystem(system.to_owned())),
+        }
     }
 
-    /// A subscription as whoever delivers needs it.
+    /// A subscription with its target and secrets, as a connector needs it.
     pub(crate) fn subscription(&self, system: &str) -> Result<Arc<Subscription>, CommandError> {
         Ok(Arc::clone(&self.lines[&self.find(system)?].subscription))
     }
@@ -81,11 +86,15 @@ impl Outbox {
                 format!("this node has reached the limit of {SUBSCRIPTIONS_MAX} subscriptions");
             return Err(CommandError::NotAllowed(problem));
         }
+
+        // IDs have 48 bits.
         let mut id = SubscriptionId(self.rng.next() >> 16);
         while self.lines.contains_key(&id) {
             id = SubscriptionId(self.rng.next() >> 16);
         }
+
         self.lines.insert(id, Line::new(new.into_subscription(id, now.wall)));
+        // An empty change stores the subscription.
         self.change(id, |_| {});
         Ok(view(&self.lines[&id]))
     }
@@ -111,52 +120,67 @@ impl Outbox {
         if name != before.name {
             self.check_is_free(&name)?;
         }
-        // Whatever is different, it is worth a new try.
-        let anew = edit.target.is_some() || edit.paused == Some(false);
+
+        // A new target or a resumption is worth an immediate retry.
+        let retries_now = edit.target.is_some() || edit.paused == Some(false);
         let target = edit.target.unwrap_or_else(|| before.target.clone());
         let filter = filter_with_defaults(filter, &target);
-        let mode = |target: &Target| {
-            let version = (target.shows_effective(), target.omits_proposals());
-            (version, target.format(), target.is_import_only())
-        };
-        let has_new_view = mode(&target) != mode(&before.target);
-        if has_new_view || filter != before.filter {
-            progress::COVERED_SINCE.set(&mut self.pages, id, &now.wall);
-        }
-        if has_new_view
-            || filter.approved != before.filter.approved
-            || filter.room != before.filter.room
-            || filter.calendars != before.filter.calendars
-        {
-            for uid in Vec::from_iter(self.lines[&id].slots.keys().cloned()) {
-                self.renew(id, &uid, now);
-            }
-        }
-        if has_other_recipient(&before.target, &target) {
-            self.redirected.insert(id);
-        }
-        if target != before.target {
-            self.set_failed_test(id, None);
-        }
-        self.change(id, |it| {
-            (it.name, it.target, it.filter) = (name, target, filter);
+        self.adapt_deliveries(&before, &target, &filter, now);
+
+        self.change(id, |subscription| {
+            subscription.name = name;
+            subscription.target = target;
+            subscription.filter = filter;
             if let Some(paused) = edit.paused {
-                it.pause = paused.then_some(Pause::Asked);
+                subscription.pause = paused.then_some(Pause::Asked);
             }
             if let Some((secret, until)) = edit.secret {
-                it.secrets.insert(0, secret);
-                it.secrets.truncate(2);
-                it.rotation_ends = until;
+                subscription.secrets.insert(0, secret);
+                subscription.secrets.truncate(2);
+                subscription.rotation_ends = until;
             }
         });
         self.release_refresh_token(&before.target);
-        if let Some(line) = self.lines.get_mut(&id).filter(|_| anew) {
+
+        if retries_now && let Some(line) = self.lines.get_mut(&id) {
             line.retry_now(now);
         }
         Ok(view(&self.lines[&id]))
     }
 
-    /// Returns whether the subscription's state had users' text.
+    /// Updates the delivery state that a subscription's new target or filter outdates.
+    fn adapt_deliveries(
+        &mut self,
+        before: &Subscription,
+        target: &Target,
+        filter: &Filter,
+        now: Now,
+    ) {
+        let id = before.id;
+        let has_new_view = has_other_view(&before.target, target);
+        if has_new_view || *filter != before.filter {
+            progress::COVERED_SINCE.set(&mut self.pages, id, &now.wall);
+        }
+
+        let changes_content = has_new_view
+            || filter.approved != before.filter.approved
+            || filter.room != before.filter.room
+            || filter.calendars != before.filter.calendars;
+        if changes_content {
+            for uid in Vec::from_iter(self.lines[&id].slots.keys().cloned()) {
+                self.renew(id, &uid, now);
+            }
+        }
+
+        if has_other_recipient(&before.target, target) {
+            self.redirected.insert(id);
+        }
+        if *target != before.target {
+            self.set_failed_test(id, None);
+        }
+    }
+
+    /// Removes a subscription and its rows. Returns whether they had users' text.
     pub(crate) fn unsubscribe(&mut self, system: &str) -> Result<bool, CommandError> {
         let id = self.find(system)?;
         let kind = self.lines[&id].subscription.target.kind();
@@ -166,12 +190,15 @@ impl Outbox {
             self.rechecks.extend(line.slots.into_keys());
             self.release_refresh_token(&line.subscription.target);
         }
+
         progress::delete(&mut self.pages, id);
         origin::delete(&mut self.pages, id);
         for table in [Table::Subscriptions, Table::Owed, Table::Confirmed, Table::Agreed] {
             self.pages.remove_all(table, &key(id, ""));
         }
-        (self.changed, self.news) = (true, true);
+
+        self.subscriptions_changed = true;
+        self.status_changed = true;
         Ok(kind.is_some_and(TargetKind::stores_text))
     }
 
@@ -186,10 +213,13 @@ impl Outbox {
     ) -> Result<bool, CommandError> {
         let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Tentative);
         let line = &self.lines[&id];
-        let is_stray = is_forgotten && current.is_absent(line.subscription.as_ref().into());
-        let wants = !line.slots.contains_key(uid)
-            && (is_stray || self.select(line, &current, None).is_some());
-        Ok(wants && self.replay_event(cx, id, uid)?)
+        let must_drop = is_forgotten && current.is_absent(line.subscription.as_ref().into());
+        if line.slots.contains_key(uid) {
+            return Ok(false);
+        }
+
+        let is_wanted = must_drop || self.select(line, &current, None).is_some();
+        Ok(is_wanted && self.replay_event(cx, id, uid)?)
     }
 
     /// Queues an event that is not queued. Returns false if the subscription may not have it.
@@ -207,72 +237,36 @@ impl Outbox {
         {
             return Err(CommandError::UnknownEvent(uid.to_owned()));
         }
+
         let subscription = Arc::clone(&self.lines[&id].subscription);
         let is_synced =
             subscription.target.is_calendar() && origin::is_synced(&self.pages, id, uid);
-        let is_allowed = |current: &Current<'_>| {
-            // A restored calendar can have an item that it must drop.
-            if is_synced && current.is_absent(subscription.as_ref().into()) {
-                return true;
-            }
-            let facts = current.facts(subscription.as_ref().into());
-            (!subscription.filter.approved || facts.approved || facts.gone)
-                && !calendars.projection().is_draft(uid)
-                && !parts::is_sign_off(uid)
-                && !current.is_unadopted(subscription.as_ref().into())
-        };
-        let Some(current) = self.as_told(cx, &[uid.to_owned()].into()).find(is_allowed) else {
-            return Ok(false);
-        };
-        self.owe(id, &current, i64::MIN, now);
+        let allowed = self
+            .with_announced_finality(cx, &[uid.to_owned()].into())
+            .find(|current| may_replay(&subscription, current, is_synced));
+        let Some(current) = allowed else { return Ok(false) };
+
+        self.force_delivery(id, &current, BEGINNING, now);
         self.acknowledged(now);
         Ok(true)
     }
 
-    /// Delivers again; gives how many are owed by that at once. Mail also goes to guests who are up to date.
+    /// Sends events again. Returns the number of deliveries that are queued at once. Mail also goes to guests who are up
+    /// to date.
     pub(crate) fn replay(
         &mut self,
         cx: StepContext<'_>,
         replay: Replay,
     ) -> Result<u64, CommandError> {
-        let (id, now) = (self.find(&replay.system)?, cx.now);
+        let id = self.find(&replay.system)?;
         // The receiver may have been repaired, so one attempt need not wait for the pause after its failures.
-        self.lines
-            .entry(id)
-            .and_modify(|line| line.rests_until = line.rests_until.min(now.monotonic));
-        let line = &self.lines[&id];
-        let resends = line.subscription.target.is_mail();
+        if let Some(line) = self.lines.get_mut(&id) {
+            line.backoff_until = line.backoff_until.min(cx.now.monotonic);
+        }
+
         match replay.what {
-            Replayed::Event(uid) => {
-                if let Some(slot) = line.slots.get(&uid) {
-                    self.enqueue(id, &uid, revived(&slot.owed, now), now.monotonic);
-                } else if !self.replay_event(cx, id, &uid)? {
-                    return Ok(0);
-                }
-                if resends {
-                    // An attempt in flight must not complete the replay.
-                    self.renew(id, &uid, now);
-                    self.mark_mail_replay(id, &uid);
-                }
-                Ok(1)
-            }
-            Replayed::Dead { from, to } => {
-                let has_failed = |slot: &Slot| {
-                    slot.owed.dead.is_some() || slot.owed.attempts > 0 && slot.flying.is_none()
-                };
-                let failed = line
-                    .slots
-                    .iter()
-                    .filter(|(_, slot)| has_failed(slot) && (from..to).contains(&slot.owed.made));
-                let failed = Vec::from_iter(
-                    failed.map(|(uid, slot)| (uid.clone(), revived(&slot.owed, now))),
-                );
-                let count = failed.len() as u64;
-                for (uid, owed) in failed {
-                    self.enqueue(id, &uid, owed, now.monotonic);
-                }
-                Ok(count)
-            }
+            Replayed::Event(uid) => self.replay_one(cx, id, &uid).map(u64::from),
+            Replayed::Dead { from, to } => Ok(self.replay_failed(id, from..to, cx.now)),
             Replayed::Since(since) => {
                 self.begin_replay(id, since);
                 Ok(0)
@@ -280,12 +274,52 @@ impl Outbox {
         }
     }
 
+    /// Makes one event due now. Returns false if the subscription may not have it.
+    fn replay_one(
+        &mut self,
+        cx: StepContext<'_>,
+        id: SubscriptionId,
+        uid: &str,
+    ) -> Result<bool, CommandError> {
+        let now = cx.now;
+        if let Some(slot) = self.lines[&id].slots.get(uid) {
+            self.enqueue(id, uid, revived(&slot.owed, now), now.monotonic);
+        } else if !self.replay_event(cx, id, uid)? {
+            return Ok(false);
+        }
+
+        if self.lines[&id].subscription.target.is_mail() {
+            // An attempt in flight must not complete the replay.
+            self.renew(id, uid, now);
+            self.mark_mail_replay(id, uid);
+        }
+        Ok(true)
+    }
+
+    /// Retries the dead and the failed deliveries of the changes in a period. Returns their number.
+    fn replay_failed(&mut self, id: SubscriptionId, period: Range<i64>, now: Now) -> u64 {
+        let mut failed = Vec::new();
+        for (uid, Slot { owed, in_flight, .. }) in &self.lines[&id].slots {
+            let awaits_retry = owed.attempts > 0 && in_flight.is_none();
+            let has_failed = owed.dead.is_some() || awaits_retry;
+            if has_failed && period.contains(&owed.made) {
+                failed.push((uid.clone(), revived(owed, now)));
+            }
+        }
+
+        let count = failed.len() as u64;
+        for (uid, owed) in failed {
+            self.enqueue(id, &uid, owed, now.monotonic);
+        }
+        count
+    }
+
     /// Whether a system ever confirmed an event.
     pub(crate) fn has_confirmed(&self, id: SubscriptionId, uid: &str) -> bool {
         Row::load(&self.pages, id, uid).confirmed.is_some()
     }
 
-    /// The record that a system would have after a delivery of a policy now.
+    /// The record that a system would have after a delivery of a policy now. Its write-backs are compared with that record.
     pub(crate) fn expected_record(
         &self,
         tx: &Transaction<'_>,
@@ -307,13 +341,16 @@ impl Outbox {
         delay: u64,
         now: Now,
     ) {
-        let (line, current) = (&self.lines[&id], self.current(tx.log(), tx.calendars(), uid));
-        let queued = line.slots.get(uid).filter(|slot| slot.flying.is_none());
+        let line = &self.lines[&id];
+        let current = self.current(tx.log(), tx.calendars(), uid);
+        let queued = line.slots.get(uid).filter(|slot| slot.in_flight.is_none());
         let kind = match current.kind_for(line.subscription.as_ref().into()) {
             kind if kind == PolicyKind::Cancel.as_str() => kind,
             _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
         };
-        let delay = if queued.is_some_and(|slot| slot.due <= now.monotonic) { 0 } else { delay };
+
+        let is_already_due = queued.is_some_and(|slot| slot.due <= now.monotonic);
+        let delay = if is_already_due { 0 } else { delay };
         let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
         let owed = Owed { next, ..Owed::new(self.next_version(now), kind, now.wall) };
         self.enqueue(id, uid, owed, now.monotonic.after(delay));
@@ -337,23 +374,27 @@ impl Outbox {
         if !is_unknown(cx, uid) {
             return Err(invalid("uid", "this node has the event; replay or cancel it instead"));
         }
+
         let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Cancelled);
-        self.owe(id, &current, i64::MIN, cx.now);
+        self.force_delivery(id, &current, BEGINNING, cx.now);
         Ok(1)
     }
 
-    /// What is not confirmed, by subscription and event, and whether there is more.
+    /// A page of the unconfirmed deliveries, ordered by subscription and event.
     pub(crate) fn deliveries(
         &self,
         cx: Context<'_>,
         query: &DeliveriesQuery,
     ) -> Result<Page<DeliveryView, (SubscriptionId, String)>, CommandError> {
-        let only = query.system.as_ref().map(|it| self.find(it)).transpose()?;
+        let only = query.system.as_ref().map(|system| self.find(system)).transpose()?;
         let limit = query.limit.clamp(1, PAGE_MAX);
-        let (mut page, is_listable) = (Vec::new(), cx.listable());
-        'lines: for (id, line) in
-            self.lines.iter().filter(|it| only.is_none_or(|only| only == *it.0))
-        {
+        let is_listable = cx.listable();
+
+        let mut page = Vec::new();
+        'lines: for (id, line) in &self.lines {
+            if only.is_some_and(|only| only != *id) {
+                continue;
+            }
             let after = match &query.after {
                 Some((subscription, _)) if id < subscription => continue,
                 Some((subscription, uid)) if id == subscription => Bound::Excluded(uid.as_str()),
@@ -361,14 +402,9 @@ impl Outbox {
             };
             for (uid, slot) in line.slots.range::<str, _>((after, Bound::Unbounded)) {
                 let view = self.delivery(line, uid, slot);
-                let is_wanted = query.uid.as_ref().is_none_or(|it| it == uid)
-                    && query.status.is_none_or(|status| {
-                        status == view.status
-                            || (status, view.status)
-                                == (DeliveryStatus::Pending, DeliveryStatus::Behind)
-                    })
-                    && is_listable(uid);
-                page.extend(is_wanted.then_some(view));
+                if matches_query(&view, query) && is_listable(uid) {
+                    page.push(view);
+                }
                 if page.len() > limit {
                     break 'lines;
                 }
@@ -377,7 +413,7 @@ impl Outbox {
         Ok(Page::cut(page, limit, |last| (last.subscription, last.uid.clone())))
     }
 
-    /// What is owed to a system of an event, as it would be tried now.
+    /// The content that an attempt of a queued delivery would have now.
     pub(crate) fn as_tried(
         &self,
         log: &Replica,
@@ -388,8 +424,9 @@ impl Outbox {
         let line = &self.lines[&self.find(system)?];
         let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
+
         let mut current = self.current(log, calendars, uid);
-        let (mut delivery, ..) = self.prepare(line, &mut current, owed);
+        let mut delivery = self.prepare(line, &mut current, owed).delivery;
         super::bases::issue(&current, &line.subscription, &mut delivery);
         Ok((Arc::clone(&line.subscription), delivery))
     }
@@ -418,7 +455,7 @@ impl Outbox {
         }
     }
 
-    /// How many are pending, and how many were given up.
+    /// The numbers of pending and of dead deliveries.
     pub(crate) fn count(&self) -> Deliveries {
         let mut count = Deliveries::default();
         for line in self.lines.values() {
@@ -429,11 +466,45 @@ impl Outbox {
     }
 }
 
+/// Whether a target gets another version or format of events than before.
+fn has_other_view(before: &Target, after: &Target) -> bool {
+    before.shows_effective() != after.shows_effective()
+        || before.omits_proposals() != after.omits_proposals()
+        || before.format() != after.format()
+        || before.is_import_only() != after.is_import_only()
+}
+
+/// Whether a subscription may get an event by a replay. `is_synced` means that it is a calendar with a copy of the event.
+fn may_replay(subscription: &Subscription, current: &Current<'_>, is_synced: bool) -> bool {
+    let interest = subscription.into();
+    // A restored calendar can have an item that it must drop.
+    if is_synced && current.is_absent(interest) {
+        return true;
+    }
+
+    let facts = current.facts(interest);
+    let lacks_approval = subscription.filter.approved && !facts.approved && !facts.gone;
+    !lacks_approval
+        && !current.calendars.projection().is_draft(&current.uid)
+        && !parts::is_sign_off(&current.uid)
+        && !current.is_unadopted(interest)
+}
+
+/// Whether a delivery has the query's UID and status. `Pending` includes `Behind`.
+fn matches_query(view: &DeliveryView, query: &DeliveriesQuery) -> bool {
+    let has_status = match (query.status, view.status) {
+        (None, _) | (Some(DeliveryStatus::Pending), DeliveryStatus::Behind) => true,
+        (Some(wanted), status) => wanted == status,
+    };
+    has_status && query.uid.as_ref().is_none_or(|uid| *uid == view.uid)
+}
+
+/// Whether this node has neither the event nor an edit of it.
 fn is_unknown(StepContext { log, calendars, .. }: StepContext<'_>, uid: &str) -> bool {
     calendars.event(log, uid).is_none() && history::edits(log, calendars, uid).is_empty()
 }
 
-/// To be tried at once.
+/// The same delivery, due at once and without its failures. A dead one gets the whole retry period again.
 fn revived(owed: &Owed, now: Now) -> Owed {
     let since = if owed.dead.is_some() { now.wall } else { owed.since };
     Owed { dead: None, attempts: 0, next: now.wall, since, ..owed.clone() }
@@ -457,7 +528,7 @@ fn view(line: &Line) -> SubscriptionView {
         problem: (!problem.is_empty()).then_some(problem),
         pending: line.slots.len() as u64 - line.dead,
         dead: line.dead,
-        unconfirmed_since: line.slots.values().map(|it| it.owed.since).min(),
+        unconfirmed_since: line.slots.values().map(|slot| slot.owed.since).min(),
         backlog: backlog.is_some(),
         created: *created,
         confirmed: line.confirmed,

@@ -1,5 +1,7 @@
 //! Selects and queues existing events, for a new subscription or a replay since a time.
 //!
+//! The events that remain are the subscription's *backlog*. Each step takes one batch of them, in the order of their UIDs.
+//!
 //! A new subscription gets the events that were edited or decided on since its start. A replay also gets every event that
 //! the system confirmed since then, whatever caused that delivery. For example, an offline office's edit from Monday can
 //! arrive on Wednesday, so a backup from Tuesday lacks it.
@@ -79,7 +81,7 @@ impl Outbox {
         let is_replay = progress::REPLAYED.get(&self.pages, id).is_some();
         let resends_mail = progress::MAIL_REPLAY.get(&self.pages, id).is_some();
 
-        for current in self.as_told(cx, uids) {
+        for current in self.with_announced_finality(cx, uids) {
             let line = &self.lines[&id];
             let is_pending =
                 line.slots.get(&current.uid).is_some_and(|slot| slot.owed.dead.is_none());
@@ -92,7 +94,7 @@ impl Outbox {
                 false => self.select(line, &current, Some(since)).map(|_| since),
             };
             let Some(start) = start else { continue };
-            self.owe(id, &current, start, cx.now);
+            self.force_delivery(id, &current, start, cx.now);
             if resends_mail {
                 self.mark_mail_replay(id, &current.uid);
             }

@@ -1,5 +1,8 @@
 //! The bases of deliveries, which systems return with their write-backs.
 //!
+//! A *write-back* is a policy's record that a system edited and publishes here. Its *base* is the record that the system had
+//! before, so the difference shows which fields it changed. Each delivery carries a [`Token`] that names its base.
+//!
 //! ```text
 //! Table::Meta   "base/" row hash (16)                               -> a delivered record, shared by all its deliveries
 //!               "base/" row hash (16) subscription (8) version (8)  -> one system's record after its write-backs
@@ -47,21 +50,17 @@ pub(super) fn issue(
     if delivery.policy.is_none() || subscription.target.is_calendar() {
         return None;
     }
-    let Current { log, calendars, uid, .. } = current;
+
     // An erased policy gets a token without a row, so that an echo of its cancellation is refused.
-    let row = history::heads(log, calendars, uid).first().and_then(|entry| {
-        let salt = Salt(log.graph().body(log.graph().index(entry)?)?.salt);
-        let base =
-            Base::new(salt, delivery::delivered(current, subscription.into(), &delivery.kind));
-        postcard::to_stdvec(&(entry, &base, Copies::of(salt, &delivery.event), &base.schedule)).ok()
-    });
+    let row = delivered_row(current, subscription, delivery);
     let hash = Sha256::digest(row.as_deref().unwrap_or_default());
     let token = Token {
         row: std::array::from_fn(|at| hash[at]),
         subscription: subscription.id,
         version: delivery.version,
     };
-    let text = delivery.base.insert(token.text(uid));
+
+    let text = delivery.base.insert(token.text(&current.uid));
     if subscription.target.is_two_way() {
         for fields in delivery.policy.iter_mut().chain(&mut delivery.payload) {
             fields.insert(BASE.into(), text.as_str().into());
@@ -70,17 +69,40 @@ pub(super) fn issue(
     Some(([ROWS, &token.row].concat(), row?))
 }
 
+/// Encodes a delivered record, salted by the policy's last edit. `None` if that edit was erased.
+fn delivered_row(
+    current: &Current<'_>,
+    subscription: &Subscription,
+    delivery: &Delivery,
+) -> Option<Vec<u8>> {
+    let graph = current.log.graph();
+    let heads = history::heads(current.log, current.calendars, &current.uid);
+    let entry = heads.first()?;
+    let salt = Salt(graph.body(graph.index(entry)?)?.salt);
+
+    let base = Base::new(salt, delivery::delivered(current, subscription.into(), &delivery.kind));
+    let copies = Copies::of(salt, &delivery.event);
+    postcard::to_stdvec(&(entry, &base, copies, &base.schedule)).ok()
+}
+
 impl Token {
+    /// Parses a token that a system returned, and checks that it belongs to this policy.
     pub(crate) fn parse(text: &str, uid: &str) -> Result<Self, CommandError> {
-        let read = || {
-            let bytes = hex::decode(text).ok()?;
-            let (row, rest) = bytes.split_first_chunk()?;
-            let (id, rest) = rest.split_first_chunk()?;
-            let [id, version] = [*id, *rest.first_chunk()?].map(u64::from_be_bytes);
-            Some(Self { row: *row, subscription: SubscriptionId(id), version })
-        };
-        read().filter(|token| token.text(uid) == text).ok_or_else(|| {
+        Self::decode(text).filter(|token| token.text(uid) == text).ok_or_else(|| {
             invalid(BASE, "unknown base: return it unchanged from a delivery of this policy, or omit it for a new policy")
+        })
+    }
+
+    /// Ignores the checksum.
+    fn decode(text: &str) -> Option<Self> {
+        let bytes = hex::decode(text).ok()?;
+        let (row, rest) = bytes.split_first_chunk()?;
+        let (id, rest) = rest.split_first_chunk()?;
+        let version = rest.first_chunk()?;
+        Some(Self {
+            row: *row,
+            subscription: SubscriptionId(u64::from_be_bytes(*id)),
+            version: u64::from_be_bytes(*version),
         })
     }
 
@@ -92,30 +114,7 @@ impl Token {
         pages: &Pages,
         uid: &str,
     ) -> Result<(Salt, [Base; 2], Option<Copies>), CommandError> {
-        let (graph, about) = (log.graph(), calendars.documents().about(uid));
-        let read = || {
-            let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
-            // The digests of the read-only copies and of the amendments may follow.
-            let ((entry, mut delivered), rest): ((EntryHash, Base), _) =
-                postcard::take_from_bytes(&row).ok()?;
-            if let Ok((_, schedule)) = postcard::from_bytes::<(Copies, Schedule)>(rest) {
-                (delivered.listed, delivered.schedule) = (schedule.clone(), schedule);
-            }
-            let at =
-                graph.index(&entry).filter(|at| !is_erased(graph, calendars, &about, &[*at]))?;
-            delivered.age = self.age(pages, uid);
-            let held = pages.read_as(Table::Meta, &self.key()).map_or_else(
-                || delivered.clone(),
-                |mut held: Base| {
-                    (held.schedule, held.listed) =
-                        pages.read_as(Table::Meta, &self.schedule_key()).unwrap_or_default();
-                    held.age = delivered.age;
-                    held
-                },
-            );
-            Some((Salt(graph.body(at)?.salt), [delivered, held], postcard::from_bytes(rest).ok()))
-        };
-        read().ok_or_else(|| {
+        self.read(log, calendars, pages, uid).ok_or_else(|| {
             let problem = match history::was_erased(log, calendars, uid) {
                 true => "the version that this base names was erased",
                 false => "unknown base: another node delivered it, or this node was restored from an earlier backup",
@@ -124,6 +123,47 @@ impl Token {
         })
     }
 
+    /// Like [`Self::load`]. `None` if the row is missing, or its version was erased.
+    fn read(
+        self,
+        log: &Replica,
+        calendars: &CalendarState,
+        pages: &Pages,
+        uid: &str,
+    ) -> Option<(Salt, [Base; 2], Option<Copies>)> {
+        let about = calendars.documents().about(uid);
+        let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
+        let ((entry, mut delivered), rest): ((EntryHash, Base), _) =
+            postcard::take_from_bytes(&row).ok()?;
+
+        // The digests of the read-only copies and of the amendments may follow.
+        let copies = postcard::from_bytes(rest).ok();
+        if let Ok((_, schedule)) = postcard::from_bytes::<(Copies, Schedule)>(rest) {
+            delivered.listed = schedule.clone();
+            delivered.schedule = schedule;
+        }
+
+        let graph = log.graph();
+        let at = graph.index(&entry)?;
+        if is_erased(graph, calendars, &about, &[at]) {
+            return None;
+        }
+
+        delivered.age = self.age(pages, uid);
+        let held = self.read_held(pages, delivered.age).unwrap_or_else(|| delivered.clone());
+        Some((Salt(graph.body(at)?.salt), [delivered, held], copies))
+    }
+
+    /// The system's record after its write-backs. `None` if it has made none on this delivery.
+    fn read_held(self, pages: &Pages, age: Age) -> Option<Base> {
+        let mut held: Base = pages.read_as(Table::Meta, &self.key())?;
+        (held.schedule, held.listed) =
+            pages.read_as(Table::Meta, &self.schedule_key()).unwrap_or_default();
+        held.age = age;
+        Some(held)
+    }
+
+    /// Stores the system's record after a write-back.
     pub(crate) fn store_held(self, pages: &mut Pages, uid: &str, held: &Base) {
         if held.age != Age::Stale {
             pages.put_as(Table::Meta, &self.edited_key(uid), &self.version);
@@ -142,15 +182,16 @@ impl Token {
         pages.read_as(Table::Meta, &pending_key(entry)) == Some(self.subscription.0)
     }
 
+    /// `Stale` if the system has edited a newer delivery, and `Replaced` if it has only confirmed one.
     fn age(self, pages: &Pages, uid: &str) -> Age {
-        let confirmed =
-            || Row::load(pages, self.subscription, uid).confirmed.map(|last| last.version);
-        if pages.read_as::<u64>(Table::Meta, &self.edited_key(uid)) > Some(self.version) {
-            Age::Stale
-        } else if confirmed() > Some(self.version) {
-            Age::Replaced
-        } else {
-            Age::Current
+        let last_edited = pages.read_as::<u64>(Table::Meta, &self.edited_key(uid));
+        if last_edited.is_some_and(|version| version > self.version) {
+            return Age::Stale;
+        }
+
+        match Row::load(pages, self.subscription, uid).confirmed {
+            Some(last) if last.version > self.version => Age::Replaced,
+            _ => Age::Current,
         }
     }
 

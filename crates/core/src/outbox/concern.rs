@@ -1,4 +1,7 @@
-//! Which systems of any office are sent an event, judged by the filters in their office's status notice.
+//! Which external systems of any office are sent an event.
+//!
+//! A node knows another office's subscriptions only from that office's status notice, which has a [`System`] for each: its
+//! filter, and the time `since` which it gets changes. This file infers from those two what the system was sent.
 
 use std::sync::Arc;
 
@@ -18,6 +21,7 @@ use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::succession::all_successors;
 
+/// The facts about one event that are compared with each system.
 pub(super) struct Concern<'a> {
     /// The last entry that changed the event or decided on it.
     pub(super) entry: Index,
@@ -57,14 +61,11 @@ impl<'a> Concern<'a> {
         let current = Current::of(log, calendars, uid, DeliveryState::Tentative);
         let series = Series::new(Arc::new(current.effective_terms().object().clone()));
         let last_second = series.ok().and_then(|series| series.last_second());
+        let is_over = last_second.is_some_and(|last| last < wall / 1000);
+
         let mut uids = calendars.projection().parts_of(uid);
         uids.push(uid.to_owned());
-        Some(Self {
-            entry,
-            uids,
-            current,
-            is_over: last_second.is_some_and(|last| last < wall / 1000),
-        })
+        Some(Self { entry, uids, current, is_over })
     }
 
     /// The entries that an office needs to know what to send: the last edits, and the decisions on the policy and its successors.
@@ -73,6 +74,7 @@ impl<'a> Concern<'a> {
         let scope = Scope::now(log, calendars);
         let mut causes = calendars.documents().latest(log.graph(), uid);
         causes.push(self.entry);
+
         for policy in all_successors(scope, uid).iter().chain([uid]) {
             for (at, statement) in &scope.statements(policy).said {
                 if matches!(
@@ -131,7 +133,7 @@ impl<'a> Concern<'a> {
         }
     }
 
-    /// The time of the last change that a filter of types or offices selects.
+    /// The time of the last start, update, end or cancellation that a filter of types or offices selects.
     fn last_transition_at(&self, interest: Interest<'_>) -> Option<i64> {
         if !self.current.tracks_history(interest.filter) {
             return None;

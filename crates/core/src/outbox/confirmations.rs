@@ -1,7 +1,8 @@
-//! Decides when this office's systems have confirmed a policy version.
+//! Decides when this office's external systems have confirmed a policy version, so that the office can sign a receipt for it.
 //!
-//! A system has a version once it has accepted that content, and no meeting or deadline of the policy is outstanding.
-//! A version is confirmed once one system has it, and no system without it has a delivery of that policy outstanding.
+//! A version is named by its entries: edits and approvals. A system has a version once it has accepted that content, and none
+//! of the policy's *parts* (its meeting and deadlines) is outstanding. A version is confirmed once one system has it, and no
+//! system without it has a delivery of that policy outstanding.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -34,6 +35,14 @@ pub(crate) fn carried_entries(
     if entries.is_empty() { history::heads(log, calendars, &uid) } else { Vec::from_iter(entries) }
 }
 
+/// One system's state of a policy.
+struct SystemCopy {
+    /// Whether a delivery of the policy or of a part is queued.
+    is_outstanding: bool,
+    /// The entries whose content it has.
+    entries: Vec<Index>,
+}
+
 impl Outbox {
     /// The confirmed entries of the policies that this step affected, with their UIDs. Its changes must be queued.
     pub(crate) fn take_confirmed(
@@ -41,54 +50,73 @@ impl Outbox {
         log: &Replica,
         calendars: &CalendarState,
     ) -> Vec<(Index, String)> {
-        let (uids, pages, lines) =
-            (std::mem::take(&mut self.rechecks), &self.pages, self.lines.values());
+        let affected = std::mem::take(&mut self.rechecks);
+        let policies: BTreeSet<String> =
+            affected.iter().filter_map(|uid| self.policy_of(calendars, uid)).collect();
+
         let mut confirmed = Vec::new();
-        let rows = |uid: String| {
-            lines.clone().map(move |line| Row::load(pages, line.subscription.id, &uid))
-        };
-        let policy = |uid: String| match effective::source(calendars, &uid) {
-            // The part was removed.
-            part if parts::is_part(&part) => rows(part).find_map(|row| row.sent.policy),
-            policy => Some(policy),
-        };
-        for uid in &BTreeSet::from_iter(uids.into_iter().filter_map(policy)) {
-            let holdings: Vec<Option<Holding>> = rows(uid.clone()).map(|row| row.holding).collect();
-            if holdings.iter().all(Option::is_none) {
-                continue;
-            }
-            let family = parts::family(uid);
-            let current =
-                LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled));
-            // Without approvals, a delivery of the last edits leaves no other entry to confirm.
-            let edits = (!policies::has_approvals(calendars, uid))
-                .then(|| calendars.documents().latest(log.graph(), uid));
-            let mut systems = Vec::new();
-            for (line, holding) in lines.clone().zip(&holdings) {
-                let interest = line.subscription.as_ref().into();
-                let is_owed = line.slots.contains_key(uid) || line.owes_parts(&family);
-                let mut entries = Vec::new();
-                if let Some(holding) = holding {
-                    entries.clone_from(&holding.entries);
-                    let has_all = edits.as_ref() == Some(&entries);
-                    // A new entry needs no delivery if the system already has its content.
-                    if !is_owed
-                        && !has_all
-                        && holding.content == revision::content(&current, interest)
-                        || is(Mutation::ConfirmUnsent)
-                    {
-                        entries.extend(revision::entries(&current, interest));
-                    }
+        for uid in &policies {
+            let copies = self.system_copies(log, calendars, uid);
+            let accepted: BTreeSet<Index> =
+                copies.iter().flat_map(|copy| &copy.entries).copied().collect();
+            for at in accepted {
+                let is_awaited =
+                    copies.iter().any(|copy| copy.is_outstanding && !copy.entries.contains(&at));
+                if !is_awaited {
+                    confirmed.push((at, uid.clone()));
                 }
-                systems.push((is_owed, entries));
             }
-            let candidates: BTreeSet<Index> =
-                systems.iter().flat_map(|(_, entries)| entries).copied().collect();
-            let is_confirmed =
-                |at: &Index| systems.iter().all(|(is_owed, has)| !is_owed || has.contains(at));
-            confirmed
-                .extend(candidates.into_iter().filter(is_confirmed).map(|at| (at, uid.clone())));
         }
         confirmed
+    }
+
+    /// The UID of a part's policy. Any other UID is returned as it is.
+    fn policy_of(&self, calendars: &CalendarState, uid: &str) -> Option<String> {
+        let source = effective::source(calendars, uid);
+        if !parts::is_part(&source) {
+            return Some(source);
+        }
+        // The part was removed, so only the record of its deliveries still names its policy.
+        self.lines.keys().find_map(|id| Row::load(&self.pages, *id, &source).sent.policy)
+    }
+
+    /// Each system's state of a policy. Empty if none has accepted any version.
+    fn system_copies(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+        uid: &str,
+    ) -> Vec<SystemCopy> {
+        let holdings: Vec<Option<Holding>> =
+            self.lines.keys().map(|id| Row::load(&self.pages, *id, uid).holding).collect();
+        if holdings.iter().all(Option::is_none) {
+            return Vec::new();
+        }
+
+        let family = parts::family(uid);
+        let current = LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled));
+        // Without approvals, a delivery of the last edits leaves no other entry to confirm.
+        let all_entries = (!policies::has_approvals(calendars, uid))
+            .then(|| calendars.documents().latest(log.graph(), uid));
+
+        let mut copies = Vec::new();
+        for (line, holding) in self.lines.values().zip(holdings) {
+            let interest = line.subscription.as_ref().into();
+            let is_outstanding = line.slots.contains_key(uid) || line.owes_parts(&family);
+            let Some(Holding { content, mut entries, .. }) = holding else {
+                copies.push(SystemCopy { is_outstanding, entries: Vec::new() });
+                continue;
+            };
+
+            // A new entry needs no delivery if the system already has its content.
+            let has_all = all_entries.as_ref() == Some(&entries);
+            let has_newer_entries =
+                !is_outstanding && !has_all && content == revision::content(&current, interest);
+            if has_newer_entries || is(Mutation::ConfirmUnsent) {
+                entries.extend(revision::entries(&current, interest));
+            }
+            copies.push(SystemCopy { is_outstanding, entries });
+        }
+        copies
     }
 }

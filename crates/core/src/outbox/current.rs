@@ -1,4 +1,8 @@
-//! An event's current state, as each system gets it.
+//! An event's current state, as each external system gets it.
+//!
+//! A policy has three versions: the *working copy* with all edits, the *effective* one that calendars show, and the last
+//! *approved* one. An [`Interest`] describes the system that asks. A system that must not have the event gets a *tombstone*, a
+//! cancellation without content. One that may not read a private event gets a *stand-in*, which shows only the busy time.
 //!
 //! A subscription belongs to an [`Audience`], and [`Audience::version`] chooses its version. [`Current::visible_to`] checks whether
 //! the system may have the event at all. [`Current::cached`] then fetches the chosen version, which is built once for all subscriptions.
@@ -91,6 +95,7 @@ struct Transitions {
 }
 
 impl<'a> Current<'a> {
+    /// Reads an event. `finality` is its state unless it is canceled.
     pub(super) fn of(
         log: &'a Replica,
         calendars: &'a CalendarState,
@@ -153,6 +158,7 @@ impl<'a> Current<'a> {
         }
     }
 
+    /// The facts that a subscription's filter is matched against.
     pub(super) fn facts(&self, interest: Interest<'_>) -> Facts<'_> {
         // A stand-in does not name its calendar.
         let is_private = self.restricted.is_some() || self.is_kept_from_token(interest);
@@ -349,6 +355,7 @@ impl<'a> Current<'a> {
         }
     }
 
+    /// The policy's last day at this office before a successor starts, in the version that a system gets.
     pub(super) fn cutoff(&self, interest: Interest<'_>) -> Option<Date> {
         self.followed(interest)?.cutoff(&self.log.origin(), self.calendars.today())
     }
@@ -368,6 +375,7 @@ impl<'a> Current<'a> {
         interest.gets_working_copy() && !self.has_parent()
     }
 
+    /// The approval status, if the policy has one.
     pub(super) fn review(&self) -> Option<&PolicyView> {
         self.record.as_ref()?.reviewed()
     }

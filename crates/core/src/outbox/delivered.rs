@@ -18,27 +18,34 @@ pub fn confirmed_deliveries(
     query: &DeliveriesQuery,
 ) -> Result<Page<DeliveryView, (SubscriptionId, String)>, DiskError> {
     systems.sort_by_key(|system| system.id);
-    let (disk, limit, mut items) = (reader.disk(), query.limit.max(1), Vec::new());
-    let batch = limit.saturating_add(1);
+    let limit = query.limit.max(1);
+
+    // One item beyond the limit shows that there is a next page.
+    let mut items = Vec::new();
     for system in systems {
-        let mut next = match &query.after {
-            Some((id, _)) if system.id < *id => None,
-            Some((id, uid)) if system.id == *id => Some(uid.clone()),
-            _ => Some(String::new()),
+        let mut after = match &query.after {
+            Some((id, _)) if system.id < *id => continue,
+            Some((id, uid)) if system.id == *id => uid.clone(),
+            _ => String::new(),
         };
-        while let Some(after) = next.filter(|_| items.len() <= limit) {
+
+        // The reader may hide events, so a page can need several batches.
+        while items.len() <= limit {
             let rows = match query.uid.clone() {
                 Some(uid) => {
-                    Vec::from_iter(confirmed(disk, system.id, &uid)?.map(|row| (uid, row)))
+                    Vec::from_iter(confirmed(reader.disk(), system.id, &uid)?.map(|row| (uid, row)))
                 }
-                None => confirmed_after(disk, system.id, &after, batch)?,
+                None => confirmed_after(reader.disk(), system.id, &after, limit.saturating_add(1))?,
             };
-            next = rows.get(limit).map(|(uid, _)| uid.clone());
+            let next = rows.get(limit).map(|(uid, _)| uid.clone());
             for (uid, row) in rows {
                 if uid > after && !reader.hides(&uid)? {
                     items.push(delivery(&system, uid, row));
                 }
             }
+
+            let Some(next) = next else { break };
+            after = next;
         }
     }
     Ok(Page::cut(items, limit, |last| (last.subscription, last.uid.clone())))

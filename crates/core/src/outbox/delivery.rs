@@ -1,4 +1,7 @@
-//! The content of a delivery. Its event, payload and type all come from one version.
+//! Builds the content of a delivery to an external system. Its event, payload and type all come from one version.
+//!
+//! [`Current`] has the event's versions, and an [`Interest`] chooses the one that a subscription gets. For a policy, the *event*
+//! can have the labels and notes that calendars show, and the *terms* are the same version without them.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::Object;
@@ -19,55 +22,23 @@ use crate::query::views;
 use crate::state::present::RoomNotes;
 use crate::state::rules::{conflicts, invitations, room_status};
 
-/// `selected` is the type that the subscription's filter selects now, if any.
+/// Builds a queued delivery. `selected` is the type that the subscription's filter selects now, if any.
 pub(super) fn build(
     current: &Current<'_>,
     subscription: &Subscription,
     owed: &Owed,
     selected: Option<&str>,
 ) -> Delivery {
-    let (filter, uid) = (&subscription.filter, &current.uid);
-    let (Current { log, calendars, .. }, interest) = (current, Interest::from(subscription));
-    let mut event = current.event_for(interest).object().clone();
-    let terms = current.terms_for(interest).object();
-    // These systems are not sent a change of the notes alone, so notes would become outdated.
-    if interest.shows_effective && (filter.approved || interest.is_plain && current.is_policy()) {
-        let text = readable::description(terms, &[]).map(Value::from);
-        match text.or_else(|| terms.get("description").cloned()) {
-            Some(text) => event.insert("description".into(), text),
-            None => event.shift_remove("description"),
-        };
-    }
+    let Current { log, calendars, uid, .. } = current;
+    let interest = Interest::from(subscription);
     let rooms = room_notes(current, interest);
-    rooms.apply(&mut event);
-    // A room's own calendar responds itself.
-    if subscription.target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
-        invitations::show_responses(calendars, uid, current.event_for(interest), &mut event);
-    }
-    // An event can be private through its calendar alone, which the mail code cannot see.
-    if subscription.target.is_mail()
-        && Privacy::of(&event) == Privacy::Public
-        && let Some(overlay) = calendars.private().get(uid)
-    {
-        event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
-    }
-    // The queued type may predate the filter, and so may be unapproved.
-    let is_outdated = filter.approved || current.is_ended(interest) || !filter.accepts(&owed.kind);
-    let kind = selected.unwrap_or_else(|| match is_outdated {
-        false => &owed.kind,
-        true if current.is_ended(interest) || !current.is_policy() => current.kind_for(interest),
-        true => accepted_kind(filter, interest.is_plain, current.kind_for(interest)),
-    });
-    let id_only = || {
-        let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
-        Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))
-    };
-    text::refresh_copy(&mut event, terms);
-    let [policy, payload] = [policy::published(terms), policy::payload(terms)].map(|fields| {
-        let mut fields = fields.or_else(id_only)?;
-        fields.extend(current.standing(interest).map(|status| (STATUS.into(), json!(status))));
-        Some(fields)
-    });
+    let event = event(current, subscription, interest, &rooms);
+    let kind = selected.unwrap_or_else(|| queued_kind(current, interest, owed));
+
+    let terms = current.terms_for(interest).object();
+    let policy = policy_fields(current, interest, kind, policy::published(terms));
+    let payload = policy_fields(current, interest, kind, policy::payload(terms));
+
     Delivery {
         source: (log.network(), log.office()),
         source_keys: Vec::from_iter(log.roster().office_keys(&log.admitted_key())),
@@ -77,7 +48,8 @@ pub(super) fn build(
         state: current.state_for(interest),
         awaits_booking: current.awaits_booking,
         is_mailed: false,
-        room_taken: filter
+        room_taken: interest
+            .filter
             .room
             .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
         booked_room: rooms.booked,
@@ -95,7 +67,89 @@ pub(super) fn build(
     }
 }
 
-/// What a system's write-backs are compared with, after a delivery of this type.
+/// The JSCalendar object that a system gets.
+fn event(
+    current: &Current<'_>,
+    subscription: &Subscription,
+    interest: Interest<'_>,
+    rooms: &RoomNotes,
+) -> Object {
+    let Current { calendars, uid, .. } = current;
+    let Subscription { filter, target, .. } = subscription;
+    let mut event = current.event_for(interest).object().clone();
+    let terms = current.terms_for(interest).object();
+
+    if interest.shows_effective && misses_note_changes(current, interest) {
+        let text = readable::description(terms, &[]).map(Value::from);
+        match text.or_else(|| terms.get("description").cloned()) {
+            Some(text) => event.insert("description".into(), text),
+            None => event.shift_remove("description"),
+        };
+    }
+    rooms.apply(&mut event);
+
+    // A room's own calendar responds itself.
+    if target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
+        invitations::show_responses(calendars, uid, current.event_for(interest), &mut event);
+    }
+
+    // An event can be private through its calendar alone, which the mail code cannot see.
+    if target.is_mail()
+        && Privacy::of(&event) == Privacy::Public
+        && let Some(overlay) = calendars.private().get(uid)
+    {
+        event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
+    }
+
+    text::refresh_copy(&mut event, terms);
+    event
+}
+
+/// Whether a system is not sent a change of the description's notes alone. It gets no notes, which would become outdated.
+fn misses_note_changes(current: &Current<'_>, interest: Interest<'_>) -> bool {
+    if interest.filter.approved {
+        return true;
+    }
+    interest.is_plain && current.is_policy()
+}
+
+/// The type of a delivery of which the filter selects no change now.
+fn queued_kind<'a>(current: &Current<'_>, interest: Interest<'_>, owed: &'a Owed) -> &'a str {
+    let filter = interest.filter;
+    // The queued type may predate the filter, and so may be unapproved.
+    let is_outdated = filter.approved || current.is_ended(interest) || !filter.accepts(&owed.kind);
+    if !is_outdated {
+        &owed.kind
+    } else if current.is_ended(interest) || !current.is_policy() {
+        current.kind_for(interest)
+    } else {
+        accepted_kind(filter, interest.is_plain, current.kind_for(interest))
+    }
+}
+
+/// Adds the status to a policy's published fields. A cancellation without fields still gets the policy's ID.
+fn policy_fields(
+    current: &Current<'_>,
+    interest: Interest<'_>,
+    kind: &str,
+    published: Option<Object>,
+) -> Option<Object> {
+    let mut fields = match published {
+        Some(fields) => fields,
+        None if kind == PolicyKind::Cancel.as_str() => {
+            let id = policy::candidate_id(&current.uid)?;
+            Object::from_iter([("policy_id".to_owned(), json!(id))])
+        }
+        None => return None,
+    };
+
+    if let Some(status) = current.standing(interest) {
+        fields.insert(STATUS.into(), json!(status));
+    }
+    Some(fields)
+}
+
+/// The record with which a system's write-backs are compared, after a delivery of this type.
 pub(super) fn delivered<'b>(
     current: &'b Current<'_>,
     interest: Interest<'_>,
@@ -103,6 +157,7 @@ pub(super) fn delivered<'b>(
 ) -> Delivered<'b> {
     let terms = current.terms_for(interest);
     let cutoff = current.cutoff(interest);
+    // A successor has shortened the delivered end date.
     let is_cut = cutoff.is_some() && cutoff == terms.policy().and_then(|policy| policy.end());
     Delivered {
         terms: terms.object(),
@@ -113,24 +168,31 @@ pub(super) fn delivered<'b>(
     }
 }
 
+/// What a system's copy says about the event's rooms: the booked one, and a label if one is unavailable.
 pub(super) fn room_notes(current: &Current<'_>, interest: Interest<'_>) -> RoomNotes {
     if !interest.shows_effective || current.state_for(interest) == DeliveryState::Cancelled {
         return RoomNotes::default();
     }
-    let (event, room) = (current.event_for(interest), interest.filter.room);
-    let mut notes = room_status::notes(current.log, current.calendars, &current.uid, event, room);
-    // Another event's booking sends no mail or webhook about this one, so their label would become outdated.
-    let shows_typed =
+    let Current { log, calendars, uid, .. } = current;
+    let event = current.event_for(interest);
+    let mut notes = room_status::notes(log, calendars, uid, event, interest.filter.room);
+
+    // A room that is only typed as the location is labeled when another event books it. That booking sends no mail or webhook
+    // about this event, so their label would become outdated.
+    let is_synced_calendar =
         |Subscription { target, .. }: &Subscription| target.is_calendar() && !target.is_mail();
-    if notes.is_typed && !interest.subscription.is_some_and(shows_typed) {
+    if notes.is_typed && !interest.subscription.is_some_and(is_synced_calendar) {
         notes = notes.without_label();
     }
-    let is_shown = |_: &String| {
-        interest
+
+    let shows_booked = notes.booked.is_some()
+        && interest
             .subscription
-            .is_some_and(|target| gets_booked_room(current, target, event.object()))
-    };
-    RoomNotes { booked: notes.booked.filter(is_shown), ..notes }
+            .is_some_and(|subscription| gets_booked_room(current, subscription, event.object()));
+    if !shows_booked {
+        notes.booked = None;
+    }
+    notes
 }
 
 /// Calendars get the booked room, unless they would announce it to guests as a change of location.
@@ -152,12 +214,16 @@ fn gets_booked_room(current: &Current<'_>, subscription: &Subscription, event: &
 /// until the room's calendar is read.
 fn has_invited_room(current: &Current<'_>, subscription: &Subscription) -> bool {
     let Current { log, calendars, uid, .. } = current;
-    let (bookings, sources) = (calendars.bookings(), calendars.people().of(uid).sources);
+    let sources = calendars.people().of(uid).sources;
+    let came_from_here = Actor::system(&subscription.name)
+        .name()
+        .is_some_and(|name| sources.contains(&Tag::of(name)));
+
+    let bookings = calendars.bookings();
     let rooms = bookings.of_event(uid).filter_map(|id| bookings.register(&id));
-    let mut authors =
-        rooms.flat_map(|room| room.live(uid, |_| true)).filter_map(|key| log.person_of(key.book));
-    Actor::system(&subscription.name).name().is_some_and(|name| sources.contains(&Tag::of(name)))
-        && authors.any(|author| author.starts_with(SYSTEM_PREFIX))
+    let live_bookings = rooms.flat_map(|room| room.live(uid, |_| true));
+    let mut bookers = live_bookings.filter_map(|key| log.person_of(key.book));
+    came_from_here && bookers.any(|booker| booker.starts_with(SYSTEM_PREFIX))
 }
 
 /// A delivery's `approval` member. Mail also gets the policy's `stage`, which its subject names.

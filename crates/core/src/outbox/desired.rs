@@ -1,5 +1,8 @@
-//! Reads what one system should hold of one event, as plain values for a plan. It follows from the subscription and the
-//! event's record alone.
+//! Reads what one external system should hold of one event, as plain values for `plan`. It follows from the subscription and
+//! the event's record alone.
+//!
+//! A *part* is a policy's meeting or deadline. A *plain* system gets only the publisher's payload, without a CloudEvents
+//! envelope. [`Sent`] is the newest state that was queued for the system before.
 
 use std::cell::OnceCell;
 
@@ -17,6 +20,7 @@ use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Filter, Subscription};
 use crate::state::rules::history;
 
+/// One event, as one subscription should have it.
 pub(super) struct Desired<'a> {
     pub(super) current: &'a Current<'a>,
     subscription: &'a Subscription,
@@ -29,33 +33,62 @@ pub(super) struct Desired<'a> {
 }
 
 pub(super) fn desired<'a>(subscription: &'a Subscription, current: &'a Current<'a>) -> Desired<'a> {
-    let (Subscription { filter, target, .. }, uid) = (subscription, &current.uid);
     let interest = Interest::from(subscription);
-    let (facts, mut kind) = (current.facts(interest), current.kind_for(interest));
-    // A system that switched to approved versions may still have others.
-    let is_unapproved = filter.approved
-        && match parts::is_part(uid) {
-            true => !facts.approved || current.source != *uid && !current.has_approval(),
-            false => !facts.approved && current.is_policy(),
-        };
-    let has_policy_uid = policy::candidate_id(uid).is_some();
-    let presence = match facts.gone {
-        _ if is_unapproved || current.is_absent(interest) => Presence::Withheld,
-        false if target.is_calendar() && target.is_import_only() => Presence::Ignored,
-        false => Presence::Live,
-        // Plain callbacks expect only the types they subscribed to.
-        true if interest.is_plain => {
-            kind = if has_policy_uid { PolicyKind::Cancel.as_str() } else { kind };
-            Presence::Gone { is_announced: false }
-        }
-        true if !filter.matches(&facts) => Presence::Ignored,
-        // An erased policy may have been a draft.
-        true => Presence::Gone {
-            is_announced: !has_policy_uid
-                && current.calendars.people().of(uid).is_secret != Some(true),
-        },
-    };
+    let facts = current.facts(interest);
+    let mut kind = current.kind_for(interest);
+    let presence = presence(subscription, current, interest, &facts);
+
+    // Plain callbacks expect only the types they subscribed to, but a policy without edits has an ordinary event's type.
+    let is_gone = matches!(presence, Presence::Gone { .. });
+    if is_gone && interest.is_plain && policy::candidate_id(&current.uid).is_some() {
+        kind = PolicyKind::Cancel.as_str();
+    }
     Desired { current, subscription, interest, facts, presence, kind, digests: OnceCell::new() }
+}
+
+fn presence(
+    subscription: &Subscription,
+    current: &Current<'_>,
+    interest: Interest<'_>,
+    facts: &Facts<'_>,
+) -> Presence {
+    let Subscription { filter, target, .. } = subscription;
+    // A system that switched to approved versions may still have others.
+    let is_unapproved = filter.approved && lacks_approval(current, facts);
+    if is_unapproved || current.is_absent(interest) {
+        return Presence::Withheld;
+    }
+
+    if !facts.gone {
+        let is_only_read = target.is_calendar() && target.is_import_only();
+        return if is_only_read { Presence::Ignored } else { Presence::Live };
+    }
+
+    // The event has no accepted edit: it was erased, or its author was removed.
+    if interest.is_plain {
+        return Presence::Gone { is_announced: false };
+    }
+    if !filter.matches(facts) {
+        return Presence::Ignored;
+    }
+    // An erased policy may have been a draft.
+    let may_be_policy = policy::candidate_id(&current.uid).is_some();
+    let is_announced =
+        !may_be_policy && current.calendars.people().of(&current.uid).is_secret != Some(true);
+    Presence::Gone { is_announced }
+}
+
+/// Whether the event is a policy, or a part of one, that was never approved.
+fn lacks_approval(current: &Current<'_>, facts: &Facts<'_>) -> bool {
+    if !parts::is_part(&current.uid) {
+        return !facts.approved && current.is_policy();
+    }
+    if !facts.approved {
+        return true;
+    }
+    // The facts also count an approval that is void now.
+    let has_policy = current.source != current.uid;
+    has_policy && !current.has_approval()
 }
 
 impl<'a> Desired<'a> {
@@ -72,12 +105,16 @@ impl<'a> Desired<'a> {
     /// The version for a system that was last sent `sent`.
     pub(super) fn version(&self, sent: &Sent) -> Version {
         let Self { current, interest, presence, kind, .. } = *self;
-        let (is_policy, has_versions) = (current.is_policy(), current.has_versions());
-        let (selection, is_ordinary) = (self.selection(), !(is_policy || has_versions));
+        let is_policy = current.is_policy();
+        let has_versions = current.has_versions();
+        let is_ordinary = !is_policy && !has_versions;
+        let selection = self.selection();
+
         // Reading the history is costly, and most systems need only the newest change.
-        let needs_history = interest.is_plain
-            || selection.tracks_history && !selection.is_selected
-            || interest.filter.approved && sent.revision.is_none();
+        let may_select_earlier = selection.tracks_history && !selection.is_selected;
+        let is_first_approved = interest.filter.approved && sent.revision.is_none();
+        let needs_history = interest.is_plain || may_select_earlier || is_first_approved;
+
         Version {
             presence,
             kind,
@@ -100,8 +137,8 @@ impl<'a> Desired<'a> {
     }
 
     fn selection(&self) -> Selection {
-        let filter @ Filter { approved, room, .. } = &self.subscription.filter;
-        let scope = Filter { approved: *approved, room: *room, ..Filter::default() };
+        let filter = &self.subscription.filter;
+        let scope = Filter { approved: filter.approved, room: filter.room, ..Filter::default() };
         let selects = |kind| filter.matches(&Facts { kind, ..self.facts });
         Selection {
             is_selected: selects(self.kind),
@@ -114,8 +151,9 @@ impl<'a> Desired<'a> {
 
     /// Whether the event is outside the filter's calendars. A tombstone has no calendar.
     pub(super) fn is_elsewhere(&self) -> bool {
-        let (wanted, calendar) = (&self.subscription.filter.calendars, self.facts.calendar);
-        !(wanted.is_empty() || calendar.is_empty() || wanted.contains(calendar))
+        let wanted = &self.subscription.filter.calendars;
+        let calendar = self.facts.calendar;
+        !wanted.is_empty() && !calendar.is_empty() && !wanted.contains(calendar)
     }
 
     /// `None` if the system gets every change, even one that leaves the content as it is.
@@ -150,28 +188,26 @@ impl<'a> Desired<'a> {
     /// For a part, its policy's UID. Once the part is removed, only the sent state has it.
     fn policy<'b>(&'b self, sent: &'b Sent) -> Option<&'b String> {
         let Current { uid, source, .. } = self.current;
-        (source != uid).then_some(source).or(sent.policy.as_ref())
+        if source == uid { sent.policy.as_ref() } else { Some(source) }
     }
 
     /// See [`Sent::erased_before`].
     fn erased_before(&self, sent: &Sent) -> Index {
+        if self.presence != Presence::Withheld {
+            return 0;
+        }
         let Current { log, calendars, uid, .. } = self.current;
-        let erasures = match self.presence {
-            Presence::Withheld => {
-                history::erasures(log, calendars, self.policy(sent).unwrap_or(uid))
-            }
-            _ => Vec::new(),
-        };
+        let erasures = history::erasures(log, calendars, self.policy(sent).unwrap_or(uid));
         erasures.into_iter().max().map_or(0, |last| last + 1)
     }
 
     /// The event's last entry. `None` if the filter selects every change, including the one that a discard causes.
     pub(super) fn last_entry(&self) -> Option<Index> {
         let Filter { types, offices, calendars, .. } = &self.subscription.filter;
-        let is_selective = !(types.is_empty() && offices.is_empty() && calendars.is_empty());
-        is_selective.then(|| {
-            history::entries(self.current.calendars, &self.current.source).into_iter().max()
-        })?
+        if types.is_empty() && offices.is_empty() && calendars.is_empty() {
+            return None;
+        }
+        history::entries(self.current.calendars, &self.current.source).into_iter().max()
     }
 
     /// Whether an entry behind a sent state has since been discarded, or accepted again.
@@ -179,6 +215,7 @@ impl<'a> Desired<'a> {
         sent.history.is_some_and(|(last, discarded)| self.discarded(last) != discarded)
     }
 
+    /// The number of the event's entries up to `last` that validation does not accept, as after their author's removal.
     fn discarded(&self, last: Index) -> usize {
         let Current { log, calendars, source, .. } = self.current;
         let entries = history::entries(calendars, source).into_iter();

@@ -41,6 +41,6 @@ impl Outbox {
             None => self.pages.remove(Table::Meta, &progress::FAILED_TEST.key(id)),
         }
         line.failed_test = problem;
-        self.news = true;
+        self.status_changed = true;
     }
 }

@@ -1,4 +1,7 @@
-//! How final events are: whether anything that is not known here can still stand beside what was said last.
+//! Decides how final an event is: whether an entry that this node lacks can still be concurrent with its last change.
+//!
+//! An event with bookings follows them: it is *displaced* if one is, *tentative* while one is, and otherwise *settled*. Any
+//! other event is settled once all offices hold its last entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,29 +17,31 @@ use crate::query::views;
 use crate::state::CalendarState;
 use crate::state::rules::effective;
 
-/// What was found of some events.
+/// The facts that decide the finality of a set of events.
 pub(super) struct Finality {
+    /// The states of each event's bookings, by UID.
     bookings: BTreeMap<String, BTreeSet<BookingState>>,
-    /// Entries that changed an event last and that all offices hold.
+    /// The events' last entries that all offices hold.
     held: BTreeSet<Index>,
-    /// There is nobody else who writes.
-    alone: bool,
+    /// Whether no other office can write.
+    is_alone: bool,
 }
 
 impl Finality {
-    /// Of events that were changed just now: what changed them is not known to others yet.
+    /// For events that have just changed, so that no other office holds their last entry yet.
     pub(super) fn of_new(
         log: &Replica,
         calendars: &CalendarState,
         uids: &BTreeSet<String>,
     ) -> Self {
         let states = views::bookings::states(calendars, uids.iter());
-        let bookings = states.into_iter().map(|(uid, it)| (uid.to_owned(), it)).collect();
-        let alone = others(log).next().is_none();
-        Self { bookings, held: BTreeSet::new(), alone }
+        let bookings = states.into_iter().map(|(uid, states)| (uid.to_owned(), states)).collect();
+        let is_alone = others(log).next().is_none();
+        Self { bookings, held: BTreeSet::new(), is_alone }
     }
 
-    /// Of any events; what was held by all once, as far as these say, still is. O(entries) for each office.
+    /// For any events. `before` has the sequence number up to which all offices held each log earlier, which stays true.
+    /// Takes O(entries) for each office.
     pub(super) fn of_all(
         log: &Replica,
         calendars: &CalendarState,
@@ -46,42 +51,47 @@ impl Finality {
     ) -> Self {
         let entries: BTreeSet<Index> =
             uids.iter().filter_map(|uid| last(log, calendars, uid)).collect();
-        let was_held = |at: &Index| {
-            place(log, *at).is_some_and(|(log, seq)| before.get(&log).is_some_and(|it| *it >= seq))
+
+        let was_held = |at: Index| {
+            let Some((id, seq)) = position(log, at) else { return false };
+            before.get(&id).is_some_and(|held_up_to| *held_up_to >= seq)
         };
-        let (graph, settlements) = (log.graph(), gossip.settlements(log));
+        // An entry's author can announce that all offices hold it.
+        let graph = log.graph();
+        let settlements = gossip.settlements(log);
         let is_announced = |at: Index| {
             settlements.get(&graph.author(at)).is_some_and(|entry| graph.is_ancestor(at, &[*entry]))
         };
+
         let (mut held, open): (BTreeSet<_>, BTreeSet<_>) =
-            entries.into_iter().partition(|at| was_held(at) || is_announced(*at));
+            entries.into_iter().partition(|at| was_held(*at) || is_announced(*at));
         held.extend(gossip.held_by_all(log, open));
         Self { held, ..Self::of_new(log, calendars, uids) }
     }
 
-    /// How far logs are held by all, where that is more than before.
-    pub(super) fn news(
+    /// The logs that all offices now hold further than `before` says, with the new sequence number.
+    pub(super) fn advanced_logs(
         &self,
         log: &Replica,
         before: &BTreeMap<LogId, u64>,
     ) -> BTreeMap<LogId, u64> {
-        let mut news = BTreeMap::new();
-        for (log, seq) in self.held.iter().filter_map(|at| place(log, *at)) {
-            let furthest = news.entry(log).or_insert(seq);
+        let mut advanced = BTreeMap::new();
+        for (id, seq) in self.held.iter().filter_map(|at| position(log, *at)) {
+            let furthest = advanced.entry(id).or_insert(seq);
             *furthest = seq.max(*furthest);
         }
-        news.retain(|log, seq| before.get(log).is_none_or(|it| it < seq));
-        news
+        advanced.retain(|id, seq| before.get(id).is_none_or(|earlier| earlier < seq));
+        advanced
     }
 
-    /// Whether it has bookings.
+    /// Whether an event has bookings.
     pub(super) fn is_booked(&self, uid: &str) -> bool {
         self.bookings.contains_key(uid)
     }
 
-    /// An event that is not cancelled.
+    /// The state of an event, unless it is canceled.
     pub(super) fn of(&self, log: &Replica, calendars: &CalendarState, uid: &str) -> DeliveryState {
-        // What it comes to has yet to be found.
+        // Its stored edits have not been merged yet.
         if calendars.awaits_merge(log, uid) {
             return DeliveryState::Tentative;
         }
@@ -91,18 +101,18 @@ impl Finality {
             }
             Some(states) => !states.contains(&BookingState::Tentative),
             None => {
-                self.alone || last(log, calendars, uid).is_some_and(|at| self.held.contains(&at))
+                self.is_alone || last(log, calendars, uid).is_some_and(|at| self.held.contains(&at))
             }
         };
         if settled { DeliveryState::Settled } else { DeliveryState::Tentative }
     }
 }
 
-/// Whether a booking of it is neither granted nor refused.
+/// Whether one of an event's bookings is neither granted nor refused.
 pub(super) fn awaits_booking(calendars: &CalendarState, uid: &str) -> bool {
     let uid = uid.to_owned();
     let states = views::bookings::states(calendars, std::iter::once(&uid));
-    states.values().any(|it| it.contains(&BookingState::Tentative))
+    states.values().any(|states| states.contains(&BookingState::Tentative))
 }
 
 /// The last entry that changed an event, or decided on it.
@@ -111,10 +121,10 @@ pub(super) fn last(log: &Replica, calendars: &CalendarState, uid: &str) -> Optio
     calendars.documents().latest(log.graph(), uid).pop().max(calendars.approvals().last(uid))
 }
 
-/// Where an entry stands in its log, if nothing else stands there: where a log forks, its histories have one beginning.
-fn place(log: &Replica, at: Index) -> Option<(LogId, u64)> {
+/// An entry's log and sequence number. `None` from a fork on, where several entries share a number.
+fn position(log: &Replica, at: Index) -> Option<(LogId, u64)> {
     let node = log.graph().node(at);
     let id = log.graph().log_of(&node);
-    let is_one = log.graph().first_fork(&id).is_none_or(|fork| node.seq < fork);
-    is_one.then_some((id, node.seq))
+    let is_unique = log.graph().first_fork(&id).is_none_or(|fork| node.seq < fork);
+    is_unique.then_some((id, node.seq))
 }

@@ -1,14 +1,19 @@
-//! The changes and the version that a system gets.
+//! Which changes, and which version of an event, an external system gets.
 
 use crate::model::systems::{Filter, Format, Subscription};
 use crate::state::present::{Audience, VersionKind};
 
+/// The settings of a subscription that decide what it gets.
 #[derive(Clone, Copy)]
 pub(super) struct Interest<'a> {
     pub(super) filter: &'a Filter,
+    /// Whether it gets the version that calendars show, instead of the working copy.
     pub(super) shows_effective: bool,
+    /// Whether it gets only the publisher's payload, without a CloudEvents envelope.
     pub(super) is_plain: bool,
+    /// Whether people read it as a calendar, which keeps the past of a policy that has ended.
     pub(super) is_calendar: bool,
+    /// Whether it gets a policy only once that is published or approved.
     pub(super) omits_proposals: bool,
     /// `None` if only the filter is known.
     pub(super) subscription: Option<&'a Subscription>,

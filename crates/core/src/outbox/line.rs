@@ -1,4 +1,7 @@
-//! One subscription's queue of deliveries.
+//! One subscription's queue of deliveries, in memory. The outbox stores each delivery as well, and rebuilds the queue at a start.
+//!
+//! The queue (a [`Line`]) has at most one delivery (a [`Slot`]) for each event. A delivery is *ready* while it waits for its
+//! next attempt, *in flight* during one, and *dead* once its retries were given up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,56 +14,65 @@ use super::row::Holding;
 use crate::model::systems::owed::Breaker;
 use crate::model::systems::{DeliveryState, Owed, Subscription};
 
-/// Attempts of a line that are under way at once: enough to keep a fast receiver busy while the disk syncs, and few
-/// enough for a slow one.
-const FLYING_MAX: usize = 32;
-/// So many events of a backlog are owed at a time; the rest stays where it is, which needs no memory.
+/// The maximum number of attempts in flight for one subscription. It keeps a fast receiver busy while the disk syncs, and
+/// does not overload a slow one.
+const IN_FLIGHT_MAX: usize = 32;
+/// A backlog adds deliveries only to a queue that is shorter than this. Its other events need no memory while they wait.
 const BACKLOG_OWED_MAX: usize = 1000;
 
-/// What is owed to a system of an event.
+/// The queued delivery of one event.
 #[derive(Clone)]
 pub(super) struct Slot {
+    /// The part that is stored.
     pub(super) owed: Owed,
-    /// When it is to be tried, unless it is dead.
+    /// The time of the next attempt, unless the delivery is dead.
     pub(super) due: Instant,
-    pub(super) flying: Option<Flight>,
+    /// It can carry an older version than `owed`, if the event has changed since it started.
+    pub(super) in_flight: Option<Flight>,
 }
 
-/// A state that is on its way.
+/// An attempt whose result has not arrived.
 #[derive(Clone)]
 pub(super) struct Flight {
+    /// Identifies the attempt.
     pub(super) number: u64,
+    /// The version that it carries.
     pub(super) version: u64,
     /// The newest version that needs no delivery once this one is confirmed.
     pub(super) covers: u64,
     pub(super) kind: String,
     pub(super) state: DeliveryState,
-    /// Where a confirmation moves the event's cursor.
+    /// Where a confirmation moves the event's [cursor](super::row::Row::cursor).
     pub(super) cursor: Option<Index>,
     /// Whether a `policy_end` is due once this start is confirmed.
     pub(super) end_follows: bool,
-    /// `None` for events without versions.
+    /// The version of a policy that the system has once it confirms. `None` for an ordinary event without approvals.
     pub(super) holding: Option<Holding>,
 }
 
-/// A subscription with what is owed to it.
+/// A subscription with its queue.
 #[derive(Clone)]
 pub(super) struct Line {
     pub(super) subscription: Arc<Subscription>,
+    /// By the event's UID.
     pub(super) slots: BTreeMap<String, Slot>,
-    /// Those that are neither on their way nor dead, by when they are due.
+    /// The due time and UID of each slot that is neither in flight nor dead.
     pub(super) ready: BTreeSet<(Instant, String)>,
-    pub(super) flying: usize,
+    /// The number of slots in flight.
+    pub(super) in_flight: usize,
+    /// The number of dead slots.
     pub(super) dead: u64,
+    /// Opens after many consecutive failures, which limits the line to one attempt at a time.
     pub(super) breaker: Breaker,
-    /// Nothing is tried before.
-    pub(super) rests_until: Instant,
-    /// What went wrong last, until something goes well.
+    /// No attempt starts before this time.
+    pub(super) backoff_until: Instant,
+    /// The last error. A success clears it.
     pub(super) problem: String,
     /// See [`super::progress::FAILED_TEST`].
     pub(super) failed_test: Option<String>,
-    /// Since the node started: attempts that were confirmed, and that failed.
+    /// The number of confirmed attempts since the node started.
     pub(super) confirmed: u64,
+    /// The number of failed attempts since the node started.
     pub(super) failed: u64,
 }
 
@@ -70,10 +82,10 @@ impl Line {
             subscription: Arc::new(subscription),
             slots: BTreeMap::new(),
             ready: BTreeSet::new(),
-            flying: 0,
+            in_flight: 0,
             dead: 0,
             breaker: Breaker::default(),
-            rests_until: Instant::default(),
+            backoff_until: Instant::default(),
             problem: String::new(),
             failed_test: None,
             confirmed: 0,
@@ -81,55 +93,56 @@ impl Line {
         }
     }
 
-    /// Keeps what is owed of an event, in place of what was.
+    /// Replaces an event's delivery. An attempt in flight continues, and the new delivery waits for its result.
     pub(super) fn put(&mut self, uid: &str, owed: Owed, due: Instant) {
-        let flying = self.take(uid).and_then(|it| it.flying);
-        match (owed.dead, &flying) {
-            (Some(_), _) => self.dead += 1,
-            (None, None) => drop(self.ready.insert((due, uid.to_owned()))),
-            (None, Some(_)) if is(Mutation::Overtake) => {
-                self.ready.insert((due, uid.to_owned()));
-            }
-            (None, Some(_)) => {}
+        let in_flight = self.take(uid).and_then(|slot| slot.in_flight);
+        if owed.dead.is_some() {
+            self.dead += 1;
+        } else if in_flight.is_none() || is(Mutation::Overtake) {
+            self.ready.insert((due, uid.to_owned()));
         }
-        self.flying += usize::from(flying.is_some());
-        self.slots.insert(uid.to_owned(), Slot { owed, due, flying });
+
+        self.in_flight += usize::from(in_flight.is_some());
+        self.slots.insert(uid.to_owned(), Slot { owed, due, in_flight });
     }
 
+    /// Removes an event's delivery.
     pub(super) fn take(&mut self, uid: &str) -> Option<Slot> {
         let (uid, slot) = self.slots.remove_entry(uid)?;
         self.dead -= u64::from(slot.owed.dead.is_some());
-        self.flying -= usize::from(slot.flying.is_some());
+        self.in_flight -= usize::from(slot.in_flight.is_some());
         self.ready.remove(&(slot.due, uid));
         Some(slot)
     }
 
-    /// What is to be tried next.
+    /// Takes the next due delivery out of `ready`. The caller must launch it, put it back or remove it.
     pub(super) fn next(&mut self, now: Now) -> Option<(String, Owed)> {
-        self.next_due().filter(|due| *due <= now.monotonic)?;
+        if self.next_due()? > now.monotonic {
+            return None;
+        }
         let (_, uid) = self.ready.pop_first()?;
         let owed = self.slots.get(&uid)?.owed.clone();
         Some((uid, owed))
     }
 
-    /// An event's state is on its way.
+    /// Records that an attempt has started.
     pub(super) fn launch(&mut self, uid: &str, flight: Flight) {
         if let Some(slot) = self.slots.get_mut(uid) {
-            slot.flying = Some(flight);
-            self.flying += 1;
+            slot.in_flight = Some(flight);
+            self.in_flight += 1;
         }
     }
 
     /// Lets the attempt in flight complete a newer version.
     pub(super) fn cover(&mut self, uid: &str, version: u64) {
-        if let Some(flight) = self.slots.get_mut(uid).and_then(|slot| slot.flying.as_mut()) {
+        if let Some(flight) = self.slots.get_mut(uid).and_then(|slot| slot.in_flight.as_mut()) {
             flight.covers = version;
         }
     }
 
     /// Makes the attempts in flight confirm nothing, so that each is repeated when it ends.
     pub(super) fn abandon_attempts(&mut self) {
-        for flight in self.slots.values_mut().filter_map(|slot| slot.flying.as_mut()) {
+        for flight in self.slots.values_mut().filter_map(|slot| slot.in_flight.as_mut()) {
             flight.covers = 0;
             flight.cursor = None;
             flight.holding = None;
@@ -139,24 +152,29 @@ impl Line {
     /// Forgets past failures, so that no delivery waits for its next attempt.
     pub(super) fn retry_now(&mut self, now: Now) {
         self.breaker.succeeded();
-        self.rests_until = Instant::default();
+        self.backoff_until = Instant::default();
         self.problem.clear();
         for (due, uid) in self.ready.clone() {
             self.put(&uid, self.slots[&uid].owed.clone(), due.min(now.monotonic));
         }
     }
 
-    /// Whether a meeting or deadline with this UID prefix is pending or dead.
+    /// Whether a policy's meeting or deadline with this UID prefix is pending or dead.
     pub(super) fn owes_parts(&self, family: &str) -> bool {
         self.slots.range(family.to_owned()..).next().is_some_and(|(uid, _)| uid.starts_with(family))
     }
 
+    /// When the next attempt can start. `None` if no delivery is ready, or the line is paused or at its limit.
     pub(super) fn next_due(&self) -> Option<Instant> {
-        let most = if self.breaker.is_open() { 1 } else { FLYING_MAX };
-        let idle = self.subscription.pause.is_none() && self.flying < most;
-        self.ready.first().filter(|_| idle).map(|it| it.0.max(self.rests_until))
+        let limit = if self.breaker.is_open() { 1 } else { IN_FLIGHT_MAX };
+        if self.subscription.pause.is_some() || self.in_flight >= limit {
+            return None;
+        }
+        let (due, _) = self.ready.first()?;
+        Some(self.backoff_until.max(*due))
     }
 
+    /// Whether the subscription has existing events left to queue, and can take more now.
     pub(super) fn wants_backlog(&self) -> bool {
         let Subscription { backlog, pause, .. } = &*self.subscription;
         backlog.is_some() && pause.is_none() && self.slots.len() < BACKLOG_OWED_MAX

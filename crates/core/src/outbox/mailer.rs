@@ -6,6 +6,7 @@
 //! subscription therefore never takes over a meeting. Only the office that holds a private event's
 //! details can mail it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_base::ids::OfficeId;
@@ -58,6 +59,14 @@ struct Candidate {
     filter: Filter,
 }
 
+/// The first edit of a meeting.
+struct Creation {
+    /// All keys of the office that made it.
+    keys: BTreeSet<OfficeId>,
+    /// Unix time in milliseconds, by that office's clock.
+    time: i64,
+}
+
 /// The candidates of all offices, as this node knows them.
 pub(super) struct Mailers(Vec<Candidate>);
 
@@ -65,11 +74,13 @@ impl Outbox {
     /// Whether a subscription of any office will mail the attendees of an uploaded event.
     pub(crate) fn mails_invitations(&self, cx: StepContext<'_>, upload: &PutObject) -> bool {
         let StepContext { log, calendars, gossip, now } = cx;
-        let (event, calendar) = (upload.object.event(), upload.place.calendar.as_str());
+        let event = upload.object.event();
+        let calendar = upload.place.calendar.as_str();
         let end = Series::new(Arc::new(event.clone())).ok().and_then(|series| series.last_second());
         if end.is_some_and(|end| end < now.wall / 1000) {
             return false;
         }
+
         let is_private = Privacy::of(event) != Privacy::Public
             || calendars.private().contains(&format!("{CALENDAR_UIDS}{calendar}"));
         let facts = Facts {
@@ -82,12 +93,15 @@ impl Outbox {
             gone: false,
             rooms: &[],
         };
+
         let Mailers(all) = self.mailers(log, gossip);
         all.iter().any(|candidate| {
-            (!is_private || candidate.office == log.office()) && candidate.filter.matches(&facts)
+            let has_details = !is_private || candidate.office == log.office();
+            has_details && candidate.filter.matches(&facts)
         })
     }
 
+    /// Collects the local candidates, and those in other offices' notices.
     pub(super) fn mailers(&self, log: &Replica, gossip: &Gossip) -> Mailers {
         let local = self.lines.values().map(|line| &line.subscription);
         let mut all: Vec<Candidate> = local
@@ -99,6 +113,7 @@ impl Outbox {
                 filter: subscription.filter.clone(),
             })
             .collect();
+
         // A notice under one of this office's earlier keys describes the same subscriptions.
         let own_keys = log.roster().keys(&log.origin());
         for &office in log.roster().members().keys().filter(|key| !own_keys.contains(key)) {
@@ -126,61 +141,66 @@ impl Mailers {
         current: &Current<'_>,
         gossip: &Gossip,
         now: Now,
-        (subscription, owed): (&Subscription, &Owed),
+        subscription: &Subscription,
+        owed: &Owed,
         delivery: &Delivery,
     ) -> Turn {
-        let Current { log, calendars, uid, .. } = current;
         // A subscription cancels only the invitations that it sent.
         let is_canceled = delivery.state == DeliveryState::Cancelled;
         if is_canceled && !has_participants(&delivery.event) {
             return Turn::Send;
         }
-        let has_details = calendars.private().contains(uid);
+
+        let has_details = current.calendars.private().contains(&current.uid);
         if !has_participants(&delivery.event) {
             // Another office's private event hides its attendees, who are still invited.
             let is_hidden = !has_details && Privacy::of(&delivery.event) != Privacy::Public;
             return if is_hidden { self.turn_of_hidden(current) } else { Turn::Send };
         }
-        let graph = log.graph();
-        let first = history::first_edit(log, calendars, uid);
-        let creator = first.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
-        let created = first.map_or(i64::MIN, |at| graph.node(at).time);
 
-        let is_local = |candidate: &Candidate| candidate.office == log.office();
-        let is_this =
-            |candidate: &Candidate| is_local(candidate) && candidate.name == subscription.name;
-        let eligible =
-            self.0.iter().filter(|candidate| is_this(candidate) || candidate.is_eligible(current));
-        let winner = eligible.min_by_key(|candidate| {
-            let is_preferred = creator.contains(&candidate.office)
-                && candidate.created.saturating_add(ANNOUNCE_MILLIS) <= created;
-            (!is_preferred, candidate.created, candidate.office, candidate.name.as_str())
-        });
+        let creation = Creation::of(current);
+        let wins = self.is_winner(current, subscription, creation.as_ref());
         if is_canceled {
             // If the delivery has been queued since the meeting was created, it replaces the invitation.
+            let created = creation.map_or(i64::MIN, |creation| creation.time);
             let may_be_invited = created < subscription.created
                 || created.saturating_add(ANNOUNCE_MILLIS) < owed.since;
-            return if may_be_invited && winner.is_some_and(is_this) {
-                Turn::Cancel
-            } else {
-                Turn::Send
-            };
+            return if may_be_invited && wins { Turn::Cancel } else { Turn::Send };
         }
-        if !winner.is_some_and(is_this) {
+        if !wins {
             return Turn::Skip;
         }
-        // Entries travel faster than notices, and an office's notices arrive in order.
-        let is_heard = |office: &OfficeId| {
-            let notice = gossip.latest.about(office, Topic::Acknowledgement);
-            *office == log.office()
-                || notice.is_some_and(|notice| i128::from(notice.counter) >= i128::from(created))
-        };
+
+        // Another office may have a better candidate whose notice has not arrived.
+        let has_rivals = !has_details && others(current.log).next().is_some();
+        if !has_rivals {
+            return Turn::Send;
+        }
         let is_new = now.wall.saturating_sub(subscription.created) < ANNOUNCE_MILLIS;
-        let may_be_contested = !has_details
-            && others(log).next().is_some()
-            && (is_new || first.is_some() && !creator.iter().any(is_heard));
+        let may_lack_notice =
+            is_new || creation.is_some_and(|creation| !creation.has_notices(current.log, gossip));
         let may_wait = (0..WAIT_MILLIS_MAX).contains(&now.wall.saturating_sub(owed.since));
-        if may_be_contested && may_wait { Turn::Wait } else { Turn::Send }
+        if may_lack_notice && may_wait { Turn::Wait } else { Turn::Send }
+    }
+
+    /// Whether a local subscription is the best of the known candidates for a meeting.
+    fn is_winner(
+        &self,
+        current: &Current<'_>,
+        subscription: &Subscription,
+        creation: Option<&Creation>,
+    ) -> bool {
+        let is_this = |candidate: &Candidate| {
+            candidate.office == current.log.office() && candidate.name == subscription.name
+        };
+        let eligible =
+            self.0.iter().filter(|candidate| is_this(candidate) || candidate.is_eligible(current));
+
+        let winner = eligible.min_by_key(|candidate| {
+            let is_preferred = creation.is_some_and(|creation| creation.prefers(candidate));
+            (!is_preferred, candidate.created, candidate.office, candidate.name.as_str())
+        });
+        winner.is_some_and(is_this)
     }
 
     /// Only the office that made an event private knows its attendees.
@@ -196,21 +216,50 @@ impl Mailers {
 }
 
 impl Candidate {
+    /// Whether its filter selects the event, and its office has the details if they are private.
     fn is_eligible(&self, current: &Current<'_>) -> bool {
-        (self.office == current.log.office() || !current.calendars.private().contains(&current.uid))
-            && current.matches(&self.filter)
+        let is_local = self.office == current.log.office();
+        let has_details = is_local || !current.calendars.private().contains(&current.uid);
+        has_details && current.matches(&self.filter)
     }
 }
 
 /// Makes the mail code warn if it has no invitation to cancel.
-pub(super) fn expect_cancellation(delivery: &mut Delivery) {
-    delivery.event.insert(UNMAILED.into(), json!(true));
+impl Creation {
+    fn of(current: &Current<'_>) -> Option<Self> {
+        let Current { log, calendars, uid, .. } = current;
+        let at = history::first_edit(log, calendars, uid)?;
+        Some(Self { keys: log.roster().keys(&log.origin_of(at)), time: log.graph().node(at).time })
+    }
+
+    /// Whether the creating office had already announced this candidate.
+    fn prefers(&self, candidate: &Candidate) -> bool {
+        self.keys.contains(&candidate.office)
+            && candidate.created.saturating_add(ANNOUNCE_MILLIS) <= self.time
+    }
+
+    /// Whether this node has the creating office's notices up to that edit. Entries travel faster than notices, and an
+    /// office's notices arrive in order.
+    fn has_notices(&self, log: &Replica, gossip: &Gossip) -> bool {
+        self.keys.iter().any(|office| {
+            let notice = gossip.latest.about(office, Topic::Acknowledgement);
+            let is_recent =
+                notice.is_some_and(|notice| i128::from(notice.counter) >= i128::from(self.time));
+            *office == log.office() || is_recent
+        })
+    }
 }
 
 /// Makes the mail code confirm a delivery without sending anything.
-pub(super) fn silence(delivery: &mut Delivery, turn: Turn) {
-    if turn == Turn::Unmailed {
-        delivery.event.insert(UNMAILED.into(), json!(true));
+impl Turn {
+    /// Instructs the mail code through fields of the delivered event. With `UNMAILED`, it warns if it has sent no
+    /// invitation. With `INVITE` false, it confirms the delivery without sending anything.
+    pub(super) fn apply(self, delivery: &mut Delivery) {
+        if matches!(self, Self::Cancel | Self::Unmailed) {
+            delivery.event.insert(UNMAILED.into(), json!(true));
+        }
+        if matches!(self, Self::Skip | Self::Unmailed) {
+            delivery.event.insert(INVITE.into(), json!(false));
+        }
     }
-    delivery.event.insert(INVITE.into(), json!(false));
 }

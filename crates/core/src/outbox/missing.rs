@@ -106,7 +106,7 @@ impl Outbox {
         let is_queued = self.lines[&id].slots.contains_key(uid);
         let mut changed = row.confirmed.as_ref()?.at;
 
-        // The ruling stays, because the same system at a new address must still hear of a revocation.
+        // The recorded status stays, because the same system at a new address must still hear of a revocation.
         if let Some(holding) = &mut row.holding {
             holding.content = Default::default();
             holding.entries.clear();
@@ -116,7 +116,7 @@ impl Outbox {
             row.store(&mut self.pages, id, uid);
             changed = last_entry_time(cx, uid).unwrap_or(changed);
         }
-        (!is_queued).then_some(changed)
+        if is_queued { None } else { Some(changed) }
     }
 }
 

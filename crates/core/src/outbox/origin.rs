@@ -8,7 +8,7 @@ use crate::model::systems::SubscriptionId;
 /// Prefix of the rows in [`Table::Meta`]. Unlike the other delivery state, they are in backups.
 const ROWS: &[u8] = b"exported/";
 
-/// How an event came into a system that stores receipts.
+/// How an event came into a system whose connector keeps a record of each copy.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Origin {
     /// Fasti created it.
@@ -24,6 +24,7 @@ pub(super) fn record(pages: &mut Pages, id: SubscriptionId, uid: &str, origin: O
     }
 }
 
+/// `None` if the system is not known to have the event.
 pub(super) fn of(pages: &Pages, id: SubscriptionId, uid: &str) -> Option<Origin> {
     match pages.read_as(Table::Meta, &row(id, uid)) {
         Some(true) => Some(Origin::Copy),
@@ -35,6 +36,7 @@ pub(super) fn delete(pages: &mut Pages, id: SubscriptionId) {
     pages.remove_all(Table::Meta, &row(id, ""));
 }
 
+/// Whether the connector has a record of the system's copy.
 pub(super) fn is_synced(pages: &Pages, id: SubscriptionId, uid: &str) -> bool {
     pages.read(Table::Agreed, &key(id, uid)).is_some()
 }

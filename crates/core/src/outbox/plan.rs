@@ -1,5 +1,10 @@
-//! Compares what a system holds with what it should hold. The result depends only on an [`Input`], and not on why the
-//! event was marked.
+//! Compares what an external system holds of an event with what it should hold, and chooses the type of the delivery. The
+//! result depends only on an [`Input`], and not on why the event was marked.
+//!
+//! - A *plain* callback gets only the publisher's payload, and dispatches on its type. Other systems get CloudEvents.
+//! - A *transition* is a start, update, end or cancellation in a policy's history. Those before the *cursor* were delivered.
+//! - A *ruling* is the facts that a system with a copy must learn whatever its filter, such as a revocation.
+//! - A version is *retyped* if its publication changed only the type, as a `policy_end` that repeats the known last day.
 
 mod input;
 #[cfg(test)]
@@ -34,27 +39,45 @@ pub(super) struct Plan {
 pub(super) fn plan(input: &Input<'_>) -> Plan {
     let Input { system, known, version } = input;
     let is_recall = is_recalled(input);
-    let may_have_arrived = known.queue != Queue::Absent || known.is_forgotten;
-    let kind = match (version.presence, known.row.is_live()) {
-        (_, Some(false)) if is_recall => None,
-        _ if is_recall => Some(if version.is_policy { CANCEL } else { "event_cancel" }),
-        (Presence::Ignored, _) => None,
-        (Presence::Live, _) => live_kind(input),
-        (Presence::Withheld, None) => may_have_arrived.then_some(version.kind),
-        // A canceled copy can still have text that was erased since.
-        (Presence::Withheld, Some(false)) => {
-            (version.erased_before > known.row.sent.erased_before).then_some(version.kind)
-        }
-        (Presence::Gone { is_announced: false }, None) => {
-            (may_have_arrived || known.origin.is_some()).then_some(version.kind)
-        }
-        (Presence::Withheld | Presence::Gone { .. }, _) => Some(version.kind),
+    let kind = if !is_recall {
+        needed_kind(input)
+    } else if known.row.is_live() == Some(false) {
+        None
+    } else {
+        Some(if version.is_policy { CANCEL } else { "event_cancel" })
     };
-    let after_start = (kind == Some(END) && system.is_plain).then(|| {
-        let reinstated = || is_reinstated(input).then_some(known.cursor);
-        undelivered_starts(input).map(|start| start.at + 1).max().or_else(reinstated)
-    });
-    Plan { kind, is_recall, after_start: after_start.flatten() }
+
+    let may_lack_start = kind == Some(END) && system.is_plain;
+    let after_start = if may_lack_start { cursor_after_start(input) } else { None };
+    Plan { kind, is_recall, after_start }
+}
+
+/// The type that the system needs, unless the event is recalled.
+fn needed_kind(input: &Input<'_>) -> Option<&'static str> {
+    let Input { known, version, .. } = input;
+    let may_have_arrived = known.queue != Queue::Absent || known.is_forgotten;
+
+    // The second value is `None` without a confirmed copy, and `Some(false)` for a canceled one.
+    let needs_cancellation = match (version.presence, known.row.is_live()) {
+        (Presence::Ignored, _) => return None,
+        (Presence::Live, _) => return live_kind(input),
+        (Presence::Withheld, None) => may_have_arrived,
+        // A canceled copy can still have text that was erased since.
+        (Presence::Withheld, Some(false)) => version.erased_before > known.row.sent.erased_before,
+        (Presence::Gone { is_announced: false }, None) => {
+            may_have_arrived || known.origin.is_some()
+        }
+        (Presence::Withheld | Presence::Gone { .. }, _) => true,
+    };
+    needs_cancellation.then_some(version.kind)
+}
+
+/// If the system must get a start before an end: the cursor after that start.
+fn cursor_after_start(input: &Input<'_>) -> Option<Index> {
+    match undelivered_starts(input).map(|start| start.at).max() {
+        Some(last) => Some(last + 1),
+        None => is_reinstated(input).then_some(input.known.cursor),
+    }
 }
 
 /// Whether a delivery of this type would tell the system something new. Replays do not ask.
@@ -63,26 +86,38 @@ pub(super) fn plan(input: &Input<'_>) -> Plan {
 pub(super) fn is_news(input: &Input<'_>, digests: Option<Digests>, kind: &str) -> bool {
     let Input { system, known: Known { row, queue, .. }, version } = input;
     let Some(digests) = digests else { return true };
-    let holding = match (row.sent.revision, *queue) {
-        (_, Queue::Absent) if version.presence == Presence::Withheld => return true,
-        (None, Queue::Absent) => return !predates_subscription(input),
-        (sent, _) if sent != Some(digests.revision) => return true,
-        (_, Queue::Absent) => row.holding.as_ref(),
-        (_, Queue::Queued(in_flight)) => in_flight,
-    };
-    let Some(holding) = holding else { return !system.is_plain };
-    if holding.content != digests.content
-        || !holding.kinds.contains(kind) && awaits_type(input, kind)
-    {
+    let is_queued = *queue != Queue::Absent;
+    if !is_queued && version.presence == Presence::Withheld {
         return true;
     }
+    if !is_queued && row.sent.revision.is_none() {
+        return !predates_subscription(input);
+    }
+    if row.sent.revision != Some(digests.revision) {
+        return true;
+    }
+
+    // This revision was queued before. Compare it with the copy that the system has, or is being sent.
+    let holding = match *queue {
+        Queue::Absent => row.holding.as_ref(),
+        Queue::Queued(in_flight) => in_flight,
+    };
+    let Some(holding) = holding else { return !system.is_plain };
+    let needs_type = !holding.kinds.contains(kind) && awaits_type(input, kind);
+    if holding.content != digests.content || needs_type {
+        return true;
+    }
+    if system.is_plain {
+        return false;
+    }
+
     // CloudEvents are sent for each change and when it settles, and one version has only one content.
     let is_change = match system.filter.approved {
         true => row.sent.decision.is_some_and(|sent| Some(sent) != version.last_decision),
         false => !version.is_retyped,
     };
     let settles = holding.is_tentative && version.state != DeliveryState::Tentative;
-    !system.is_plain && (is_change || settles || *queue != Queue::Absent)
+    is_change || settles || is_queued
 }
 
 /// Whether a system that holds the content under another type needs it again under this one.
@@ -107,42 +142,55 @@ fn predates_subscription(input: &Input<'_>) -> bool {
         && undelivered(input).next().is_none()
 }
 
-/// Outside the filter's calendars, a copy is canceled if its delivery rested on a discarded change, or if Fasti made it
-/// and the event is canceled. Guests and the calendar that the event came from get its current state instead.
+/// Whether a system must drop its copy of an event that is outside its filter's calendars.
+///
+/// It must if the delivery rested on a change that was discarded since, or if Fasti made the copy and the event is canceled.
+/// Guests and the calendar that the event came from get its current state instead.
 fn is_recalled(Input { system, known, version }: &Input<'_>) -> bool {
-    let is_void = known.is_void && !system.keeps_copies;
-    match known.origin {
-        _ if !version.selection.is_elsewhere => false,
-        Some(Origin::Original) => false,
-        Some(Origin::Copy) if !system.is_mail && !version.has_versions() => {
-            is_void || version.state == DeliveryState::Cancelled
-        }
-        _ => is_void,
+    if !version.selection.is_elsewhere || known.origin == Some(Origin::Original) {
+        return false;
     }
+
+    let is_void = known.is_void && !system.keeps_copies;
+    let is_own_copy =
+        known.origin == Some(Origin::Copy) && !system.is_mail && !version.has_versions();
+    let is_canceled_copy = is_own_copy && version.state == DeliveryState::Cancelled;
+    is_void || is_canceled_copy
 }
 
+/// The type for an event that the system may have. `None` if it needs no delivery.
 fn live_kind(input: &Input<'_>) -> Option<&'static str> {
     let Input { system, known, version } = input;
-    let (newest, is_first) = (version.kind, known.row.ruling().is_none());
-    if is_first
-        && newest == UPDATE
-        && version.arrives_late
-        && version.selection.is_selected_as_start
-    {
+    let newest = version.kind;
+    let is_first = known.row.ruling().is_none();
+
+    // For example, an amendment adds Denver to the audience. For Denver's systems, that update starts the policy.
+    let is_late_start = is_first && newest == UPDATE && version.arrives_late;
+    if is_late_start && version.selection.is_selected_as_start {
         return Some(START);
     }
+
     let kind = filtered(input).or_else(|| unfiltered(input))?;
     let is_live_policy = version.is_policy && newest != CANCEL;
+    if !is_live_policy {
+        return Some(if system.is_plain && version.is_ended { newest } else { kind });
+    }
+    if system.is_plain && kind == END {
+        return Some(END);
+    }
+    if is_reinstated(input) {
+        return Some(START);
+    }
+
     // A decision alone must not look like a second start.
-    let is_repeat = || !is_first && !version.is_retyped && undelivered_starts(input).count() == 0;
-    Some(match (system.is_plain, kind) {
-        (true, _) if !is_live_policy && version.is_ended => newest,
-        _ if !is_live_policy => kind,
-        (true, END) => END,
-        _ if is_reinstated(input) => START,
-        (true, START) if system.filter.accepts(UPDATE) && is_repeat() => UPDATE,
-        _ => kind,
-    })
+    let is_second_start = kind == START
+        && !is_first
+        && !version.is_retyped
+        && undelivered_starts(input).next().is_none();
+    if system.is_plain && is_second_start && system.filter.accepts(UPDATE) {
+        return Some(UPDATE);
+    }
+    Some(kind)
 }
 
 /// The type that the filter selects, from the newest change or from the undelivered transitions.
@@ -151,27 +199,36 @@ fn filtered(input: &Input<'_>) -> Option<&'static str> {
     let matched = selection.is_selected.then_some(*newest);
     // An update must not replace a start that a plain callback has not received.
     let may_hide = system.is_plain && *newest == UPDATE;
-    if matched.is_some() && !may_hide || !selection.tracks_history || is(Mutation::LastTypeOnly) {
+    let newest_suffices = selection.is_selected && !may_hide;
+    if newest_suffices || !selection.tracks_history || is(Mutation::LastTypeOnly) {
         return matched;
     }
+
     // An end that was moved or removed since must not end the policy at the receiver.
     let is_boundary = |found: &Transition| match found.kind {
         PolicyKind::End => found.end == *end,
         kind => kind == PolicyKind::Start,
     };
+    // A start or end ranks first, and a cancellation last. Among equals, the latest wins.
     let best = undelivered(input)
         .max_by_key(|found| (is_boundary(found), found.kind != PolicyKind::Cancel, found.at));
     let Some(best) = best else { return matched };
-    let is_named = !system.filter.accepts(newest) || may_hide && is_boundary(best);
-    Some(if is_named { best.kind.as_str() } else { newest })
+
+    let hides_boundary = may_hide && is_boundary(best);
+    let takes_newest = system.filter.accepts(newest) && !hides_boundary;
+    Some(if takes_newest { newest } else { best.kind.as_str() })
 }
 
 /// The type under which a system learns of a ruling or a discarded change, which no filter hides.
 fn unfiltered(Input { system, known, version }: &Input<'_>) -> Option<&'static str> {
     let rulings = known.row.ruling().zip(version.ruling.as_ref());
-    let is_outdated = rulings.is_some_and(|(held, ruling)| held != *ruling)
-        || known.is_void && version.selection.is_in_scope;
-    is_outdated.then(|| match version.is_policy {
+    let has_new_ruling = rulings.is_some_and(|(held, ruling)| held != *ruling);
+    let has_void_change = known.is_void && version.selection.is_in_scope;
+    if !has_new_ruling && !has_void_change {
+        return None;
+    }
+
+    Some(match version.is_policy {
         true => accepted_kind(system.filter, system.is_plain, version.kind),
         false => version.kind,
     })
@@ -179,8 +236,11 @@ fn unfiltered(Input { system, known, version }: &Input<'_>) -> Option<&'static s
 
 /// The type for a policy that is delivered although the filter selects none of its changes.
 pub(super) fn accepted_kind(filter: &Filter, is_plain: bool, newest: &'static str) -> &'static str {
-    let accepted = [newest, UPDATE, START].into_iter().find(|kind| filter.accepts(kind));
-    accepted.filter(|_| !is_plain || newest != CANCEL).unwrap_or(newest)
+    // A plain callback learns of a cancellation only from the type.
+    if is_plain && newest == CANCEL {
+        return CANCEL;
+    }
+    [newest, UPDATE, START].into_iter().find(|kind| filter.accepts(kind)).unwrap_or(newest)
 }
 
 /// The transitions that match the filter and were not delivered.

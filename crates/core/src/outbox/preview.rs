@@ -24,6 +24,7 @@ impl Outbox {
         let Some(Backlog { since, .. }) = line.subscription.backlog else {
             return Ok((Vec::new(), None));
         };
+
         let uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
         let deliveries = uids.iter().filter_map(|uid| {
             let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 
 use crate::model::systems::{PROGRESS_ROWS, SubscriptionId};
 
-/// The cursor of events without their own.
+/// The first entry whose changes the subscription needs. An event's row can have a cursor of its own.
 pub(super) const START: Progress<Index> = Progress("c", PhantomData);
 /// For a subscription that an older release served: the number of entries at the upgrade.
 pub(super) const UPGRADED: Progress<Index> = Progress("o", PhantomData);

@@ -1,4 +1,7 @@
-//! How far an event has come: which offices hold it, and which of their external systems confirmed it.
+//! How far an event has spread: which offices hold it, and which of their external systems confirmed it.
+//!
+//! Other offices' systems are known from their status notices ([`Systems`]). A notice has each system's filter, the hashed UIDs
+//! of its oldest unconfirmed events, and the entries that the office had then.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,6 +10,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 
 use super::concern::{Concern, Coverage, gets_policies};
@@ -20,46 +24,61 @@ use crate::outbox;
 use crate::query::viewer::Context;
 use crate::query::views::{systems::said, title};
 
-/// What the systems of an office have not confirmed, as far as it says; and how many more there are.
+/// The deliveries that an office reports as unconfirmed, and the number of further ones that its notice omits. `office` is a
+/// name or a key.
 pub(crate) fn unconfirmed(
     cx: Context<'_>,
     gossip: &Gossip,
     office: &str,
 ) -> Result<(Vec<UnconfirmedView>, u64), CommandError> {
-    let (roster, given) = (cx.log.roster(), office.parse::<OfficeId>().ok());
+    let roster = cx.log.roster();
+    let given_key = office.parse::<OfficeId>().ok();
     let found = roster.members_in_use().find(|(key, member)| {
-        member.name == office || given.is_some_and(|given| roster.is_same_office(key, &given))
+        member.name == office || given_key.is_some_and(|given| roster.is_same_office(key, &given))
     });
     let (key, member) = found.ok_or_else(|| CommandError::UnknownMember(office.to_owned()))?;
-    let systems = said(gossip, key).map_or_else(Vec::new, |it| it.systems);
-    let named: BTreeSet<u64> =
-        systems.iter().flat_map(|it| &it.unconfirmed).map(|it| it.0).collect();
-    let mut uids = BTreeMap::new();
-    if !named.is_empty() {
-        cx.calendars.projection().each_uid("", |uid| {
-            let name = outbox::name_of(&uid);
-            uids.extend(named.contains(&name).then_some((name, uid)));
-            uids.len() < named.len()
-        });
-    }
-    let (mut views, mut more) = (Vec::new(), 0);
-    for it in systems {
-        more += (it.pending + it.dead).saturating_sub(it.unconfirmed.len() as u64);
-        views.extend(it.unconfirmed.iter().map(|(name, since)| UnconfirmedView {
+
+    let systems = said(gossip, key).map_or_else(Vec::new, |status| status.systems);
+    let uids = unconfirmed_uids(cx, &systems);
+
+    let mut views = Vec::new();
+    let mut omitted = 0;
+    for system in systems {
+        omitted += (system.pending + system.dead).saturating_sub(system.unconfirmed.len() as u64);
+        views.extend(system.unconfirmed.iter().map(|(hash, since)| UnconfirmedView {
             office: *key,
             office_name: member.name.clone(),
-            system: it.name.clone(),
-            state: it.state,
-            uid: uids.get(name).cloned(),
+            system: system.name.clone(),
+            state: system.state,
+            uid: uids.get(hash).cloned(),
             since: *since,
         }));
     }
+
     let is_listable = cx.listable();
     views.retain(|view| view.uid.as_deref().is_none_or(&is_listable));
-    Ok((views, more))
+    Ok((views, omitted))
 }
 
-/// Who holds an event as it stands here, and who confirmed it.
+/// Finds the UIDs behind the hashes of unconfirmed events, by a scan of this node's events.
+fn unconfirmed_uids(cx: Context<'_>, systems: &[System]) -> BTreeMap<u64, String> {
+    let unconfirmed = systems.iter().flat_map(|system| &system.unconfirmed);
+    let hashes: BTreeSet<u64> = unconfirmed.map(|(hash, _)| *hash).collect();
+
+    let mut uids = BTreeMap::new();
+    if !hashes.is_empty() {
+        cx.calendars.projection().each_uid("", |uid| {
+            let hash = outbox::name_of(&uid);
+            if hashes.contains(&hash) {
+                uids.insert(hash, uid);
+            }
+            uids.len() < hashes.len()
+        });
+    }
+    uids
+}
+
+/// The offices that hold an event's last change, and the systems that confirmed it. `None` if the event does not exist.
 pub(crate) fn reach(
     cx: Context<'_>,
     gossip: &Gossip,
@@ -68,44 +87,53 @@ pub(crate) fn reach(
 ) -> Option<ReachView> {
     let Context { log, calendars, actor, now: wall } = cx;
     let concern = Concern::of(log, calendars, uid, wall)?;
-    let (graph, entry, causes) = (log.graph(), concern.entry, concern.causes());
-    let covers = |heads: &[EntryHash], entries: &[Index]| {
-        let held: Vec<Index> = heads.iter().filter_map(|it| graph.index(it)).collect();
-        entries.iter().all(|at| graph.is_ancestor(*at, &held))
-    };
-    let own = log.office();
+    let causes = concern.causes();
+
     let mut offices = Vec::new();
     for (office, member) in log.roster().members_in_use() {
-        let acknowledged = gossip.acknowledgment(office);
-        let keys = log.roster().office_keys(office);
-        let wrote = keys.iter().any(|key| graph.first_descendant(*key, entry).next().is_some());
-        let holds = keys.contains(&own)
-            || wrote
-            || acknowledged.is_some_and(|it| covers(&it.heads, &[entry]));
         let status = latest_systems(gossip, office);
         let systems = status.as_ref().map_or_else(Vec::new, |status| {
-            let has_heard = covers(&status.heads, &causes);
+            let has_heard = includes(log, &status.heads, &causes);
             systems_of(&concern, outbox, office, status, has_heard).listed
         });
         offices.push(OfficeReach {
             office: *office,
             name: member.name.clone(),
             auditor: member.roles == [Role::Auditor],
-            holds,
+            holds: holds(log, gossip, office, concern.entry),
             systems,
-            more_systems: status.map_or(0, |it| it.more),
+            more_systems: status.map_or(0, |status| status.more),
         });
     }
-    let all = || offices.iter().flat_map(|it| &it.systems);
+
+    let systems = || offices.iter().flat_map(|office| &office.systems);
     Some(ReachView {
         uid: uid.to_owned(),
         title: title(log, calendars, actor, uid),
         entry: log.graph().node(concern.entry).hash,
-        held_by: offices.iter().filter(|it| it.holds).count() as u64,
-        confirmed_by: all().filter(|it| it.status == SystemStatus::Confirmed).count() as u64,
-        systems: all().count() as u64,
+        held_by: offices.iter().filter(|office| office.holds).count() as u64,
+        confirmed_by: systems().filter(|system| system.status == SystemStatus::Confirmed).count()
+            as u64,
+        systems: systems().count() as u64,
         offices,
     })
+}
+
+/// Whether an office is this one, has written after an entry, or has acknowledged it.
+fn holds(log: &Replica, gossip: &Gossip, office: &OfficeId, entry: Index) -> bool {
+    let keys = log.roster().office_keys(office);
+    let has_written_since =
+        keys.iter().any(|key| log.graph().first_descendant(*key, entry).next().is_some());
+    keys.contains(&log.office())
+        || has_written_since
+        || gossip.acknowledgment(office).is_some_and(|ack| includes(log, &ack.heads, &[entry]))
+}
+
+/// Whether an office with these heads has all these entries.
+fn includes(log: &Replica, heads: &[EntryHash], entries: &[Index]) -> bool {
+    let graph = log.graph();
+    let held: Vec<Index> = heads.iter().filter_map(|head| graph.index(head)).collect();
+    entries.iter().all(|at| graph.is_ancestor(*at, &held))
 }
 
 /// The systems of all offices that should have a policy, and are not sent it.
@@ -136,7 +164,7 @@ pub(super) struct OfficeSystems {
     pub(super) missing: Vec<MissingSystem>,
 }
 
-/// `has_heard` says whether the office had the event's last change when it reported `status`.
+/// Sorts an office's systems by their state of an event. `has_heard` says whether the office had the event's last change when it reported `status`.
 pub(super) fn systems_of(
     concern: &Concern<'_>,
     outbox: &Outbox,
@@ -209,12 +237,15 @@ pub(super) fn latest_systems(gossip: &Gossip, office: &OfficeId) -> Option<Syste
     replied.or_else(|| said(gossip, office))
 }
 
-fn system_reach(system: &System, heard: bool, uids: &[String]) -> SystemReach {
+/// A system's status for an event with its meeting and deadlines, judged by the unconfirmed events in its notice.
+fn system_reach(system: &System, has_heard: bool, uids: &[String]) -> SystemReach {
     let unconfirmed = uids.iter().filter_map(|uid| system.unconfirmed(uid)).max();
-    let (status, since) = match (heard, unconfirmed) {
-        (_, Some(Some(since))) => (SystemStatus::Pending, Some(since)),
-        (false, _) | (true, Some(None)) => (SystemStatus::Unknown, None),
-        (true, None) => (SystemStatus::Confirmed, None),
+    let (status, since) = match unconfirmed {
+        Some(Some(since)) => (SystemStatus::Pending, Some(since)),
+        // The notice omits some unconfirmed events, and this may be one of them.
+        Some(None) => (SystemStatus::Unknown, None),
+        None if has_heard => (SystemStatus::Confirmed, None),
+        None => (SystemStatus::Unknown, None),
     };
     SystemReach {
         name: system.name.clone(),

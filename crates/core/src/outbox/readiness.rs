@@ -1,4 +1,5 @@
-//! The facts in the schedule that no receipt has: which systems lack a policy now, and whether its meeting has its room.
+//! Finds, for the schedule of policies, the facts that no signed receipt has: which offices' external systems lack a policy
+//! now, and whether its meeting has its room. The systems are known from each office's status notice ([`Systems`]).
 
 use std::cell::LazyCell;
 
@@ -52,12 +53,12 @@ fn of_policy(
         // The office's receipt shows whether it has heard of the version.
         let systems = reach::systems_of(concern, outbox, office, status, true);
         let is_missing = !systems.missing.is_empty();
+        let has_unconfirmed =
+            systems.listed.iter().any(|system| system.status != SystemStatus::Confirmed);
         if is_missing || !systems.listed.is_empty() {
             readiness.subscribed.insert(*office);
         }
-        if is_missing
-            || systems.listed.iter().any(|system| system.status != SystemStatus::Confirmed)
-        {
+        if is_missing || has_unconfirmed {
             readiness.behind.insert(*office);
         }
         readiness.missing.extend(systems.missing);

@@ -1,4 +1,7 @@
 //! Stores connectors' receipts, and lets erasure remove their content.
+//!
+//! A *connector* is the code that syncs one kind of external system. Its *receipt* is its own record of the system's copy of an
+//! event, such as its location and text. It is stored as an [`Agreed`], and is unrelated to the receipts that offices sign.
 
 use fasti_base::disk::Table;
 use fasti_base::ids::EntryHash;
@@ -9,15 +12,17 @@ use super::origin::{self, Origin};
 use super::row::key;
 use crate::model::ImportEdit;
 use crate::model::systems::receipt::SplitReceipt;
-use crate::model::systems::{Agreed, SubscriptionId};
+use crate::model::systems::{Agreed, SubscriptionId, TargetKind};
 
 impl Outbox {
+    /// Records that an event was imported from a system. `heads` are its last entries after the import.
     pub(crate) fn imported(&mut self, edit: ImportEdit, heads: Vec<EntryHash>) {
         self.note_read(edit.subscription);
         let agreed = Agreed { heads, receipt: edit.receipt };
         self.agree(edit.subscription, &edit.uid, &agreed, Origin::Original);
     }
 
+    /// Records up to where a synced calendar's changes were imported.
     pub(crate) fn save_sync_token(&mut self, id: SubscriptionId, token: String) {
         self.note_read(id);
         if self.lines.contains_key(&id) {
@@ -25,7 +30,7 @@ impl Outbox {
         }
     }
 
-    /// `origin` counts only for an event's first exchange with a system.
+    /// Stores a receipt. `origin` counts only for an event's first exchange with a system.
     pub(super) fn agree(&mut self, id: SubscriptionId, uid: &str, agreed: &Agreed, origin: Origin) {
         origin::record(&mut self.pages, id, uid, origin);
         self.pages.put_as(Table::Agreed, &key(id, uid), agreed);
@@ -36,22 +41,37 @@ impl Outbox {
     pub(crate) fn erase_content(&mut self, is_erased: impl Fn(&str) -> bool) -> bool {
         let mut has_removed = false;
         for (id, uid) in std::mem::take(&mut self.exchanged) {
+            let Some(line) = self.lines.get(&id) else { continue };
             // A cancellation that is still queued needs the content.
-            if let Some(line) = self.lines.get(&id).filter(|line| !line.slots.contains_key(&uid))
-                && let Some(kind) =
-                    line.subscription.target.kind().filter(|kind| kind.stores_text())
+            if line.slots.contains_key(&uid) {
+                continue;
+            }
+
+            if let Some(kind) = line.subscription.target.kind()
+                && kind.stores_text()
                 && is_erased(&uid)
-                && let Some(mut agreed) =
-                    self.pages.read_as::<Agreed>(Table::Agreed, &key(id, &uid))
-                && let Some(mut receipt) =
-                    SplitReceipt::<Value, Value>::decode(kind, &agreed.receipt)
-                && receipt.content.take().is_some()
             {
-                agreed.receipt = receipt.encode();
-                self.pages.put_as(Table::Agreed, &key(id, &uid), &agreed);
-                has_removed = true;
+                has_removed |= self.remove_content(id, &uid, kind);
             }
         }
         has_removed
+    }
+
+    /// Returns whether the receipt had content.
+    fn remove_content(&mut self, id: SubscriptionId, uid: &str, kind: TargetKind) -> bool {
+        let key = key(id, uid);
+        let Some(mut agreed) = self.pages.read_as::<Agreed>(Table::Agreed, &key) else {
+            return false;
+        };
+        let Some(mut receipt) = SplitReceipt::<Value, Value>::decode(kind, &agreed.receipt) else {
+            return false;
+        };
+        if receipt.content.take().is_none() {
+            return false;
+        }
+
+        agreed.receipt = receipt.encode();
+        self.pages.put_as(Table::Agreed, &key, &agreed);
+        true
     }
 }

@@ -1,4 +1,8 @@
-//! The policies that a system may hold after this node was restored. The node has no record of deliveries after its backup.
+//! The policies that an external system may hold after this node was restored from a backup.
+//!
+//! The node has no record of deliveries after its backup. For example, a policy is published, delivered and erased after it.
+//! The system still needs the cancellation, so this file infers from the log what it may have received. To *catch up* is to
+//! fetch the lost entries from other offices.
 
 use std::collections::BTreeSet;
 
@@ -16,9 +20,9 @@ use super::current::Current;
 use super::interest::Interest;
 use super::progress::CATCH_UP;
 use super::{Outbox, StepContext};
-use crate::model::systems::Subscription;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
+use crate::model::systems::{Filter, Subscription};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
@@ -26,76 +30,124 @@ use crate::state::rules::history;
 impl Outbox {
     /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
     pub(super) fn track_catch_up(&mut self, cx: StepContext<'_>, is_catching_up: bool) {
+        // The flag stays set from the start until the node has caught up.
+        let first_fetched = match self.subscriptions_changed {
+            true => self.record_catch_up(cx.log, is_catching_up),
+            false => Index::MAX,
+        };
+
+        let count = count_erased_since(cx.log, cx.calendars, first_fetched);
+        if count > 0 {
+            self.alarms.push(format!(
+                    "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
+                    cancel each with `fasti subscription replay NAME --event UID`"
+            ));
+        }
+    }
+
+    /// Opens or closes each subscription's range of fetched entries. Returns the first entry of the ranges that it closes,
+    /// or else [`Index::MAX`].
+    fn record_catch_up(&mut self, log: &Replica, is_catching_up: bool) -> Index {
         let mut first_fetched = Index::MAX;
-        // `changed` stays set from the start until the node has caught up.
-        for id in self.lines.keys().filter(|_| self.changed) {
+        for id in self.lines.keys() {
             let range = match (CATCH_UP.get(&self.pages, *id), is_catching_up) {
                 (None, true) => (self.entries, Index::MAX),
                 (Some((first, Index::MAX)), false) => {
                     first_fetched = first_fetched.min(first);
-                    (first, cx.log.graph().len())
+                    (first, log.graph().len())
                 }
                 _ => continue,
             };
             CATCH_UP.set(&mut self.pages, *id, &range);
         }
-        let count = count_erased_since(cx.log, cx.calendars, first_fetched);
-        self.alarms.extend((count > 0).then(|| format!(
-            "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
-             cancel each with `fasti subscription replay NAME --event UID`"
-        )));
+        first_fetched
     }
 }
 
 /// Whether a system may have received, before a restore, a policy that was erased or no longer applies to this office.
 pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Current<'_>) -> bool {
-    let Some((_, end)) = CATCH_UP.get(pages, subscription.id) else { return false };
-    let (Current { log, calendars, .. }, filter) = (current, &subscription.filter);
-    // Only a row links a removed meeting, deadline or marker to its policy, and a restore loses the rows.
-    let family = parts::is_part(&current.source).then(|| parts::family(&current.source));
-    let parent = family.and_then(|family| {
-        calendars.projection().policy_uids().into_iter().find(|uid| parts::family(uid) == family)
-    });
-    let (uid, documents) = (parent.as_ref().unwrap_or(&current.source), calendars.documents());
-    let (graph, entries) = (log.graph(), documents.past(&documents.about(uid)));
-    if subscription.target.is_mail()
-        || policy::candidate_id(uid).is_none()
-        || entries.first().is_none_or(|first| *first >= end)
-    {
+    let Some((_, caught_up_at)) = CATCH_UP.get(pages, subscription.id) else { return false };
+    let Current { log, calendars, .. } = current;
+    let parent = policy_of_removed_part(current);
+    let uid = parent.as_ref().unwrap_or(&current.source);
+    let entries = calendars.documents().past(&calendars.documents().about(uid));
+
+    let predates_restore = entries.first().is_some_and(|first| *first < caught_up_at);
+    if subscription.target.is_mail() || policy::candidate_id(uid).is_none() || !predates_restore {
         return false;
     }
-    let facts = current.facts(Interest::anywhere(filter));
-    let kinds = if *uid == current.uid {
-        PolicyKind::ALL.map(PolicyKind::as_str).to_vec()
-    } else {
-        vec!["event_update"]
-    };
-    let calendar = if facts.calendar.is_empty() { policy::POLICIES } else { facts.calendar };
-    let earlier = Facts { calendar, approved: facts.approved || facts.gone, gone: false, ..facts };
-    let matches = |at: &Index| {
-        kinds
-            .iter()
-            .any(|kind| filter.matches(&Facts { kind, office: graph.author(*at), ..earlier }))
-    };
-    if !entries.iter().any(matches) {
+
+    let facts = current.facts(Interest::anywhere(&subscription.filter));
+    let is_part = *uid != current.uid;
+    if !may_have_matched(log, &subscription.filter, facts, &entries, is_part) {
         return false;
     }
+
     if facts.gone {
         // Only this office's receipts still tell a delivered policy from a draft.
         let mut receipts =
             entries.iter().flat_map(|at| calendars.receipts().naming(*at, Claim::Confirmed));
-        return receipts.any(|at| log.is_own_key(&graph.author(at)));
+        return receipts.any(|at| log.is_own_key(&log.graph().author(at)));
     }
-    let sets_audience = |at: &&Index| {
-        let mut fields = edit_of(graph, **at).into_iter().flat_map(|edit| edit.fields);
-        **at == entries[0]
-            || fields.any(|(path, _)| Term::at(&path).is_some_and(|term| term.name == OFFICES.name))
+    !calendars.projection().is_draft(uid) && ever_covered_this_office(log, calendars, uid, &entries)
+}
+
+/// Finds the policy of a removed meeting, deadline or marker by the prefix of its UID. Only a delivery's row names that policy,
+/// and a restore loses the rows.
+fn policy_of_removed_part(current: &Current<'_>) -> Option<String> {
+    if !parts::is_part(&current.source) {
+        return None;
+    }
+    let family = parts::family(&current.source);
+    current
+        .calendars
+        .projection()
+        .policy_uids()
+        .into_iter()
+        .find(|uid| parts::family(uid) == family)
+}
+
+/// Whether a filter may have selected any of a policy's entries. Their types are taken as unknown, and an erased policy as
+/// approved and in the calendar of policies.
+fn may_have_matched(
+    log: &Replica,
+    filter: &Filter,
+    facts: Facts<'_>,
+    entries: &[Index],
+    is_part: bool,
+) -> bool {
+    let kinds = match is_part {
+        true => vec!["event_update"],
+        false => PolicyKind::ALL.map(PolicyKind::as_str).to_vec(),
     };
-    let covered = |version: &Index| {
-        history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &[*version]))
-            .is_some_and(|fields| Timeline::of(&unflatten(&fields)).ever_covers(&log.origin()))
+    let calendar = if facts.calendar.is_empty() { policy::POLICIES } else { facts.calendar };
+    let earlier = Facts { calendar, approved: facts.approved || facts.gone, gone: false, ..facts };
+
+    entries.iter().any(|at| {
+        let office = log.graph().author(*at);
+        kinds.iter().any(|kind| filter.matches(&Facts { kind, office, ..earlier }))
+    })
+}
+
+/// Whether this office was in the audience of a policy's first version, or of one that changed the audience.
+fn ever_covered_this_office(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    entries: &[Index],
+) -> bool {
+    let graph = log.graph();
+    let sets_audience = |at: Index| {
+        let mut fields = edit_of(graph, at).into_iter().flat_map(|edit| edit.fields);
+        fields.any(|(path, _)| Term::at(&path).is_some_and(|term| term.name == OFFICES.name))
     };
-    !calendars.projection().is_draft(uid) && entries.iter().filter(sets_audience).any(covered)
+
+    let mut versions = entries.iter().filter(|at| **at == entries[0] || sets_audience(**at));
+    versions.any(|version| {
+        let fields =
+            history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &[*version]));
+        fields.is_some_and(|fields| Timeline::of(&unflatten(&fields)).ever_covers(&log.origin()))
+    })
 }
 
 /// Counts the events whose entries all lie at or after `first`, and have lost their content.
@@ -106,6 +158,7 @@ fn count_erased_since(log: &Replica, calendars: &CalendarState, first: Index) ->
             subjects.extend(erase.events);
         }
     }
+
     let is_lost = |at: Index| at >= first && log.graph().body(at).is_none();
     subjects
         .iter()

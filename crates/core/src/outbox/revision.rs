@@ -1,10 +1,17 @@
-//! The digests and facts by which a row tells whether a system's copy is current.
+//! The digests and facts that tell whether an external system's copy of an event is current. Each is computed for the version
+//! that the system gets (its [`Interest`]), and compared with the stored one.
+//!
+//! - The *content* digest covers a policy's terms. It decides whether the system has confirmed a version.
+//! - The [`Ruling`] has the facts that a system must learn whatever its filter, such as a revocation.
+//! - The *revision* covers both, and everything else that a delivery shows. It decides whether a change is sent.
+//!
+//! These values are stored, so any change to their inputs makes systems' copies look outdated.
 
 use fasti_events::event;
 use fasti_events::parsed::Event;
 use fasti_policy::{self as policy, PolicyKind};
 use fasti_replication::log::graph::Index;
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::current::Current;
@@ -24,15 +31,18 @@ pub(super) fn holding(
     interest: Interest<'_>,
     kind: &str,
 ) -> Option<Holding> {
-    current.has_versions().then(|| Holding {
+    if !current.has_versions() {
+        return None;
+    }
+
+    // A policy's meeting and deadlines may arrive from another version, so this delivery alone confirms no entry.
+    let has_parts = !current.calendars.projection().parts_of(&current.uid).is_empty();
+    Some(Holding {
         content: content(current, interest),
         ruling: ruling(current, interest),
         is_tentative: current.state_for(interest) == DeliveryState::Tentative,
         kinds: [kind.to_owned()].into(),
-        entries: match current.calendars.projection().parts_of(&current.uid).is_empty() {
-            true => entries(current, interest),
-            false => Vec::new(),
-        },
+        entries: if has_parts { Vec::new() } else { entries(current, interest) },
     })
 }
 
@@ -83,52 +93,66 @@ pub(super) fn digests(current: &Current<'_>, interest: Interest<'_>, as_format_8
     // Tentative and settled count as one state.
     let state = current.state_for(interest).max(DeliveryState::Settled);
     let has_conflict = !interest.filter.approved && current.has_conflict();
-    let revision = if current.has_versions() {
-        let sees_pending = interest.gets_working_copy() || !interest.is_plain;
-        // Approval alone is an update, which a plain callback may not want.
-        let sees_approval =
-            !interest.is_plain || interest.filter.accepts(PolicyKind::Update.as_str());
-        let approval =
-            current.review().filter(|_| sees_approval).and_then(|view| match sees_pending {
-                true => Some(summary(view, view.changed && !interest.filter.approved)),
-                // A proposal to change a published policy changes nothing yet.
-                false => current
-                    .record
-                    .as_ref()?
-                    .lifecycle
-                    .was_approved()
-                    .then(|| json!([view.state, view.disputed])),
-            });
+    let mut revision = if current.has_versions() {
+        let approval = visible_approval(current, interest);
         json!([content, ruling(current, interest), approval, has_conflict, state])
     } else {
         let heads = history::heads(current.log, current.calendars, &current.uid);
         json!([[heads, has_conflict], state, event::etag(current.event_for(interest).object())])
     };
-    // The further parts are absent in the usual case, so that stored revisions stay comparable.
-    // So is the booked room, which the booking's own change delivers.
+
+    // Further facts are added only where they apply, so that stored revisions stay comparable in the usual case. The booked
+    // room is never added, because the booking's own change delivers it.
     let rooms = RoomNotes { booked: None, ..room_notes(current, interest) };
-    let rooms = Some(rooms).filter(|rooms| !rooms.is_empty());
-    let span = |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
-    let days = (interest.is_plain && interest.shows_effective)
-        .then(|| span(current.event_for(interest)))
-        .filter(|days| *days != span(current.terms_for(interest)));
-    let booking = current.awaits_booking && interest.filter.approved && !interest.is_plain;
-    let newer = days.into_iter().chain(booking.then(|| json!("booking"))).filter(|_| !as_format_8);
-    let further = rooms.map(|rooms| json!(rooms)).into_iter().chain(newer);
-    let revision = further.fold(revision, |revision, part| json!([revision, part]));
+    if !rooms.is_empty() {
+        revision = json!([revision, rooms]);
+    }
+    if !as_format_8 {
+        if let Some(span) = span_unlike_terms(current, interest) {
+            revision = json!([revision, span]);
+        }
+        if current.awaits_booking && interest.filter.approved && !interest.is_plain {
+            revision = json!([revision, "booking"]);
+        }
+    }
     Digests { revision: Sha256::digest(revision.to_string()).into(), content }
 }
 
+/// The part of a policy's approval status whose changes a system is sent.
+fn visible_approval(current: &Current<'_>, interest: Interest<'_>) -> Option<Value> {
+    let view = current.review()?;
+    // Approval alone is an update, which a plain callback may not want.
+    if interest.is_plain && !interest.filter.accepts(PolicyKind::Update.as_str()) {
+        return None;
+    }
+
+    let sees_pending = interest.gets_working_copy() || !interest.is_plain;
+    if sees_pending {
+        return Some(summary(view, view.changed && !interest.filter.approved));
+    }
+    // A proposal to change a published policy changes nothing yet.
+    let was_approved = current.record.as_ref()?.lifecycle.was_approved();
+    was_approved.then(|| json!([view.state, view.disputed]))
+}
+
+/// For a plain subscription to the effective version: the event's start and duration, if they differ from the terms'.
+fn span_unlike_terms(current: &Current<'_>, interest: Interest<'_>) -> Option<Value> {
+    if !interest.is_plain || !interest.shows_effective {
+        return None;
+    }
+    let span = |event: &Event| json!([event.object().get("start"), event.object().get("duration")]);
+    let shown = span(current.event_for(interest));
+    (shown != span(current.terms_for(interest))).then_some(shown)
+}
+
+/// The facts that a system with a copy must learn. Their text is only compared, and never shown.
 pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
-    let decision = current.record.as_ref().and_then(|record| match record.reviewed() {
-        _ if !interest.gets_working_copy() => Some(current.cutoff(interest)?.to_string()),
-        Some(view) if view.state == PolicyState::Superseded => Some("superseded".into()),
-        _ if record.lifecycle.is_withdrawn() => Some("revoked".into()),
-        view => Some(view?.rejected.last()?.by.time.to_string()),
-    });
-    let (status, mut decision) = (current.standing(interest), decision.unwrap_or_default());
-    let timeline = current.timeline(interest).filter(|_| !status.is_some_and(Standing::is_ended));
-    if let Some(day) = timeline.and_then(|timeline| timeline.amended_on(current.calendars.today()))
+    let mut decision = describe_decision(current, interest).unwrap_or_default();
+    let status = current.standing(interest);
+
+    if let Some(timeline) = current.timeline(interest)
+        && !status.is_some_and(Standing::is_ended)
+        && let Some(day) = timeline.amended_on(current.calendars.today())
     {
         decision += &format!(" amended {day}");
     }
@@ -136,4 +160,23 @@ pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
         decision += " without room";
     }
     Ruling { status, decision }
+}
+
+/// For the working copy: a supersession, a revocation or the time of the last rejection. For other versions: the last day
+/// before a successor starts.
+fn describe_decision(current: &Current<'_>, interest: Interest<'_>) -> Option<String> {
+    let record = current.record.as_ref()?;
+    let view = record.reviewed();
+    if !interest.gets_working_copy() {
+        return Some(current.cutoff(interest)?.to_string());
+    }
+
+    if view.is_some_and(|view| view.state == PolicyState::Superseded) {
+        return Some("superseded".into());
+    }
+    if record.lifecycle.is_withdrawn() {
+        return Some("revoked".into());
+    }
+    let last_rejection = view?.rejected.last()?;
+    Some(last_rejection.by.time.to_string())
 }

@@ -1,4 +1,6 @@
-//! The one row about a system's copy of an event: what may have arrived, and what was confirmed.
+//! The one stored row about an external system's copy of an event: what may have arrived, and what was confirmed.
+//!
+//! A *part* is a policy's meeting or deadline. A *transition* is a start, update, end or cancellation in a policy's history.
 //!
 //! ```text
 //! Table::Confirmed   subscription (8) uid  ->  0, version (1), Row
@@ -22,12 +24,12 @@ const HEADER: [u8; 2] = [0, 1];
 /// Reads one stored value.
 type Get<'a> = &'a dyn Fn(Table, &[u8]) -> Result<Option<Vec<u8>>, DiskError>;
 
-/// Stored by position, like its parts: any change needs a new version.
+/// Stored by position, like the types of its fields: any change needs a new version.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Row {
     pub(super) sent: Sent,
     pub(super) confirmed: Option<Confirmed>,
-    /// The confirmed version of a policy.
+    /// The confirmed version of a policy. `None` for an ordinary event.
     pub(super) holding: Option<Holding>,
     /// A local entry index: transitions before it need no delivery.
     pub(super) cursor: Option<Index>,
@@ -108,7 +110,8 @@ impl Mailing {
 
     /// Drops the state that a completed version supersedes.
     pub(super) fn complete(&mut self, version: u64) {
-        *self = Self { receipt: None, replay: self.replay.filter(|replay| *replay > version) };
+        self.receipt = None;
+        self.replay = self.replay.filter(|replay| *replay > version);
     }
 }
 
@@ -132,16 +135,20 @@ impl Row {
 
     fn read(get: Get<'_>, id: SubscriptionId, uid: &str) -> Result<Self, DiskError> {
         let stored = get(Table::Confirmed, &key(id, uid))?;
-        let mut row = stored.as_deref().map_or(Ok(Self::default()), Self::decode)?;
-        if !stored.is_some_and(|bytes| bytes.starts_with(&HEADER))
-            && let Some(upgraded) = get(Table::Meta, &UPGRADED.key(id))?
-        {
+        let mut row = match &stored {
+            Some(bytes) => Self::decode(bytes)?,
+            None => Self::default(),
+        };
+
+        let has_current_format = stored.is_some_and(|bytes| bytes.starts_with(&HEADER));
+        if !has_current_format && let Some(upgraded) = get(Table::Meta, &UPGRADED.key(id))? {
             row.sent.erased_before = decoded(Table::Meta, &upgraded)?;
             row.add_format_8(get, id, uid)?;
         }
         Ok(row)
     }
 
+    /// Reads the fields that store format 8 kept in rows of their own.
     fn add_format_8(
         &mut self,
         get: Get<'_>,
@@ -161,6 +168,7 @@ impl Row {
             }
             self.replaced.push(key);
         }
+
         // A policy shares this row with its parts, so it stays.
         if let Some(value) = get(table, &progress::row(id, &format!("h{}", parts::family(uid))))? {
             match decoded::<(String, Holding)>(table, &value)? {
@@ -171,6 +179,7 @@ impl Row {
         Ok(())
     }
 
+    /// The default if there is no row. `pages` records a failed read.
     pub(super) fn load(pages: &Pages, id: SubscriptionId, uid: &str) -> Self {
         pages.noted(Self::read(&|table, key| pages.get(table, key), id, uid)).unwrap_or_default()
     }
@@ -197,20 +206,23 @@ impl Row {
 
     /// Records that the system accepted a version of a policy.
     pub(super) fn hold(&mut self, mut holding: Holding) {
-        let before = self.holding.take().filter(|before| before.content == holding.content);
-        holding.kinds.extend(before.into_iter().flat_map(|before| before.kinds));
+        if let Some(before) = self.holding.take()
+            && before.content == holding.content
+        {
+            holding.kinds.extend(before.kinds);
+        }
         self.holding = Some(holding);
     }
 
     /// What the system last learned of the policy. `None` if it never accepted it.
     pub(super) fn ruling(&self) -> Option<Ruling> {
+        if let Some(holding) = &self.holding {
+            return Some(holding.ruling.clone());
+        }
+
         // Releases 0.1 and 0.2 recorded only the confirmation.
-        let inferred = |last: &Confirmed| Ruling {
-            status: (last.kind == PolicyKind::Cancel.as_str()).then_some(Standing::Cancelled),
-            ..Ruling::default()
-        };
-        let held = self.holding.as_ref().map(|holding| holding.ruling.clone());
-        held.or_else(|| self.confirmed.as_ref().map(inferred))
+        let was_canceled = self.confirmed.as_ref()?.kind == PolicyKind::Cancel.as_str();
+        Some(Ruling { status: was_canceled.then_some(Standing::Cancelled), ..Ruling::default() })
     }
 
     /// Whether the confirmed copy is not canceled. `None` without one.

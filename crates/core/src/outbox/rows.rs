@@ -1,4 +1,5 @@
-//! How subscriptions and deliveries lie on the disk, for the core and for whoever delivers.
+//! Reads the stored subscriptions and deliveries, for the core and for connectors. A key is a subscription's ID, followed by
+//! an event's UID.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use super::BACKLOG_STEP;
 use super::row::{Row, key};
 use crate::model::systems::{Agreed, Confirmed, Owed, Subscription, SubscriptionId};
 
-/// Decodes a whole table.
+/// Decodes a whole table. Rows whose key cannot be decoded are skipped.
 pub(super) fn all<K: Ord, T: DeserializeOwned>(
     disk: &dyn Disk,
     table: Table,
@@ -17,7 +18,10 @@ pub(super) fn all<K: Ord, T: DeserializeOwned>(
 ) -> Result<BTreeMap<K, T>, DiskError> {
     let mut items = BTreeMap::new();
     scan(disk, table, &[], &[], |key, row| {
-        items.extend(decode_key(key).zip(Some(decoded(table, row)?)));
+        let value = decoded(table, row)?;
+        if let Some(key) = decode_key(key) {
+            items.insert(key, value);
+        }
         Ok(true)
     })?;
     Ok(items)
@@ -44,7 +48,7 @@ pub fn subscriptions(disk: &dyn Disk) -> Result<Vec<Subscription>, DiskError> {
     Ok(all(disk, Table::Subscriptions, |key| Some(key.to_vec()))?.into_values().collect())
 }
 
-/// What is owed to a system of an event.
+/// The queued delivery of an event to a system.
 pub fn owed(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Option<Owed>, DiskError> {
     read(disk, Table::Owed, &key(id, uid))
 }
@@ -59,7 +63,7 @@ pub fn confirmed(
     row.map_or(Ok(None), |row| Ok(Row::decode(&row)?.confirmed))
 }
 
-/// What a system confirmed, by event, after this one; at most so many.
+/// A system's confirmations of up to `limit` events, in the order of their UIDs after `after`.
 pub fn confirmed_after(
     disk: &dyn Disk,
     id: SubscriptionId,
@@ -76,12 +80,12 @@ pub fn confirmed_after(
     Ok(found)
 }
 
-/// How a system and this node had an event both, last.
+/// The last version of an event that this node and a two-way system shared.
 pub fn agreed(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Option<Agreed>, DiskError> {
     read(disk, Table::Agreed, &key(id, uid))
 }
 
-/// The same of all events, one by one.
+/// Calls `take` with the UID and the last shared version of each of a system's events.
 pub fn all_agreed(
     disk: &dyn Disk,
     id: SubscriptionId,

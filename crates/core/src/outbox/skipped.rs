@@ -1,4 +1,6 @@
-//! The systems that would get a policy if its audience included their node's office.
+//! The external systems that would get a policy if its audience included their node's office.
+//!
+//! For example, Denver's payroll system is registered at Boston's node. It is then *skipped* by a policy for Denver alone.
 
 use fasti_base::ids::OfficeId;
 use fasti_policy::timeline::Timeline;
@@ -18,6 +20,7 @@ pub(crate) fn systems(cx: StepContext<'_>, uid: &str) -> Vec<SkippedSystem> {
     let Some(concern) = Concern::of(cx.log, cx.calendars, uid, cx.now.wall) else {
         return Vec::new();
     };
+
     let mut skipped = Vec::new();
     for (office, member) in cx.log.roster().members_in_use().filter(|(key, _)| concern.skips(key)) {
         let mut systems = systems_at(cx, office);
@@ -41,20 +44,23 @@ pub(crate) fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option
     if outbox.lines.is_empty() {
         return None;
     }
+
     let timeline = Timeline::of(calendars.event(log, uid)?.event.object());
-    let is_listed =
+    let is_in_audience =
         |key: &OfficeId| timeline.covers_nearest(&log.roster().identity(key), calendars.today());
-    if is_listed(&log.admitted_key()) {
+    if is_in_audience(&log.admitted_key()) {
         return None;
     }
+
     let concern = Concern::of(log, calendars, uid, now.wall)?;
-    let skipped = listed(interested(&concern, outbox.systems(log).systems))?;
+    let skipped = quoted_list(interested(&concern, outbox.systems(log).systems))?;
     let unserved = log.roster().members_in_use().filter(|(key, member)| {
-        is_listed(key)
+        is_in_audience(key)
             && member.roles != [Role::Auditor]
             && !systems_at(cx, key).iter().any(gets_policies)
     });
-    let unserved = listed(unserved.map(|(_, member)| member.name.clone()))?;
+    let unserved = quoted_list(unserved.map(|(_, member)| member.name.clone()))?;
+
     let own = log.name_of(&log.office());
     Some(format!(
         "this audience skips the systems registered at {own:?} ({skipped}), and no system is registered at {unserved}; \
@@ -72,9 +78,12 @@ fn interested(concern: &Concern<'_>, systems: Vec<System>) -> impl Iterator<Item
     selected.map(|system| system.name)
 }
 
-/// `None` if there are no names.
-fn listed(mut names: impl Iterator<Item = String>) -> Option<String> {
+/// Joins the first names for a message. `None` if there are none.
+fn quoted_list(mut names: impl Iterator<Item = String>) -> Option<String> {
     let first = Vec::from_iter(names.by_ref().take(NAMED_MAX).map(|name| format!("{name:?}")));
+    if first.is_empty() {
+        return None;
+    }
     let more = if names.next().is_some() { " and more" } else { "" };
-    (!first.is_empty()).then(|| first.join(", ") + more)
+    Some(first.join(", ") + more)
 }

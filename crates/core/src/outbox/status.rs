@@ -1,5 +1,7 @@
-//! What an office says of its external systems: signed, latest-only, and no part of the calendar. Whoever holds it and
-//! the entries knows of every event whether those systems confirmed it.
+//! Builds the status notice in which this office describes its external systems to the others.
+//!
+//! The notice is signed, is not part of the log, and replaces the previous one. It has each system's filter and unconfirmed
+//! events, so an office that also has the entries can tell of any event whether those systems confirmed it.
 
 use fasti_base::disk::Pages;
 use fasti_policy::parts;
@@ -10,9 +12,9 @@ use fasti_replication::replica::Replica;
 use super::{Line, Outbox, progress};
 use crate::model::systems::{Pause, System, SystemState, Systems};
 
-/// Largest statement in bytes: what doesn't fit is counted.
+/// The maximum size of a notice's systems in bytes. Those that do not fit are only counted.
 const STATEMENT_BYTES_MAX: usize = 12 * 1024;
-/// Most unconfirmed events of a system that are named.
+/// The maximum number of unconfirmed events that a notice names for one system.
 const NAMED_MAX: usize = 32;
 
 impl Line {
@@ -25,9 +27,33 @@ impl Line {
         }
     }
 
+    /// This subscription's entry in the notice.
     pub(super) fn status(&self, pages: &Pages) -> System {
-        let it = &self.subscription;
-        let backlog = u64::from(it.backlog.is_some());
+        let subscription = &self.subscription;
+        // Other offices take every matching change since this time as confirmed.
+        let since = if subscription.target.is_import_only() {
+            i64::MAX
+        } else {
+            let covered_since = progress::COVERED_SINCE.get(pages, subscription.id);
+            subscription.since.max(covered_since.unwrap_or(i64::MIN))
+        };
+        // A backlog of existing events counts as one delivery.
+        let backlog = u64::from(subscription.backlog.is_some());
+
+        System {
+            name: subscription.name.clone(),
+            kind: subscription.announced_kind(),
+            filter: subscription.filter.clone(),
+            since,
+            state: self.state(),
+            pending: self.slots.len() as u64 - self.dead + backlog,
+            dead: self.dead,
+            unconfirmed: self.oldest_unconfirmed(),
+        }
+    }
+
+    /// The hashed UIDs of the events that have been unconfirmed longest, each with the time since when.
+    fn oldest_unconfirmed(&self) -> Vec<(u64, i64)> {
         let mut unconfirmed: Vec<(i64, &String)> =
             self.slots.iter().map(|(uid, slot)| (slot.owed.since, uid)).collect();
         if unconfirmed.len() > NAMED_MAX {
@@ -35,26 +61,12 @@ impl Line {
             unconfirmed.truncate(NAMED_MAX);
         }
         unconfirmed.sort_unstable();
-        System {
-            name: it.name.clone(),
-            kind: it.announced_kind(),
-            filter: it.filter.clone(),
-            // Other offices take every matching change since this time as confirmed.
-            since: match it.target.is_import_only() {
-                true => i64::MAX,
-                false => {
-                    it.since.max(progress::COVERED_SINCE.get(pages, it.id).unwrap_or(it.since))
-                }
-            },
-            state: self.state(),
-            pending: self.slots.len() as u64 - self.dead + backlog,
-            dead: self.dead,
-            unconfirmed: unconfirmed.into_iter().map(|it| (name_of(it.1), it.0)).collect(),
-        }
+        unconfirmed.into_iter().map(|(since, uid)| (name_of(uid), since)).collect()
     }
 }
 
 impl Outbox {
+    /// The names of the systems whose delivery of a policy, or of its meeting or deadlines, was given up.
     pub(crate) fn dead_systems(&self, uid: &str) -> Vec<String> {
         let family = parts::family(uid);
         let has_dead = |line: &&Line| {
@@ -67,19 +79,21 @@ impl Outbox {
         self.lines.values().filter(has_dead).map(|line| line.subscription.name.clone()).collect()
     }
 
-    /// What is to be said of all systems now; nothing where there never were any.
+    /// The notice for all of this node's systems, ordered by name.
     pub(crate) fn systems(&self, log: &Replica) -> Systems {
         let mut heads = log.graph().heads();
         heads.truncate(ACK_HEADS_MAX);
+
         let mut all: Vec<System> =
             self.lines.values().map(|line| line.status(&self.pages)).collect();
         all.sort_by(|a, b| a.name.cmp(&b.name));
         let count = all.len();
-        let mut room = STATEMENT_BYTES_MAX;
-        let fits = |it: &System| {
-            let bytes = postcard::to_stdvec(it).map_or(usize::MAX, |it| it.len());
-            room = room.saturating_sub(bytes);
-            room > 0
+
+        let mut bytes_left = STATEMENT_BYTES_MAX;
+        let fits = |system: &System| {
+            let size = postcard::to_stdvec(system).map_or(usize::MAX, |bytes| bytes.len());
+            bytes_left = bytes_left.saturating_sub(size);
+            bytes_left > 0
         };
         let systems: Vec<System> = all.into_iter().take_while(fits).collect();
         let more = (count - systems.len()) as u32;

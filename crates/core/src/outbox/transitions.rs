@@ -2,6 +2,11 @@
 //!
 //! Deliveries carry only a policy's newest state, which names only the last publication's type.
 //! Filters consult the history so that a later publication cannot hide an earlier one.
+//!
+//! For example, a policy is started and then updated while a system is down. A filter for `policy_start` must still select it.
+//!
+//! Each version has its own history. The *working copy* changes with every edit, the *approved* version with approvers'
+//! decisions, and the *effective* version, which calendars show, with both.
 
 use fasti_base::ids::OfficeId;
 use fasti_calendar::Kind;
@@ -43,40 +48,45 @@ pub(super) fn is_canceled(event: &Event) -> bool {
 
 /// The transitions of the working copy, in the order of arrival.
 pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Transition> {
-    let [mut types, mut statuses, mut ends] =
-        [Policy::KIND_PATH, Status::field(Kind::Event), Policy::END_PATH]
-            .map(|path| FieldHistory { path, ..FieldHistory::default() });
-    let mut transitions = Vec::new();
-    let footprints = calendars.documents().footprints(log.graph(), uid);
-    let with_bodies = footprints.matching(|entry| entry.is_edit);
+    let mut types = FieldHistory::new(Policy::KIND_PATH);
+    let mut statuses = FieldHistory::new(Status::field(Kind::Event));
+    let mut ends = FieldHistory::new(Policy::END_PATH);
+
+    // Footprints tell which fields an edit writes, so only the edits of these three are decoded.
+    let graph = log.graph();
+    let footprints = calendars.documents().footprints(graph, uid);
+    let edits = footprints.matching(|entry| entry.is_edit);
     let relevant = footprints.matching(|edit| {
         [types.path, statuses.path, ends.path].iter().any(|path| edit.writes(path))
     });
-    for at in with_bodies.into_iter().filter(|at| log.is_accepted(*at)) {
-        let edit = relevant.binary_search(&at).ok().and_then(|_| edit_of(log.graph(), at));
+
+    let mut transitions = Vec::new();
+    for at in edits.into_iter().filter(|at| log.is_accepted(*at)) {
+        let is_relevant = relevant.binary_search(&at).is_ok();
+        let edit = if is_relevant { edit_of(graph, at) } else { None };
         let fields = edit.map(|edit| edit.fields).unwrap_or_default();
-        let (node, office) = (log.graph().node(at), log.graph().author(at));
+        let node = graph.node(at);
         let mut written =
             written_by(&Edit { by: author(&node.hash), counter: node.counter, fields: &fields });
         let sets_type = types.add(log, at, written.remove(types.path));
         statuses.add(log, at, written.remove(statuses.path));
         ends.add(log, at, written.remove(ends.path));
+
+        // An edit stores only the fields that changed, so a repeated value comes from an ancestor.
         let end = ends.seen_by(log, calendars, at).and_then(|day| day.parse().ok());
-        // Every policy began with a start, even if that entry was erased.
-        let is_first = transitions.is_empty();
-        let mut add = |kind| transitions.push(Transition { at, kind, office, end });
-        if is_first {
-            add(PolicyKind::Start);
-        }
-        // An edit stores only the fields that changed, so a repeated type comes from an ancestor.
         let published = types.seen_by(log, calendars, at).and_then(|name| name.parse().ok());
-        if sets_type && let Some(published) = published {
-            add(published);
+        let is_canceled = statuses.seen_by(log, calendars, at).as_deref() == Some(Status::CANCELED);
+
+        let office = graph.author(at);
+        let transition = |kind| Transition { at, kind, office, end };
+        // Every policy began with a start, even if that entry was erased.
+        if transitions.is_empty() {
+            transitions.push(transition(PolicyKind::Start));
         }
-        add(kind(
-            published,
-            statuses.seen_by(log, calendars, at).as_deref() == Some(Status::CANCELED),
-        ));
+        if sets_type && let Some(published) = published {
+            transitions.push(transition(published));
+        }
+        transitions.push(transition(kind(published, is_canceled)));
     }
     transitions
 }
@@ -84,51 +94,69 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
 /// The transitions of the approved version. An approval covers the edits since the previous one.
 pub(super) fn of_decisions(record: &PolicyRecord<'_>, edits: &[Transition]) -> Vec<Transition> {
     let log = record.scope.log;
-    let mut previous: Option<Index> = None;
+    let graph = log.graph();
+    // The last approval, unless it was withdrawn.
+    let mut approval: Option<Index> = None;
     let mut repeated_end: Option<&Transition> = None;
     let mut transitions = Vec::new();
+
     for (&at, statement) in &record.statements.said {
-        let covered = edits.iter().filter(|edit| log.graph().is_ancestor(edit.at, &[at]));
+        let covered = edits.iter().filter(|edit| graph.is_ancestor(edit.at, &[at]));
         let office = covered.clone().next_back().map_or(statement.by, |edit| edit.office);
         match &statement.what {
             What::Approved(content) => {
-                let content = Event::new(content.object(log.graph()));
+                let content = Event::new(content.object(graph));
                 let end = content.policy().and_then(Policy::end);
-                let is_approved = |edit: &&Transition| {
-                    !is_canceled(&content)
-                        && (edit.kind == PolicyKind::Start
-                            || edit.kind == PolicyKind::End && edit.end == end)
-                        && previous.is_none_or(|old| !log.graph().is_ancestor(edit.at, &[old]))
+
+                // The starts and ends that it newly covers take effect with this approval.
+                let is_new = |edit: &Transition| {
+                    approval.is_none_or(|old| !graph.is_ancestor(edit.at, &[old]))
                 };
-                transitions
-                    .extend(covered.filter(is_approved).map(|edit| Transition { at, ..*edit }));
-                transitions.extend(kind_of(&content).map(|kind| Transition {
-                    at,
-                    kind,
-                    office,
-                    end,
-                }));
+                if !is_canceled(&content) {
+                    let boundaries = covered.filter(|edit| is_boundary(edit, end) && is_new(edit));
+                    transitions.extend(boundaries.map(|edit| Transition { at, ..*edit }));
+                }
+                if let Some(kind) = kind_of(&content) {
+                    transitions.push(Transition { at, kind, office, end });
+                }
+
                 // An end that repeats the approved last day needs no approval of its own.
                 repeated_end = edits.iter().rfind(|edit| {
                     edit.kind == PolicyKind::End
                         && edit.end == end
-                        && log.graph().is_ancestor(at, &[edit.at])
+                        && graph.is_ancestor(at, &[edit.at])
                         && only_sets_type(log, edit.at)
                 });
-                previous = Some(at);
+                approval = Some(at);
             }
-            What::Withdrawn | What::Superseded(_) => {
-                // Until it starts, a successor only sets the policy's last day.
-                let is_withdrawn = matches!(statement.what, What::Withdrawn);
-                let kind = if is_withdrawn { PolicyKind::Cancel } else { PolicyKind::Update };
-                transitions.extend(previous.map(|_| Transition { at, kind, office, end: None }));
-                previous = previous.filter(|_| !is_withdrawn);
+            What::Withdrawn if approval.is_some() => {
+                transitions.push(Transition { at, kind: PolicyKind::Cancel, office, end: None });
+                approval = None;
             }
-            What::Proposed(_) | What::TakenBack | What::Rejected { .. } => {}
+            // Until it starts, a successor only sets the policy's last day.
+            What::Superseded(_) if approval.is_some() => {
+                transitions.push(Transition { at, kind: PolicyKind::Update, office, end: None });
+            }
+            What::Withdrawn
+            | What::Superseded(_)
+            | What::Proposed(_)
+            | What::TakenBack
+            | What::Rejected { .. } => {}
         }
     }
-    transitions.extend(previous.and(repeated_end).copied());
+
+    if approval.is_some() {
+        transitions.extend(repeated_end.copied());
+    }
     transitions
+}
+
+/// Whether a transition is a start, or an end on the given last day.
+fn is_boundary(transition: &Transition, end: Option<Date>) -> bool {
+    match transition.kind {
+        PolicyKind::End => transition.end == end,
+        kind => kind == PolicyKind::Start,
+    }
 }
 
 /// The transitions of the effective version: edits until the first approval, and decisions after it.
@@ -137,24 +165,22 @@ pub(super) fn of_effective(record: &PolicyRecord<'_>, edits: &[Transition]) -> V
         approvals_in(&record.statements)
             .any(|at| at != found.at && record.scope.precedes(at, found.at))
     };
-    let decisions = of_decisions(record, edits).into_iter();
+    let lifecycle = &record.lifecycle;
     let is_pending = |edit: &Transition| {
-        follows_approval(edit)
-            || record.lifecycle.was_only_published() && record.lifecycle.holds_back(edit.at)
+        let is_held_back = lifecycle.was_only_published() && lifecycle.holds_back(edit.at);
+        is_held_back || follows_approval(edit)
     };
-    // The first approval adopts the edits that awaited it.
-    let is_news = |found: &Transition| {
-        follows_approval(found)
-            || !record.lifecycle.held_back().is_empty() && found.kind != PolicyKind::Start
+    // The first approval changes this version only if it adopts edits that awaited it.
+    let changes_version = |decision: &Transition| {
+        let adopts_edits = !lifecycle.held_back().is_empty() && decision.kind != PolicyKind::Start;
+        adopts_edits || follows_approval(decision)
     };
-    edits
-        .iter()
-        .copied()
-        .filter(|edit| !is_pending(edit))
-        .chain(decisions.filter(is_news))
-        .collect()
+
+    let decisions = of_decisions(record, edits).into_iter().filter(changes_version);
+    edits.iter().copied().filter(|edit| !is_pending(edit)).chain(decisions).collect()
 }
 
+/// A version's type, given the last type that was published.
 fn kind(published: Option<PolicyKind>, is_canceled: bool) -> PolicyKind {
     match published {
         _ if is_canceled => PolicyKind::Cancel,
@@ -165,44 +191,53 @@ fn kind(published: Option<PolicyKind>, is_canceled: bool) -> PolicyKind {
 }
 
 /// Every value written to one field, in the order of arrival.
-#[derive(Default)]
 struct FieldHistory {
     path: &'static str,
-    /// With whether each replaced all earlier ones.
-    values: Vec<(Index, Written, bool)>,
+    writes: Vec<FieldWrite>,
+    /// The edits whose values no later edit has replaced. There are several after concurrent edits.
     live: Vec<Index>,
 }
 
+struct FieldWrite {
+    at: Index,
+    value: Written,
+    /// Whether its author had seen all earlier writes.
+    replaces_all: bool,
+}
+
 impl FieldHistory {
+    fn new(path: &'static str) -> Self {
+        Self { path, writes: Vec::new(), live: Vec::new() }
+    }
+
     /// Returns whether there was a value to add.
     fn add(&mut self, log: &Replica, at: Index, value: Option<Written>) -> bool {
         let Some(value) = value else { return false };
         self.live.retain(|old| !log.graph().is_ancestor(*old, &[at]));
-        self.values.push((at, value, self.live.is_empty()));
+        self.writes.push(FieldWrite { at, value, replaces_all: self.live.is_empty() });
         self.live.push(at);
         true
     }
 
     /// The value that the author of an edit saw after making it.
     fn seen_by(&self, log: &Replica, calendars: &CalendarState, edit: Index) -> Option<String> {
-        let (graph, mut writers, mut live) = (log.graph(), Vec::new(), Vec::new());
-        let known = self.values.iter().rev().filter(|(at, ..)| graph.is_ancestor(*at, &[edit]));
-        for (at, value, replaced_all) in known {
-            if !graph.is_ancestor(*at, &writers) {
-                writers.push(*at);
-                live.push(value.clone());
+        let graph = log.graph();
+        let known = self.writes.iter().filter(|write| graph.is_ancestor(write.at, &[edit]));
+
+        // From the newest on, collect the values that no other known write replaced.
+        let mut writers = Vec::new();
+        let mut concurrent = Vec::new();
+        for write in known.rev() {
+            if !graph.is_ancestor(write.at, &writers) {
+                writers.push(write.at);
+                concurrent.push(write.value.clone());
             }
-            if *replaced_all {
+            if write.replaces_all {
                 break;
             }
         }
-        calendars
-            .documents()
-            .rules(graph)
-            .ranked(self.path, live)
-            .pop()?
-            .leaf
-            .as_str()
-            .map(str::to_owned)
+
+        let winner = calendars.documents().rules(graph).ranked(self.path, concurrent).pop()?;
+        winner.leaf.as_str().map(str::to_owned)
     }
 }

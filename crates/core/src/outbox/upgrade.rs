@@ -13,7 +13,7 @@ use fasti_replication::log::graph::Index;
 use super::desired::desired;
 use super::progress::UPGRADED;
 use super::row::{Row, split};
-use super::{Current, DeliveryState, Outbox, StepContext, SubscriptionId, revision};
+use super::{Current, DeliveryState, Outbox, StepContext, Subscription, SubscriptionId, revision};
 use crate::model::systems::subscription::Matches as _;
 use crate::state::rules::policies;
 
@@ -38,6 +38,7 @@ impl Outbox {
             self.lines.keys().for_each(|id| UPGRADED.begin(&mut self.pages, *id, &self.entries));
             Some(String::new())
         });
+
         // Erasure checks these in the first step.
         if self.pages.read(Table::Meta, SCANNED).is_none() {
             self.pages.put_as(Table::Meta, SCANNED, &true);
@@ -50,17 +51,20 @@ impl Outbox {
         let StepContext { log, calendars, now, .. } = cx;
         let Some(after) = &self.review_after else { return Vec::new() };
         let uids = policies::uids_after(log, calendars, after, POLICIES_PER_STEP);
-        self.review_after = uids.last().filter(|_| uids.len() == POLICIES_PER_STEP).cloned();
+        let may_have_more = uids.len() == POLICIES_PER_STEP;
+        self.review_after = if may_have_more { uids.last().cloned() } else { None };
         self.pages.put_as(Table::Meta, CURSOR, &self.review_after);
         if self.review_after.is_none() {
             self.pages.remove_all(Table::Meta, OLD_ROWS);
         }
+
         let mut versions = Vec::new();
         for uid in uids {
             let current = self.current(log, calendars, &uid);
             for id in self.ids(|_| true) {
                 self.review_delivery(id, &current, now);
             }
+
             let mut entries = calendars.documents().latest(log.graph(), &uid);
             let statements = calendars.approvals().policy(&uid);
             entries.extend(statements.into_iter().flat_map(|all| all.approvals()));
@@ -69,35 +73,42 @@ impl Outbox {
         versions
     }
 
+    /// Updates the row about one system's copy of a policy, or sends the policy again.
     fn review_delivery(&mut self, id: SubscriptionId, current: &Current<'_>, now: Now) {
-        let (line, uid) = (&self.lines[&id], &current.uid);
-        let mut row = Row::load(&self.pages, id, uid);
-        let (subscription, target) = (&*line.subscription, &line.subscription.target);
+        let line = &self.lines[&id];
+        let subscription = &*line.subscription;
         let interest = subscription.into();
-        if row.sent.revision == Some(revision::digests(current, interest, true).revision) {
+        let uid = &current.uid;
+
+        let mut row = Row::load(&self.pages, id, uid);
+        let old_revision = revision::digests(current, interest, true).revision;
+        if row.sent.revision == Some(old_revision) {
             row.sent.revision = desired(subscription, current).revision();
             row.store(&mut self.pages, id, uid);
         }
-        let Some(last) = row.confirmed.clone().filter(|_| row.holding.is_none()) else { return };
+
+        // Only releases 0.1 and 0.2 left a confirmation without its content.
+        let (Some(last), None) = (row.confirmed.clone(), &row.holding) else { return };
         // These were recorded as confirmed even if nothing was sent.
+        let target = &subscription.target;
         if line.slots.contains_key(uid) || target.is_mail() || target.is_import_only() {
             return;
         }
-        let terms = current.terms_for(interest).object();
-        let is_canceled = current.state_for(interest) == DeliveryState::Cancelled;
-        if (last.state == DeliveryState::Cancelled) != is_canceled
-            || !target.is_calendar() && text::is_copy_outdated(terms)
-        {
+
+        if is_wrong_copy(subscription, current, last.state) {
             if self.select(line, current, None).is_some() {
-                self.owe(id, current, i64::MAX, now);
+                self.force_delivery(id, current, i64::MAX, now);
             }
             return;
         }
-        let times = revision::entries(current, interest)
-            .into_iter()
-            .map(|at| current.log.graph().node(at).time);
+
+        // The system is taken to have the current version if that was written before the confirmation.
+        let entries = revision::entries(current, interest);
+        let written = entries.into_iter().map(|at| current.log.graph().node(at).time).min();
+        let predates_confirmation =
+            written.is_none_or(|time| time <= last.at.saturating_add(CLOCK_SKEW_MAX));
         if subscription.filter.matches(&current.facts(interest))
-            && times.min().is_none_or(|written| written <= last.at.saturating_add(CLOCK_SKEW_MAX))
+            && predates_confirmation
             && let Some(holding) = revision::holding(current, interest, &last.kind)
         {
             row.sent.revision = desired(subscription, current).revision();
@@ -106,4 +117,19 @@ impl Outbox {
             self.rechecks.insert(uid.clone());
         }
     }
+}
+
+/// Whether an older release left a system with the wrong status or text. `confirmed` is the state that it last accepted.
+fn is_wrong_copy(
+    subscription: &Subscription,
+    current: &Current<'_>,
+    confirmed: DeliveryState,
+) -> bool {
+    let interest = subscription.into();
+    let terms = current.terms_for(interest).object();
+    let is_canceled = current.state_for(interest) == DeliveryState::Cancelled;
+    if is_canceled != (confirmed == DeliveryState::Cancelled) {
+        return true;
+    }
+    !subscription.target.is_calendar() && text::is_copy_outdated(terms)
 }

@@ -1,4 +1,8 @@
 //! The input of a plan: plain values that `outbox::desired` reads from the log and the tables beforehand.
+//!
+//! A plan decides whether an external system needs a delivery of an event, and under which type. A *transition* is a start,
+//! update, end or cancellation in a policy's history. An entry is *discarded* if validation no longer accepts it, as after
+//! its author's removal.
 
 use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
@@ -57,7 +61,7 @@ pub(in crate::outbox) enum Presence {
     Withheld,
     /// It has no accepted edit. Unless that is announced, only systems that may know its UID need it.
     Gone { is_announced: bool },
-    /// None.
+    /// No system.
     Ignored,
 }
 
