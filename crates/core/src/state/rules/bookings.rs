@@ -1,4 +1,8 @@
-//! Resources, the states of their bookings, and the times that an event needs.
+//! Finds resources, and computes the times for which an event needs one.
+//!
+//! A *resource* is a room, vehicle or person that can be booked, and its *register* ([`ResourceBookings`]) has its bookings. A
+//! booking makes one *claim* for each occurrence's time [`Slot`]. A booking *follows* its event if its office *rebooks* it when
+//! the event moves, or when further occurrences come within the [`HORIZON`].
 
 use std::collections::BTreeSet;
 
@@ -45,6 +49,7 @@ pub(crate) fn find(calendars: &CalendarState, name: &str) -> Result<ResourceId, 
     }
 }
 
+/// A resource's bookings, or an error if it is unknown.
 pub(crate) fn register<'a>(
     calendars: &'a CalendarState,
     id: &ResourceId,
@@ -56,7 +61,9 @@ pub(crate) fn register<'a>(
 pub(crate) fn to_rebook(calendars: &CalendarState, now: i64) -> Vec<String> {
     let mut uids = calendars.bookings().to_rebook(now);
     calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
-        uids.extend(parts::is_meeting(&uid).then(|| uid.clone()));
+        if parts::is_meeting(&uid) {
+            uids.push(uid.clone());
+        }
         parts::is_part(&uid)
     });
     uids
@@ -79,7 +86,9 @@ pub(crate) fn start_of_today(calendars: &CalendarState) -> i64 {
 /// Until which Unix time an event may need rebooking even without another edit: while a series lasts, or while an office's
 /// claims differ from the event's time. `None` if it needs none.
 pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<i64> {
-    let (bookings, mut claims) = (calendars.bookings(), Vec::new());
+    const FOREVER: i64 = i64::MAX;
+    let bookings = calendars.bookings();
+    let mut claims = Vec::new();
     let mut follows = false;
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
         follows |= register.follows(uid, &log.origin().first_key());
@@ -88,27 +97,42 @@ pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) 
     if claims.is_empty() && !follows {
         return None;
     }
+
     let event = effective::scheduled(log, calendars, uid).filter(|event| !event.is_canceled());
-    let Some(event) = event else { return (!claims.is_empty()).then_some(i64::MAX) };
+    let Some(event) = event else {
+        // The event does not take place, so its remaining claims must be released.
+        return if claims.is_empty() { None } else { Some(FOREVER) };
+    };
+
     let series = event.series().ok()?;
     if series.is_recurring() {
         let ends = claims.iter().map(|(register, key)| register.span(*key).end);
-        return ends.chain([series.last_second().unwrap_or(i64::MAX)]).max();
+        return ends.chain([series.last_second().unwrap_or(FOREVER)]).max();
     }
+
     // A single event's times do not depend on the clock.
-    let (times, mut seen) = (Times::of(&event, 0).ok()?, BTreeSet::new());
-    let is_current = |(register, key): (ResourceBookings<'_>, Key)| {
+    let times = Times::of(&event, 0).ok()?;
+    if claims_match(claims, &times) { None } else { Some(FOREVER) }
+}
+
+/// Whether each claim is for exactly a single event's time, and no office has two on one resource.
+fn claims_match(claims: Vec<(ResourceBookings<'_>, Key)>, times: &Times) -> bool {
+    let mut seen = BTreeSet::new();
+    claims.into_iter().all(|(register, key)| {
         let is_first = seen.insert((register.id, register.book(key.book).author));
         is_first && times.slots == [register.slot(key)]
-    };
-    (!claims.into_iter().all(is_current)).then_some(i64::MAX)
+    })
 }
 
 /// Whether an occurrence is not canceled on its own.
 pub(super) fn is_live(series: &Series, occurrence: &Occurrence) -> bool {
+    if !occurrence.is_override {
+        return true;
+    }
+    let overrides = series.event().get(OVERRIDES);
     let patch =
-        || series.event().get(OVERRIDES)?.get(local_time(occurrence.recurrence_id))?.as_object();
-    !(occurrence.is_override && patch().is_some_and(Status::has_cancellation))
+        overrides.and_then(|all| all.get(local_time(occurrence.recurrence_id))?.as_object());
+    !patch.is_some_and(Status::has_cancellation)
 }
 
 fn no_time() -> CommandError {
@@ -119,6 +143,11 @@ fn no_time() -> CommandError {
 /// A LocalDateTime of RFC 8984.
 pub(crate) fn local_time(time: DateTime) -> String {
     time.strftime("%Y-%m-%dT%H:%M:%S").to_string()
+}
+
+/// The ID under which an occurrence is booked. That of a single event is empty.
+pub(super) fn occurrence_id(series: &Series, occurrence: &Occurrence) -> String {
+    if series.is_recurring() { local_time(occurrence.recurrence_id) } else { String::new() }
 }
 
 pub(super) fn timestamp(second: i64) -> Timestamp {
@@ -147,7 +176,8 @@ impl Times {
 
     /// Like [`Self::live`], for a request that must book at least one time.
     pub(crate) fn of(event: &Event, now: i64) -> Result<Self, CommandError> {
-        Some(Self::live(event, now)?).filter(|times| !times.slots.is_empty()).ok_or_else(no_time)
+        let times = Self::live(event, now)?;
+        if times.slots.is_empty() { Err(no_time()) } else { Ok(times) }
     }
 
     /// An event's time, or a series' upcoming occurrences that are not canceled. `now` is a Unix time in milliseconds.
@@ -162,24 +192,22 @@ impl Times {
         let zone = Zone::iana(zone).ok_or_else(|| {
             invalid("zone", format!("{zone:?} is not an IANA time zone such as America/Denver"))
         })?;
-        let (is_series, now) = (series.is_recurring(), now.div_euclid(1000));
-        let (range, from) = if is_series {
+
+        let now = now.div_euclid(1000);
+        let (range, from) = if series.is_recurring() {
             (timestamp(now)..timestamp(now.saturating_add(HORIZON)), now)
         } else {
             (Timestamp::MIN..Timestamp::MAX, i64::MIN)
         };
-        let slot = |occurrence: Occurrence| Slot {
-            start: occurrence.starts_at.as_second(),
-            end: occurrence.ends_at.as_second(),
-            occurrence: if is_series {
-                local_time(occurrence.recurrence_id)
-            } else {
-                String::new()
-            },
-        };
         let mut occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences;
         occurrences.retain(|occurrence| is_live(series, occurrence));
         let takes_place = !occurrences.is_empty();
+
+        let slot = |occurrence: Occurrence| Slot {
+            start: occurrence.starts_at.as_second(),
+            end: occurrence.ends_at.as_second(),
+            occurrence: occurrence_id(series, &occurrence),
+        };
         let mut slots: Vec<Slot> =
             occurrences.into_iter().map(slot).filter(Slot::is_sound).collect();
         slots.sort();

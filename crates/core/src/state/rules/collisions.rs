@@ -4,6 +4,9 @@
 //! |---|---|
 //! | A room that other bookings hold | It books the room, or names a room of its office as its location |
 //! | A meeting | A policy in force requires that meeting of its office |
+//!
+//! A [`Finder`] checks each occurrence (a [`Candidate`]) of one event (the [`Subject`]). An event's *office* is the one that
+//! created it.
 
 mod meetings;
 mod rooms;
@@ -25,7 +28,7 @@ use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use self::rooms::{BookedRoom, NamedRooms};
-use super::bookings::{local_time, timestamp};
+use super::bookings::{occurrence_id, timestamp};
 use super::{effective, meeting_rooms};
 use crate::model::{Candidate, CandidateEvent, Collision, CollisionKind, CollisionQuery};
 use crate::state::CalendarState;
@@ -48,7 +51,7 @@ pub(crate) fn marks(
     for CandidateEvent { uid, creator, may_lack_room, occurrences } in query.events {
         let is_meeting = parts::is_meeting(&uid);
         // An agenda has this office's version of a policy's meeting.
-        let offices = [finder.office(creator.filter(|_| !is_meeting))];
+        let offices = [if is_meeting { log.origin() } else { office_of_creator(log, creator) }];
         let related = match is_meeting {
             true => meeting_rooms::succession(log, calendars, &effective::source(calendars, &uid)),
             false => BTreeSet::new(),
@@ -56,13 +59,19 @@ pub(crate) fn marks(
         let mut subject =
             Subject { uid: &uid, offices: &offices, related: &related, rooms: vec![] };
         if may_lack_room && let Some(event) = effective::scheduled(log, calendars, &uid) {
-            subject.rooms = rooms::booked(calendars, (&uid, &event), &offices, &related, now);
+            subject.rooms = rooms::booked(calendars, &uid, &event, &offices, &related, now);
         }
+
         for occurrence in occurrences {
             let recurrence_id = Some(&occurrence.recurrence_id).filter(|id| !id.is_empty());
-            marks.extend(finder.find(&subject, &occurrence).into_iter().map(|(kind, name)| {
-                Collision { uid: uid.clone(), recurrence_id: recurrence_id.cloned(), kind, name }
-            }));
+            for (kind, name) in finder.find(&subject, &occurrence) {
+                marks.push(Collision {
+                    uid: uid.clone(),
+                    recurrence_id: recurrence_id.cloned(),
+                    kind,
+                    name,
+                });
+            }
         }
     }
     marks
@@ -70,21 +79,29 @@ pub(crate) fn marks(
 
 /// The names of an occurrence's own locations. `None` unless it is timed and busy.
 pub(crate) fn places(event: &Object) -> Option<Vec<String>> {
+    if Kind::of(event) != Kind::Event || is_all_day(event) || !Status::blocks_time(event) {
+        return None;
+    }
+
     let places = event.get("locations").and_then(Value::as_object).into_iter().flatten();
+    // A location with this mark was added to show a booked room.
     let own = places.filter(|(_, place)| place.get(BOOKED).is_none());
     let names = own.filter_map(|(_, place)| Some(place.get("name")?.as_str()?.to_owned()));
-    (Kind::of(event) == Kind::Event && !is_all_day(event) && Status::blocks_time(event))
-        .then(|| names.take(PLACES_MAX).collect())
+    Some(names.take(PLACES_MAX).collect())
 }
 
 /// The office that created an event. A confidential event is this office's.
 fn office_of(log: &Replica, calendars: &CalendarState, uid: &str) -> OfficeIdentity {
-    let first = calendars
-        .documents()
-        .created(log.graph(), uid)
-        .filter(|_| !calendars.private().is_secret(uid));
-    let creator =
-        first.and_then(|by| log.graph().index_by_prefix(&by)).map(|at| log.graph().author(at));
+    let graph = log.graph();
+    let Some(hash_prefix) = calendars.documents().created(graph, uid) else { return log.origin() };
+    if calendars.private().is_secret(uid) {
+        return log.origin();
+    }
+    office_of_creator(log, graph.index_by_prefix(&hash_prefix).map(|at| graph.author(at)))
+}
+
+/// The office with an event's creating key. A confidential event has none, and is this office's.
+fn office_of_creator(log: &Replica, creator: Option<OfficeId>) -> OfficeIdentity {
     creator.map_or_else(|| log.origin(), |key| log.roster().identity(&key))
 }
 
@@ -104,10 +121,11 @@ fn occurrences(
     let Ok(series) = event.series() else { return Vec::new() };
     let range = timestamp(within.start)..timestamp(within.end);
     let all = series.occurrences(range, &zone_of(log, calendars, event), CLAIMS_MAX).occurrences;
+
     let with_candidate = |occurrence: Occurrence| {
         let Occurrence { recurrence_id, starts_at, ends_at, is_override, .. } = occurrence;
         let instance = is_override.then(|| series.instance(recurrence_id));
-        let id = if series.is_recurring() { local_time(recurrence_id) } else { String::new() };
+        let id = occurrence_id(series, &occurrence);
         let span = Span { start: starts_at.as_second(), end: ends_at.as_second() };
         let places = places(instance.as_ref().unwrap_or(event.object()))?;
         Some((occurrence, Candidate { recurrence_id: id, span, places }))
@@ -145,17 +163,10 @@ impl<'a> Finder<'a> {
     /// `None` if the network has neither resources nor required meetings.
     fn new(log: &'a Replica, calendars: &'a CalendarState, now: i64) -> Option<Self> {
         let has_meetings = meetings::refresh(log, calendars, now);
-        (has_meetings || calendars.bookings().registers().next().is_some()).then(|| Self {
-            log,
-            calendars,
-            now,
-            named: NamedRooms::default(),
-        })
-    }
-
-    /// The office of an event's creator. A confidential event has none, and is this office's.
-    fn office(&self, creator: Option<OfficeId>) -> OfficeIdentity {
-        creator.map_or_else(|| self.log.origin(), |key| self.log.roster().identity(&key))
+        if !has_meetings && calendars.bookings().registers().next().is_none() {
+            return None;
+        }
+        Some(Self { log, calendars, now, named: NamedRooms::default() })
     }
 
     /// The names of the rooms and the IDs of the policies that an occurrence collides with.
@@ -164,11 +175,14 @@ impl<'a> Finder<'a> {
         subject: &Subject<'a, '_>,
         occurrence: &Candidate,
     ) -> BTreeSet<(CollisionKind, String)> {
+        // Only the part that is still to come counts.
         let start = occurrence.span.start.max(self.now.div_euclid(1000));
-        let (span, mut found) = (Span { start, ..occurrence.span }, BTreeSet::new());
+        let span = Span { start, ..occurrence.span };
+        let mut found = BTreeSet::new();
         if span.start >= span.end {
             return found;
         }
+
         self.calendars.required().each_overlapping(span, |meeting| {
             let attends = |office| meeting.offices.binary_search(office).is_ok();
             if !subject.includes(&meeting.uid) && subject.offices.iter().any(attends) {
@@ -176,12 +190,16 @@ impl<'a> Finder<'a> {
             }
             found.len() < MEETINGS_MAX
         });
+
         let is_own = |uid: &str| subject.includes(uid);
         let room = |name: &str| (CollisionKind::Room, name.to_owned());
         let booked = subject.rooms.iter().filter(|booked| booked.is_for(&occurrence.recurrence_id));
         found.extend(booked.filter_map(|booked| booked.name_if_taken(span, &is_own)).map(room));
+
         // The location of a policy's meeting is the room that it books.
-        if let ([office], false) = (subject.offices, parts::is_meeting(subject.uid)) {
+        if let [office] = subject.offices
+            && !parts::is_meeting(subject.uid)
+        {
             for place in &occurrence.places {
                 let taken = self.named.name_if_taken(self.calendars, *office, place, span, &is_own);
                 found.extend(taken.map(room));

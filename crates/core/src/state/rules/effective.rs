@@ -9,6 +9,9 @@
 //! | Revoked | The adopted content, canceled |
 //!
 //! It has today's terms, and spans the days on which it binds this office.
+//!
+//! The *working copy* has all edits, and the *adopted* content only those that were published or approved. A policy's *parts*
+//! are the events that are derived from it, such as its meeting and deadlines.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -161,8 +164,13 @@ pub(crate) fn with_working(effective: Effective, copy: WorkingCopy) -> Versions 
 
 /// The UID whose entries decide an event's content: for a part, its policy's.
 pub(crate) fn source(calendars: &CalendarState, uid: &str) -> String {
-    let part = parts::is_part(uid).then(|| calendars.projection().working_copy(uid)).flatten();
-    part.as_ref().and_then(|part| parts::parent(part.event.object())).unwrap_or(uid).to_owned()
+    if parts::is_part(uid)
+        && let Some(part) = calendars.projection().working_copy(uid)
+        && let Some(policy) = parts::parent(part.event.object())
+    {
+        return policy.to_owned();
+    }
+    uid.to_owned()
 }
 
 fn differs_from_adopted(record: &PolicyRecord<'_>) -> bool {

@@ -1,4 +1,7 @@
 //! Decides when an event expires. Plans and the automatic scan use the same decision.
+//!
+//! Each calendar can have a *retention period* in months, which begins when an event ends. The event is then erased, unless a
+//! legal hold or another [`KeepReason`] protects it. A private event's *owners* are the offices that have its details.
 
 use fasti_base::ids::OfficeIdentity;
 use fasti_events::parsed::Event;
@@ -39,7 +42,7 @@ pub(crate) enum Expiry {
     Requested,
 }
 
-/// `clock` is a Unix time in seconds.
+/// When an event expires, or why it is kept. `clock` is a Unix time in seconds.
 pub(crate) fn assess(
     log: &Replica,
     calendars: &CalendarState,
@@ -65,20 +68,17 @@ pub(crate) fn assess(
     let is_secret = calendars.private().is_secret(uid);
     let others =
         if is_secret { Default::default() } else { privacy::other_owners(log, calendars, uid) };
-    let is_owner = || {
-        calendars.private().contains(uid)
-            && privacy::owners(log, calendars, uid).contains(&log.origin())
-    };
     // Only the offices with a private event's details know its calendar, and so its period.
-    let is_foreign = !others.is_empty() && !is_owner();
+    let is_foreign = !others.is_empty() && !is_owner(log, calendars, uid);
     let is_policy =
         || calendars.approvals().knows(uid) || policies::id_of(log, calendars, uid).is_some();
 
     // An office cannot shorten the life of a policy by declaring it private.
     let expiry = if is_foreign && !is_policy() {
         let is_old = earliest.max(grace_end(log, calendars, uid, shortest)) <= Some(clock);
-        if !is_old || !others.iter().all(|owner| has_requested(log, calendars, uid, *owner, clock))
-        {
+        let is_requested =
+            is_old && others.iter().all(|owner| has_requested(log, calendars, uid, *owner, clock));
+        if !is_requested {
             return Expiry::Kept(KeepReason::Private);
         }
         Expiry::Requested
@@ -88,6 +88,23 @@ pub(crate) fn assess(
         by_period(log, calendars, rules, uid, event, clock).unwrap_or(Expiry::Distant)
     };
 
+    unless_protected(log, calendars, rules, uid, expiry)
+}
+
+/// Whether this office has a private event's details, and made it private.
+fn is_owner(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+    calendars.private().contains(uid)
+        && privacy::owners(log, calendars, uid).contains(&log.origin())
+}
+
+/// Keeps an event that has a legal hold, that supersedes another policy, or whose move is in conflict.
+fn unless_protected(
+    log: &Replica,
+    calendars: &CalendarState,
+    rules: &Rules,
+    uid: &str,
+    expiry: Expiry,
+) -> Expiry {
     let has_contested_move = || {
         conflicts::has_conflicting_edits(log, calendars, uid)
             && calendars.documents().contested(log.graph(), uid).iter().any(|path| is_move(path))
@@ -153,7 +170,6 @@ fn by_period(
     clock: i64,
 ) -> Option<Expiry> {
     let record = PolicyRecord::now(log, calendars, uid);
-    let scope = record.scope;
     let approved = record.reviewed().into_iter().flat_map(|view| &view.approved);
     let approved = approved.map(|version| &version.content).chain(record.protected()).cloned();
     let calendar = event.calendar().to_owned();
@@ -166,10 +182,7 @@ fn by_period(
         // Even terms that cannot be read protect the event, because expiry cannot be undone.
         let has_terms = version.object().contains_key(Policy::FIELD);
         if has_terms || policies::id_of(log, calendars, uid).is_some() {
-            let last =
-                version.policy().and_then(Policy::end).and_then(|day| end_of_day(scope, day));
-            let last = last.or_else(|| retired_at(&record));
-            match last.map(|last| due_times(scope, &version).fold(last, i64::max)) {
+            match policy_end(&record, &version) {
                 Some(last) if last <= clock => end = end.max(last),
                 _ => return Some(Expiry::Kept(KeepReason::InEffect)),
             }
@@ -185,6 +198,14 @@ fn by_period(
         Some(end) if end > clock.saturating_add(NOTICE) => Expiry::Kept(KeepReason::Moved),
         end => Expiry::At { second: second.max(end.unwrap_or(second)), calendar },
     })
+}
+
+/// The end of a policy's last day, or of a later due date. `None` if it has no end.
+fn policy_end(record: &PolicyRecord<'_>, version: &Event) -> Option<i64> {
+    let last_day = version.policy().and_then(Policy::end);
+    let end =
+        last_day.and_then(|day| end_of_day(record.scope, day)).or_else(|| retired_at(record))?;
+    Some(due_times(record.scope, version).fold(end, i64::max))
 }
 
 /// A policy's deadlines and its due dates for sign-offs, which can follow its last day.
@@ -263,6 +284,7 @@ fn split_at(log: &Replica, calendars: &CalendarState, uid: &str, edits: &[Index]
     }
 }
 
+/// Whether an edit of this field can change when an event expires.
 fn is_move(path: &str) -> bool {
     says_when(path)
         || [CALENDAR, Privacy::FIELD, Policy::END_PATH].contains(&path)

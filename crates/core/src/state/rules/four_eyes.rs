@@ -1,4 +1,7 @@
 //! The four-eyes rule: users cannot approve content that they wrote or proposed.
+//!
+//! An approval covers all pending changes of a policy, or a *selection* of them. This file finds the entries (edits and
+//! proposals) that it would be the first to review, and refuses their authors.
 
 use std::collections::BTreeSet;
 
@@ -64,51 +67,66 @@ fn is_author(Scope { log, calendars, .. }: Scope<'_>, actor: &Actor, at: Index) 
 
 /// The edits and proposals that an approval would be the first to review.
 fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTreeSet<Index> {
-    let (graph, edits) = (record.scope.log.graph(), record.scope.edits(&record.uid));
-    let Pending { reviews, left_over, discarded, .. } = record.pending();
-    let is_open = |at: &Index| {
-        !graph.is_ancestor(*at, reviews)
-            && !discarded.contains(at)
-            && !restores(record, *at)
-            && !record.scope.has_no_author(&record.uid, *at)
-    };
     let mut found = match selected {
         Some(changes) => changes.iter().flat_map(|change| change.edits.clone()).collect(),
-        None => left_over.clone(),
+        // The edits that an earlier decision left pending.
+        None => record.pending().left_over.clone(),
     };
     found.extend(pending::first_proposals(record, &found));
-    if selected.is_none() {
-        // A proposal of a discarded change does not propose the edits after it.
-        let is_obsolete = |proposal: &Index| {
-            let proposed = edits.iter().rfind(|at| graph.is_ancestor(**at, &[*proposal]));
-            proposed.is_some_and(|at| discarded.contains(at)) && proposed != edits.last()
-        };
-        let proposals = record.statements.proposals.iter().filter(|at| !is_obsolete(at));
-        let unreviewed = record.scope.late_edits(&record.uid, |at| !graph.is_ancestor(at, reviews));
-        found.extend(proposals.chain(&unreviewed).copied().filter(is_open));
-    } else if record.lifecycle.was_only_published() {
+
+    let candidates = match selected {
+        None => proposals_and_new_edits(record),
         // A first approval also signs the published terms.
-        found.extend(record.published_edits().into_iter().filter(is_open));
-    }
-    let is_selected = |key: &str| {
-        selected
-            .is_none_or(|changes| changes.iter().any(|change| selection::covers(key, &change.key)))
+        Some(_) if record.lifecycle.was_only_published() => record.published_edits(),
+        Some(_) => Vec::new(),
     };
-    let returned = discards::returned(record)
-        .into_iter()
-        .filter(|(at, key)| is_selected(key) && !record.scope.has_no_author(&record.uid, *at));
-    found.extend(returned.map(|(at, _)| at));
+    found.extend(candidates.into_iter().filter(|at| needs_review(record, *at)));
+
+    // If a user undoes the discard of a change, its author is an author again.
+    for (at, key) in discards::returned(record) {
+        let is_selected = selected.is_none_or(|changes| {
+            changes.iter().any(|change| selection::covers(&key, &change.key))
+        });
+        if is_selected && !record.scope.has_no_author(&record.uid, at) {
+            found.insert(at);
+        }
+    }
     found
+}
+
+/// The open proposals, and the edits that no decision has seen.
+fn proposals_and_new_edits(record: &PolicyRecord<'_>) -> Vec<Index> {
+    let graph = record.scope.log.graph();
+    let edits = record.scope.edits(&record.uid);
+    let Pending { reviews, discarded, .. } = record.pending();
+
+    // A proposal of a discarded change does not propose the edits after it.
+    let is_obsolete = |proposal: &Index| {
+        let proposed = edits.iter().rfind(|at| graph.is_ancestor(**at, &[*proposal]));
+        proposed.is_some_and(|at| discarded.contains(at)) && proposed != edits.last()
+    };
+    let mut entries = record.scope.late_edits(&record.uid, |at| !graph.is_ancestor(at, reviews));
+    entries.extend(record.statements.proposals.iter().filter(|at| !is_obsolete(at)));
+    entries
+}
+
+/// Whether an entry has content of its own that was neither reviewed nor discarded.
+fn needs_review(record: &PolicyRecord<'_>, at: Index) -> bool {
+    let Pending { reviews, discarded, .. } = record.pending();
+    !record.scope.log.graph().is_ancestor(at, reviews)
+        && !discarded.contains(&at)
+        && !restores(record, at)
+        && !record.scope.has_no_author(&record.uid, at)
 }
 
 /// Whether an edit belongs to the rejection of a change to a published policy. It has no new content.
 fn restores(record: &PolicyRecord<'_>, edit: Index) -> bool {
-    let mut rejections = matching(&record.statements, |what| matches!(what, What::Rejected { .. }));
-    record.lifecycle.was_only_published()
-        && rejections.any(|at| record.scope.is_written_with(edit, at))
-        && record
-            .lifecycle
-            .held_back()
-            .iter()
-            .any(|other| *other != edit && record.scope.precedes(*other, edit))
+    let PolicyRecord { scope, lifecycle, statements, .. } = record;
+    if !lifecycle.was_only_published() {
+        return false;
+    }
+
+    let mut rejections = matching(statements, |what| matches!(what, What::Rejected { .. }));
+    rejections.any(|at| scope.is_written_with(edit, at))
+        && lifecycle.held_back().iter().any(|other| *other != edit && scope.precedes(*other, edit))
 }

@@ -1,4 +1,7 @@
 //! An event's edits and erasures, and its earlier states.
+//!
+//! An [`Index`] names an entry of the log. Validation gives each entry a *verdict*, and only *accepted* edits make up the event.
+//! An *erasure* rejects an event's earlier entries. Their content is *destroyed* later, and only their authors and times remain.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +27,8 @@ use crate::state::calendars::documents::edit_of;
 
 /// The author and time of an entry.
 pub(crate) fn signature(log: &Replica, at: Index) -> SignatureView {
-    let (node, office) = (log.graph().node(at), log.graph().author(at));
+    let node = log.graph().node(at);
+    let office = log.graph().author(at);
     SignatureView {
         office,
         name: log.name_of(&office),
@@ -63,7 +67,8 @@ pub(crate) fn last_writer(
 ) -> Option<Index> {
     let fields = calendars.documents().fields(log.graph(), uid)?.into_iter();
     let values = fields.filter(|(path, _)| selects(path)).map(|(_, value)| value);
-    log.graph().index_by_prefix(&values.max_by_key(|value| (value.counter, value.by))?.by)
+    let winner = values.max_by_key(|value| (value.counter, value.by))?;
+    log.graph().index_by_prefix(&winner.by)
 }
 
 /// The last entry that wrote a field. All zeros for an event that is not in the log.
@@ -99,7 +104,8 @@ pub(crate) fn fields_as_of(
     uid: &str,
     as_of: &AsOf,
 ) -> Result<(Flat, Vec<Index>), CommandError> {
-    let (graph, mut known) = (log.graph(), edits(log, calendars, uid));
+    let graph = log.graph();
+    let mut known = edits(log, calendars, uid);
     match as_of {
         AsOf::Now => return Err(invalid("as_of", "expected a timestamp or entry hashes")),
         AsOf::Time(until) => known.retain(|at| graph.node(*at).time <= *until),
@@ -112,15 +118,18 @@ pub(crate) fn fields_as_of(
             known.retain(|at| graph.is_ancestor(*at, &heads));
         }
     }
+
     known.sort_unstable();
     let fields = fields_at(log, calendars, uid, |at| known.binary_search(&at).is_ok());
-    fields.filter(event::is_created).map(|fields| (fields, known)).ok_or_else(|| {
-        let problem = match was_erased(log, calendars, uid) {
-            true => "did not exist at that time, or that version was erased",
-            false => "did not exist at that time",
-        };
-        invalid("as_of", format!("event {uid:?} {problem}"))
-    })
+    if let Some(fields) = fields.filter(event::is_created) {
+        return Ok((fields, known));
+    }
+
+    let problem = match was_erased(log, calendars, uid) {
+        true => "did not exist at that time, or that version was erased",
+        false => "did not exist at that time",
+    };
+    Err(invalid("as_of", format!("event {uid:?} {problem}")))
 }
 
 /// The fields that users see of merged values.
@@ -152,23 +161,31 @@ pub(crate) fn contested_at(
     let counts = |at| includes(at) && log.is_accepted(at);
     let (values, mut paths) =
         calendars.documents().merge_of(log.graph(), uid, counts).unwrap_or_default();
-    let status =
-        values.get("status").filter(|status| status.leaf.as_str() == Some(Status::CANCELED));
-    if let Some(cancellation) = status.and_then(|status| log.graph().index_by_prefix(&status.by))
+
+    // A cancellation conflicts with a concurrent edit of any other field.
+    if let Some(status) = values.get("status")
+        && status.leaf.as_str() == Some(Status::CANCELED)
+        && let Some(cancellation) = log.graph().index_by_prefix(&status.by)
         && edits(log, calendars, uid).into_iter().any(|at| {
-            log.is_concurrent(at, &[cancellation])
-                && includes(at)
-                && edit_of(log.graph(), at)
-                    .is_some_and(|edit| edit.fields.iter().all(|(path, _)| path != "status"))
+            log.is_concurrent(at, &[cancellation]) && includes(at) && leaves_status(log, at)
         })
     {
         paths.insert("status".into());
     }
+
+    // `removals` has the days of the amendments whose removal is in conflict.
     let stored: Flat = values.into_iter().map(|(path, value)| (path, value.leaf)).collect();
-    let (removals, fields) = (marks::contested(&stored), marks::visible(stored));
+    let removals = marks::contested(&stored);
+    let fields = marks::visible(stored);
     paths.retain(|path| fields.contains_key(path) || marks::is_clearable(path));
     paths.extend(removals.into_iter().map(|day| amendments::path_in(day, marks::REMOVED)));
     paths
+}
+
+/// Whether an entry is an edit that does not write the status.
+fn leaves_status(log: &Replica, at: Index) -> bool {
+    edit_of(log.graph(), at)
+        .is_some_and(|edit| edit.fields.iter().all(|(path, _)| path != "status"))
 }
 
 /// Whether the UID, or one of these edits, makes an event a policy.
@@ -206,9 +223,11 @@ pub(crate) fn restart_after(
     uid: &str,
     seen: &[EntryHash],
 ) -> Option<EntryHash> {
-    let (graph, subject) = (log.graph(), calendars.documents().about(uid));
+    let graph = log.graph();
+    let subject = calendars.documents().about(uid);
     let are_erased = |entries: &[Index]| is_erased(graph, calendars, &subject, entries);
-    if !are_erased(&Vec::from_iter(seen.iter().filter_map(|hash| graph.index(hash)))) {
+    let seen = Vec::from_iter(seen.iter().filter_map(|hash| graph.index(hash)));
+    if !are_erased(&seen) {
         return None;
     }
     let first = edits(log, calendars, uid).into_iter().find(|at| !are_erased(&[*at]))?;
@@ -235,8 +254,8 @@ pub(crate) fn has_expired(log: &Replica, calendars: &CalendarState, uid: &str) -
 
 /// Whether the event was erased or has expired, and nothing of it remains.
 pub(crate) fn is_destroyed(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    (was_erased(log, calendars, uid) || has_expired(log, calendars, uid))
-        && calendars.event(log, uid).is_none()
+    let was_removed = was_erased(log, calendars, uid) || has_expired(log, calendars, uid);
+    was_removed && calendars.event(log, uid).is_none()
 }
 
 /// Whether an edit is a publication that changed nothing but the type.

@@ -1,4 +1,7 @@
 //! Legal holds: the events that they cover, and the edits that they forbid.
+//!
+//! An admin's *hold* on an event or a calendar blocks erasure and expiry. A private event has a shared placeholder in the log,
+//! and its details in an [`Overlay`] that stays at its own office.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,30 +46,44 @@ pub(crate) fn on_event<'a>(
     if rules.calendar_holds().next().is_none() {
         return found;
     }
-    let graph = log.graph();
-    let overlay = calendars.private().get(uid);
-    let private = overlay.map(|overlay| overlay.apply(surviving_fields(log, calendars, uid)));
-    let record = PolicyRecord::now(log, calendars, uid);
-    let approved = record.protected().and_then(|event| event::flatten(event).ok());
-    let public = Some(calendars.shared_fields(graph, uid))
-        .filter(|fields| !fields.is_empty() && !is_private(fields));
-    let current: Vec<String> =
-        approved.iter().chain(&public).chain(&private).map(calendar_of).collect();
+
+    let current = current_calendars(log, calendars, uid);
     let placements = placements(log, calendars, uid);
     for (calendar, hold) in rules.calendar_holds() {
-        let left_before_hold = |placed: Index| {
-            placements.keys().any(|later| {
-                *later != placed
-                    && graph.is_ancestor(placed, &[*later])
-                    && hold.entries.iter().all(|at| graph.is_ancestor(*later, &[*at]))
-            })
-        };
-        let mut stays = placements.iter().filter(|(_, id)| id.as_ref() == Some(calendar));
-        if current.contains(calendar) || stays.any(|(at, _)| !left_before_hold(*at)) {
+        let mut arrivals = placements.iter().filter(|(_, id)| id.as_ref() == Some(calendar));
+        if current.contains(calendar)
+            || arrivals.any(|(at, _)| !left_before_hold(log, &placements, *at, hold))
+        {
             found.push(hold);
         }
     }
     found
+}
+
+/// The calendars of an event's adopted version, of its public working copy, and of its private details.
+fn current_calendars(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<String> {
+    let overlay = calendars.private().get(uid);
+    let private = overlay.map(|overlay| overlay.apply(surviving_fields(log, calendars, uid)));
+    let record = PolicyRecord::now(log, calendars, uid);
+    let approved = record.protected().and_then(|event| event::flatten(event).ok());
+    let public = Some(calendars.shared_fields(log.graph(), uid))
+        .filter(|fields| !fields.is_empty() && !is_private(fields));
+    approved.iter().chain(&public).chain(&private).map(calendar_of).collect()
+}
+
+/// Whether a later edit replaced the placement `placed`, and all of a hold's entries came after that edit.
+fn left_before_hold(
+    log: &Replica,
+    placements: &BTreeMap<Index, Option<String>>,
+    placed: Index,
+    hold: &Hold,
+) -> bool {
+    let graph = log.graph();
+    placements.keys().any(|later| {
+        *later != placed
+            && graph.is_ancestor(placed, &[*later])
+            && hold.entries.iter().all(|at| graph.is_ancestor(*later, &[*at]))
+    })
 }
 
 /// Refuses to delete or erase the properties of a held calendar.
@@ -114,26 +131,33 @@ pub(crate) fn check_private_edit(
     deletes: bool,
     is_catching_up: bool,
 ) -> Result<(), CommandError> {
-    let is_bookkeeping = |path: &str| {
-        [Privacy::FIELD, "sequence"].contains(&path)
-            || event::is_kept(path)
-                && ["/whole", "#DTSTAMP", "#LAST-MODIFIED", "#SEQUENCE"]
-                    .iter()
-                    .any(|end| path.ends_with(end))
-    };
+    if is_calendar(uid) {
+        return Ok(());
+    }
+
     let overwrites = overlay.fields().iter().any(|(path, leaf)| {
         leaf.is_some() && after.get(path) != leaf.as_ref() && !is_bookkeeping(path)
     });
     let moves = || calendar_of(after) != calendar_of(&calendars.local_fields(log.graph(), uid));
-    if is_calendar(uid) || !deletes && !overwrites && !moves() {
+    if !deletes && !overwrites && !moves() {
         return Ok(());
     }
+
     match on_event(log, calendars, &rules(log, calendars), uid).first() {
         None => check_caught_up(is_catching_up),
         Some(Hold { reason, .. }) => Err(CommandError::NotAllowed(format!(
             "event {uid:?} is under a legal hold ({reason}): its private details cannot be overwritten, deleted or moved to another calendar"
         ))),
     }
+}
+
+/// Whether a field has no user's content: the privacy setting, a revision counter, or a preserved iCalendar line of that kind.
+fn is_bookkeeping(path: &str) -> bool {
+    const LINES: [&str; 4] = ["/whole", "#DTSTAMP", "#LAST-MODIFIED", "#SEQUENCE"];
+    if [Privacy::FIELD, "sequence"].contains(&path) {
+        return true;
+    }
+    event::is_kept(path) && LINES.iter().any(|end| path.ends_with(end))
 }
 
 /// The shared fields, including edits that are erased but not yet destroyed.
@@ -150,16 +174,18 @@ fn placements(
     let mut edits = BTreeSet::new();
     for at in history::entries(calendars, uid) {
         let Some(edit) = surviving_edit(log, at) else { continue };
-        let places =
-            |(path, _): &(String, _)| ["@type", CALENDAR, Privacy::FIELD].contains(&&**path);
-        if edits.is_empty() || edit.fields.iter().any(places) {
+        let mut paths = edit.fields.iter().map(|(path, _)| path.as_str());
+        if edits.is_empty() || paths.any(|path| ["@type", CALENDAR, Privacy::FIELD].contains(&path))
+        {
             edits.insert(at);
         }
     }
+
     let calendar_after = |at: Index| {
         let is_known = |old| edits.contains(&old) && log.graph().is_ancestor(old, &[at]);
         let fields = merge(log, calendars, uid, is_known)?;
-        (fields.contains_key(CALENDAR) || !is_private(&fields)).then(|| calendar_of(&fields))
+        let shows_calendar = fields.contains_key(CALENDAR) || !is_private(&fields);
+        shows_calendar.then(|| calendar_of(&fields))
     };
     edits.iter().map(|at| (*at, calendar_after(*at))).collect()
 }

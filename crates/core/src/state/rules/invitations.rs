@@ -1,5 +1,8 @@
 //! The resources that an event invites, and their responses.
 //!
+//! An event *invites* a room, vehicle or person that can be booked by listing its address among the participants. The resource's
+//! *register* has its bookings, each of which *claims* the times of some occurrences. A [`Key`] names one claim.
+//!
 //! A response is derived from the bookings and is never an entry, so it cannot be forged or conflict.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,12 +34,17 @@ const DAYS_LISTED: usize = 3;
 pub(crate) struct Invited {
     /// The addresses of each occurrence that changes participants. The series has the empty ID.
     addresses: BTreeMap<String, BTreeSet<String>>,
+    /// The resource that each address names, if any.
     resources: BTreeMap<String, Option<ResourceId>>,
     is_truncated: bool,
 }
 
-/// An occurrence, and the best claim for exactly its time.
-type Claimed = (Occurrence, Option<Key>);
+/// An occurrence that takes place.
+pub(super) struct Claimed {
+    pub(super) occurrence: Occurrence,
+    /// The best claim for exactly its time.
+    pub(super) claim: Option<Key>,
+}
 
 impl Invited {
     pub(crate) fn of(calendars: &CalendarState, uid: &str, event: &Event) -> Self {
@@ -49,6 +57,7 @@ impl Invited {
         for (id, participants) in Participant::of_overrides(event.object()) {
             addresses.insert(id.to_owned(), resources_among(&participants));
         }
+
         let all: BTreeSet<&String> = addresses.values().flatten().collect();
         let is_truncated = all.len() > INVITED_MAX;
         let resolved = |address: &String| (address.clone(), resolve(calendars, uid, address));
@@ -71,9 +80,13 @@ impl Invited {
 
     /// Whether an occurrence invites a resource.
     pub(crate) fn includes(&self, resource: ResourceId, occurrence: &str) -> bool {
-        let invited = self.addresses.get(occurrence).or_else(|| self.addresses.get(""));
-        let mut its = self.resources.iter().filter(|(_, id)| **id == Some(resource));
-        invited.is_some_and(|invited| its.any(|(address, _)| invited.contains(address)))
+        let Some(invited) = self.addresses.get(occurrence).or_else(|| self.addresses.get(""))
+        else {
+            return false;
+        };
+        self.resources
+            .iter()
+            .any(|(address, id)| *id == Some(resource) && invited.contains(address))
     }
 }
 
@@ -92,42 +105,71 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
             reason: reason.to_owned(),
             next_free: None,
         };
+
         let Some(register) = register else {
             responses.push(declined("no resource has this address"));
             continue;
         };
-        if event.is_canceled() {
-            responses.push(declined("the event is canceled"));
-        } else if register.live(uid, |_| true).next().is_none() {
-            responses.push(declined(match register.books(uid).next() {
-                Some(_) => "booking canceled",
-                None if calendars.private().is_secret(uid) => {
-                    "a confidential event cannot book a resource; make it private instead"
-                }
-                None if event.series().ok().and_then(fasti_calendar::unknown_zone).is_some() => {
-                    "the event's time zone is unknown: choose another one"
-                }
-                None => "not booked",
-            }));
-        } else {
-            let mut claimed = claimed_occurrences(register, uid, event);
-            claimed.retain(|(occurrence, _)| {
-                invited.includes(register.id, &occurrence.recurrence_id.to_string())
-            });
-            let mut response = respond(register, &claimed, declined(""));
-            if response.attendance == Attendance::Accepted
-                && let Some((last, _)) = claimed.last()
-                && is_invited_after(event, &invited, register.id, last)
-            {
-                response.attendance = Attendance::Partly;
-                response.reason = format!("booked through {}", last.start.date());
-            }
-            responses.push(response);
-            for one in claimed.iter().filter(|(occurrence, _)| occurrence.is_override) {
-                let base = Rsvp { occurrence: one.0.recurrence_id.to_string(), ..declined("") };
-                responses.push(respond(register, std::slice::from_ref(one), base));
+        match reason_without_claims(calendars, register, uid, event) {
+            Some(reason) => responses.push(declined(reason)),
+            None => {
+                responses.extend(booked_responses(register, &invited, uid, event, &declined("")))
             }
         }
+    }
+    responses
+}
+
+/// Why a resource declines the whole event. `None` if its claims decide.
+fn reason_without_claims(
+    calendars: &CalendarState,
+    register: ResourceBookings<'_>,
+    uid: &str,
+    event: &Event,
+) -> Option<&'static str> {
+    if event.is_canceled() {
+        return Some("the event is canceled");
+    }
+    if register.live(uid, |_| true).next().is_some() {
+        return None;
+    }
+
+    Some(if register.books(uid).next().is_some() {
+        "booking canceled"
+    } else if calendars.private().is_secret(uid) {
+        "a confidential event cannot book a resource; make it private instead"
+    } else if event.series().ok().and_then(fasti_calendar::unknown_zone).is_some() {
+        "the event's time zone is unknown: choose another one"
+    } else {
+        "not booked"
+    })
+}
+
+/// A booked resource's response to the event, and then to each override. `base` names the resource.
+fn booked_responses(
+    register: ResourceBookings<'_>,
+    invited: &Invited,
+    uid: &str,
+    event: &Event,
+    base: &Rsvp,
+) -> Vec<Rsvp> {
+    let mut claimed = claimed_occurrences(register, uid, event);
+    claimed.retain(|one| invited.includes(register.id, &one.occurrence.recurrence_id.to_string()));
+
+    let mut to_event = respond(register, &claimed, base.clone());
+    // A long series is booked only some way ahead.
+    if to_event.attendance == Attendance::Accepted
+        && let Some(last) = claimed.last()
+        && is_invited_after(event, invited, register.id, &last.occurrence)
+    {
+        to_event.attendance = Attendance::Partly;
+        to_event.reason = format!("booked through {}", last.occurrence.start.date());
+    }
+
+    let mut responses = vec![to_event];
+    for one in claimed.iter().filter(|one| one.occurrence.is_override) {
+        let base = Rsvp { occurrence: one.occurrence.recurrence_id.to_string(), ..base.clone() };
+        responses.push(respond(register, std::slice::from_ref(one), base));
     }
     responses
 }
@@ -140,32 +182,25 @@ pub(crate) fn show_responses(
     copy: &mut Object,
 ) {
     let all = responses(calendars, uid, event);
-    let Some(Ok(mut fields)) = (!all.is_empty()).then(|| flatten(copy)) else { return };
+    if all.is_empty() {
+        return;
+    }
+    let Ok(mut fields) = flatten(copy) else { return };
+
     let meeting = Meeting::of(copy);
+    // `None` stands for the series.
     for occurrence in meeting.occurrences().map(Some).chain([None]) {
-        for one in meeting.at(occurrence) {
-            let find = |id: &str| {
-                all.iter().find(|rsvp| {
-                    rsvp.occurrence == id && one.address() == Some(rsvp.address.as_str())
-                })
+        for participant in meeting.at(occurrence) {
+            let Some(response) = response_of(&all, participant.address(), occurrence) else {
+                continue;
             };
-            let response =
-                match occurrence.and_then(find).or_else(|| find("")).map(|rsvp| rsvp.attendance) {
-                    Some(Attendance::Accepted) => Response::Accepted,
-                    Some(Attendance::Waiting) => Response::NeedsAction,
-                    Some(Attendance::Partly) => Response::Tentative,
-                    Some(Attendance::Declined) => Response::Declined,
-                    None => continue,
-                };
-            let edits = Slot::new(occurrence, one.id()).set(&fields, response);
+            let edits = Slot::new(occurrence, participant.id()).set(&fields, response);
             fields = edited(fields, &edits);
         }
     }
-    copy.extend(
-        unflatten(&fields)
-            .into_iter()
-            .filter(|(name, _)| name == PARTICIPANTS || name == overrides::OVERRIDES),
-    );
+
+    let has_responses = |name: &str| name == PARTICIPANTS || name == overrides::OVERRIDES;
+    copy.extend(unflatten(&fields).into_iter().filter(|(name, _)| has_responses(name)));
 }
 
 /// Whether a series still needs a resource after an occurrence.
@@ -185,23 +220,46 @@ fn is_invited_after(
     })
 }
 
-/// A resource that the event has booked also answers to its former names.
+/// A resource's response to an occurrence, or else to the series, as a participation status.
+fn response_of(all: &[Rsvp], address: Option<&str>, occurrence: Option<&str>) -> Option<Response> {
+    let address = address?;
+    let find = |id: &str| all.iter().find(|rsvp| rsvp.occurrence == id && rsvp.address == address);
+    let rsvp = occurrence.and_then(find).or_else(|| find(""))?;
+    Some(match rsvp.attendance {
+        Attendance::Accepted => Response::Accepted,
+        Attendance::Waiting => Response::NeedsAction,
+        Attendance::Partly => Response::Tentative,
+        Attendance::Declined => Response::Declined,
+    })
+}
+
+/// The resource with an address. `None` if there are none or several.
 fn resolve(calendars: &CalendarState, uid: &str, address: &str) -> Option<ResourceId> {
     let bookings = calendars.bookings();
+    // An address can include the resource's ID.
     let matches = |name: &str, id: &ResourceId| {
-        [None, Some(id)].into_iter().any(|id| address::of_resource(name, id) == address)
+        address::of_resource(name, None) == address
+            || address::of_resource(name, Some(id)) == address
     };
+
+    // A resource that the event has booked also answers to its former names.
     let booked = bookings
         .of_event(uid)
         .filter_map(|id| bookings.register(&id))
         .filter(|register| register.books(uid).next().is_some())
         .find(|register| register.was_named(|name| matches(name, &register.id)));
+    if let Some(register) = booked {
+        return Some(register.id);
+    }
+
     let mut named =
         bookings.registers().filter(|register| matches(&register.description().name, &register.id));
-    booked.or_else(|| named.next().filter(|_| named.next().is_none())).map(|register| register.id)
+    let first = named.next()?;
+    named.next().is_none().then_some(first.id)
 }
 
-/// For a series, the range is that of its last booking, so that the result needs no clock.
+/// The occurrences that take place, with their claims. For a series, the range is that of its last booking, so that the result
+/// needs no clock.
 pub(super) fn claimed_occurrences(
     register: ResourceBookings<'_>,
     uid: &str,
@@ -221,72 +279,78 @@ pub(super) fn claimed_occurrences(
         ((span.start, span.end), key)
     };
     let claims: BTreeMap<(i64, i64), Key> = keys.iter().copied().map(by_time).collect();
+
     let mut range = Timestamp::MIN..Timestamp::MAX;
     if series.is_recurring() {
         let books = register.books(uid).map(|book| register.book(book));
         let times = books.filter(|book| !book.claims.is_empty()).map(|book| book.time);
-        let from = times.max().unwrap_or_default().div_euclid(1000);
-        let until = claims.keys().map(|(_, end)| *end).max().unwrap_or(from);
-        range = timestamp(from.min(until - 1))..timestamp(until);
+        let last_booked = times.max().unwrap_or_default().div_euclid(1000);
+        let until = claims.keys().map(|(_, end)| *end).max().unwrap_or(last_booked);
+        range = timestamp(last_booked.min(until - 1))..timestamp(until);
     }
+
     let zone = event.schedule().zone().unwrap_or_else(Zone::utc);
-    let with_claim = |occurrence: Occurrence| {
-        let time = (occurrence.starts_at.as_second(), occurrence.ends_at.as_second());
-        (occurrence, claims.get(&time).copied())
-    };
-    let occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences.into_iter();
-    let mut claimed: Vec<Claimed> =
-        occurrences.filter(|occurrence| is_live(series, occurrence)).map(with_claim).collect();
-    // Two occurrences at the same time cannot share a claim.
-    for twins in
-        claimed.chunk_by_mut(|a, b| a.1.is_some() && a.1 == b.1).filter(|all| all.len() > 1)
-    {
-        for (occurrence, claim) in twins {
-            let (id, span) =
-                (occurrence.recurrence_id.to_string(), claim.map(|key| register.span(key)));
-            let is_own = |key: &Key| {
-                Some(register.span(*key)) == span && register.slot(*key).occurrence == id
-            };
-            *claim = keys.iter().copied().rfind(is_own);
+    let mut claimed = Vec::new();
+    for occurrence in series.occurrences(range, &zone, CLAIMS_MAX).occurrences {
+        if is_live(series, &occurrence) {
+            let time = (occurrence.starts_at.as_second(), occurrence.ends_at.as_second());
+            claimed.push(Claimed { occurrence, claim: claims.get(&time).copied() });
         }
     }
+    separate_shared_claims(register, &keys, &mut claimed);
     claimed
+}
+
+/// Two occurrences at the same time cannot share a claim, so each gets the last of `keys` that was made for it.
+fn separate_shared_claims(register: ResourceBookings<'_>, keys: &[Key], claimed: &mut [Claimed]) {
+    let groups = claimed.chunk_by_mut(|a, b| a.claim.is_some() && a.claim == b.claim);
+    for Claimed { occurrence, claim } in groups.filter(|group| group.len() > 1).flatten() {
+        let id = occurrence.recurrence_id.to_string();
+        let span = claim.map(|key| register.span(key));
+        let is_own =
+            |key: &Key| Some(register.span(*key)) == span && register.slot(*key).occurrence == id;
+        *claim = keys.iter().copied().rfind(is_own);
+    }
 }
 
 /// Completes a response to these occurrences.
 fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> Rsvp {
-    let is = |(_, key): &Claimed, expected| key.is_some_and(|key| state(register, key) == expected);
-    let waiting = |reason: &str| Rsvp {
-        attendance: Attendance::Waiting,
-        reason: reason.into(),
-        ..base.clone()
-    };
-    if claimed.is_empty() || claimed.iter().any(|(_, key)| key.is_none()) {
-        return waiting("still booked for another time");
+    let state_of = |one: &Claimed| one.claim.map(|key| state(register, key));
+    if claimed.is_empty() || claimed.iter().any(|one| one.claim.is_none()) {
+        let reason = "still booked for another time".into();
+        return Rsvp { attendance: Attendance::Waiting, reason, ..base };
     }
-    if claimed.iter().any(|one| is(one, BookingState::Tentative)) {
-        return waiting("waiting for the resource's office");
+    if claimed.iter().any(|one| state_of(one) == Some(BookingState::Tentative)) {
+        let reason = "waiting for the resource's office".into();
+        return Rsvp { attendance: Attendance::Waiting, reason, ..base };
     }
+
     let lost: Vec<&Claimed> =
-        claimed.iter().filter(|one| !is(one, BookingState::Settled)).collect();
+        claimed.iter().filter(|one| state_of(one) != Some(BookingState::Settled)).collect();
     if lost.is_empty() {
         return Rsvp { attendance: Attendance::Accepted, ..base };
     }
-    let displaced = lost.iter().find(|one| is(one, BookingState::Displaced));
-    let next_free = displaced.and_then(|(Occurrence { zone, .. }, key)| {
-        let time = zone.to_local(timestamp(register.next_free((*key)?, 1).pop()?.start));
-        Some(format!("{} {}", time.strftime("%Y-%m-%d %H:%M"), zone.name()))
-    });
+
+    let displaced = lost.iter().find(|one| state_of(one) == Some(BookingState::Displaced));
+    let next_free = displaced.and_then(|one| next_free_time(register, one));
     let cause = if displaced.is_some() { "taken" } else { "booking canceled" };
     if lost.len() == claimed.len() {
         return Rsvp { attendance: Attendance::Declined, reason: cause.into(), next_free, ..base };
     }
+
     let listed = lost.iter().take(DAYS_LISTED);
-    let mut days: Vec<String> =
-        listed.map(|(occurrence, _)| occurrence.start.date().to_string()).collect();
-    days.extend(
-        (lost.len() > DAYS_LISTED).then(|| format!("and {} more", lost.len() - DAYS_LISTED)),
-    );
+    let mut days: Vec<String> = listed.map(|one| one.occurrence.start.date().to_string()).collect();
+    if lost.len() > DAYS_LISTED {
+        days.push(format!("and {} more", lost.len() - DAYS_LISTED));
+    }
     let reason = format!("{cause} on {}", days.join(", "));
     Rsvp { attendance: Attendance::Partly, reason, next_free, ..base }
+}
+
+/// The start of the resource's next free time that fits an occurrence, in that occurrence's zone.
+fn next_free_time(register: ResourceBookings<'_>, displaced: &Claimed) -> Option<String> {
+    let free = register.next_free(displaced.claim?, 1).pop()?;
+    let zone = &displaced.occurrence.zone;
+    let time = zone.to_local(timestamp(free.start));
+    Some(format!("{} {}", time.strftime("%Y-%m-%d %H:%M"), zone.name()))
 }

@@ -27,8 +27,11 @@ pub(crate) fn find(log: &Replica, calendars: &CalendarState, name: &str) -> Opti
         let uid = policy::uid(name);
         return calendars.event(log, &uid).map(|_| base_uid(&uid));
     }
-    let base = policy::candidate_id(name).map(|_| base_uid(name));
-    base.filter(|base| !series(calendars, base).is_empty())
+
+    // The name is an event's UID. It needs to be a policy's, and that policy needs a meeting.
+    policy::candidate_id(name)?;
+    let base = base_uid(name);
+    if series(calendars, &base).is_empty() { None } else { Some(base) }
 }
 
 /// The UIDs of a meeting's series, as of the last step.
@@ -36,7 +39,9 @@ pub(crate) fn series(calendars: &CalendarState, base: &str) -> Vec<String> {
     let mut uids = Vec::new();
     calendars.projection().each_uid(base, |uid| {
         let is_series = uid.starts_with(base);
-        uids.extend(is_series.then_some(uid));
+        if is_series {
+            uids.push(uid);
+        }
         is_series
     });
     uids

@@ -1,4 +1,7 @@
 //! A user's role in a meeting, and their access to other users' private events.
+//!
+//! Users who may not read a private event see only its *stand-in*, which shows the time as busy. [`EventPeople`] records whose
+//! event it is, and which synced calendars it came from. An *outsider* is a person who is no user at any office.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Object};
@@ -110,8 +113,10 @@ pub(crate) fn is_colleague(calendars: &CalendarState, user: &User, address: &str
 pub(crate) fn restricted(calendars: &CalendarState, uid: &str) -> Option<EventPeople> {
     let is_hidden = calendars.people().visibility() == PrivateVisibility::User
         && calendars.private().contains(uid);
-    let people = is_hidden.then(|| calendars.people().of(uid));
-    people.filter(EventPeople::is_restricted)
+    if !is_hidden {
+        return None;
+    }
+    Some(calendars.people().of(uid)).filter(EventPeople::is_restricted)
 }
 
 /// Whether a subscription gets the details of a restricted event: it asked for them, or the event came from it.

@@ -1,4 +1,7 @@
 //! Resolves the offices in audiences, stays and queries. A former name or a closed office still resolves.
+//!
+//! A policy's *audience* lists the offices that it binds, and a *stay* those at which it is suspended. An office can change its
+//! name and its key, but keeps its [`OfficeIdentity`].
 
 use std::collections::BTreeSet;
 
@@ -64,7 +67,8 @@ pub(crate) fn warnings(log: &Replica, terms: &Object) -> Vec<String> {
 
     let warning = |name: &str| {
         let office = resolve(log, "", name).ok()?;
-        match log.roster().member(&log.roster().current_key(&office.identity.first_key())) {
+        let key = log.roster().current_key(&office.identity.first_key());
+        match log.roster().member(&key) {
             None => Some(format!(
                 "the office {name:?} was removed from the network; it stays listed, but receives nothing"
             )),

@@ -29,10 +29,13 @@ pub(crate) fn actions<const N: usize>(
     actor: &Actor,
     candidates: [(Act, UserRole, bool); N],
 ) -> Option<Vec<Act>> {
-    let allowed = |(act, role, office_may): (Act, UserRole, bool)| {
-        (office_may && log.may_write() && actor.has_role(role)).then_some(act)
-    };
-    (!actor.is_node()).then(|| candidates.into_iter().filter_map(allowed).collect())
+    if actor.is_node() {
+        return None;
+    }
+    let allowed = candidates
+        .into_iter()
+        .filter(|(_, role, office_may)| *office_may && log.may_write() && actor.has_role(*role));
+    Some(allowed.map(|(act, ..)| act).collect())
 }
 
 /// `action` completes the error message, as in "erase events".
@@ -51,7 +54,7 @@ pub(crate) fn check_approver(
     actor.require(UserRole::Approver, action)
 }
 
-/// Proposals and approvals contain the whole event.
+/// Refuses a private event, because proposals and approvals contain the whole event.
 pub(crate) fn check_public(calendars: &CalendarState, uid: &str) -> Result<(), CommandError> {
     if calendars.private().contains(uid) {
         return Err(CommandError::NotAllowed(format!(
@@ -71,12 +74,14 @@ pub(crate) fn withdraws_as_proposer(
     let Some(policy) = calendars.approvals().policy(uid) else { return false };
     let is_own = |at: &Index| {
         let proposer = log.person_of(*at).unwrap_or_default();
-        log.acts_for(&policy.said[at].by)
-            && (!actor.has_role(UserRole::Approver) || actor.wrote(&proposer))
+        // An approver who did not propose it acts as an approver.
+        let is_proposer = !actor.has_role(UserRole::Approver) || actor.wrote(&proposer);
+        log.acts_for(&policy.said[at].by) && is_proposer
     };
     log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
 }
 
+/// Checks a withdrawal. A proposer's retracts their proposal, and an approver's ends all proposals and revokes the policy.
 pub(crate) fn check_withdrawal(
     log: &Replica,
     calendars: &CalendarState,
@@ -95,15 +100,18 @@ pub(crate) fn check_withdrawal(
     if withdraws_as_proposer(log, calendars, actor, uid) {
         return actor.require(UserRole::Editor, "retract proposals");
     }
+
     if !policy.proposals.iter().any(|at| log.acts_for(&policy.said[at].by)) {
         check_approver(log, actor, "end another user's proposal or revoke a policy")?;
     }
+
     let is_approved = policy.approvals().next().is_some();
     let is_superseded =
         policy.decisions.iter().any(|at| matches!(policy.said[at].what, What::Superseded(_)));
     if is_approved || is_superseded {
         actor.require(UserRole::Approver, "revoke policies")?;
     }
+
     if !is_approved && policy.proposals.is_empty() {
         return Err(CommandError::NotAllowed(format!(
             "there is nothing to retract or revoke: policy {:?} is neither proposed nor approved",
@@ -121,13 +129,15 @@ fn is_proposal_replaced(log: &Replica, policy: &Policy, actor: &Actor) -> bool {
     if policy.proposals.is_empty() || policy.proposals.iter().any(is_own) {
         return false;
     }
-    let ends = |at: &Index| match policy.said[at].what {
+
+    let ends_own_proposals = |at: &Index| match policy.said[at].what {
         What::Proposed(_) => false,
         What::TakenBack => log.acts_for(&policy.said[at].by),
         _ => true,
     };
-    let (ends, others): (Vec<Index>, Vec<Index>) = policy.said.keys().copied().partition(ends);
-    others.iter().any(|at| !log.graph().is_ancestor(*at, &ends) && is_own(at))
+    let (endings, others): (Vec<Index>, Vec<Index>) =
+        policy.said.keys().copied().partition(ends_own_proposals);
+    others.iter().any(|at| !log.graph().is_ancestor(*at, &endings) && is_own(at))
 }
 
 /// The office that booked can move or cancel a claim. The resource's owner can cancel it.
@@ -138,12 +148,16 @@ pub(crate) fn check_claim_change(
     key: Key,
     is_cancellation: bool,
 ) -> Result<(), CommandError> {
-    let (office, register) = (log.origin().first_key(), bookings::register(calendars, resource)?);
-    let (author, owner) = (register.author(key), register.owner());
-    if author == office || is_cancellation && owner == office {
+    let office = log.origin().first_key();
+    let register = bookings::register(calendars, resource)?;
+    let author = register.author(key);
+    let is_owners_cancellation = is_cancellation && register.owner() == office;
+    if author == office || is_owners_cancellation {
         return Ok(());
     }
-    let (author, owner) = (log.current_name(&author), log.current_name(&owner));
+
+    let author = log.current_name(&author);
+    let owner = log.current_name(&register.owner());
     Err(CommandError::NotAllowed(if is_cancellation {
         format!(
             "only {author}, which booked it, or {owner}, which owns the resource, can release this booking"
@@ -155,6 +169,7 @@ pub(crate) fn check_claim_change(
     }))
 }
 
+/// Checks that the actor may resolve a conflict with this choice.
 pub(crate) fn check_decision(
     log: &Replica,
     calendars: &CalendarState,
@@ -169,11 +184,13 @@ pub(crate) fn check_decision(
     } else if let Some(uid) = conflict.event() {
         staff::check_target(log, calendars, actor, uid)?;
     }
+
     // Only public events can be approved.
     let is_about_details = !matches!(conflict, Conflict::Moved { .. } | Conflict::Policy { .. });
-    if let Some(uid) = conflict.event().filter(|_| is_about_details) {
+    if is_about_details && let Some(uid) = conflict.event() {
         super::meetings::check_editable(log, calendars, actor, uid)?;
     }
+
     match (conflict, choice.as_str().unwrap_or_default()) {
         (
             Conflict::Field { .. }
@@ -217,6 +234,7 @@ pub(crate) fn check_decision(
     }
 }
 
+/// Checks that this office may erase these events, and that nothing protects them.
 pub(crate) fn check_erasure(
     log: &Replica,
     calendars: &CalendarState,
@@ -226,6 +244,7 @@ pub(crate) fn check_erasure(
     if !(1..=ERASED_MAX).contains(&uids.len()) {
         return Err(invalid("events", format!("expected 1 to {ERASED_MAX} events")));
     }
+
     let rules = holds::rules(log, calendars);
     for uid in uids {
         if calendars.event(log, uid).is_none() {
@@ -233,7 +252,8 @@ pub(crate) fn check_erasure(
         }
         holds::check_erasure(log, calendars, &rules, uid)?;
         if let Some(predecessor) = record::superseded_by(log, calendars, uid) {
-            let [old, new] = [&predecessor, uid].map(|uid| policies::label(log, calendars, uid));
+            let old = policies::label(log, calendars, &predecessor);
+            let new = policies::label(log, calendars, uid);
             return Err(CommandError::NotAllowed(format!(
                 "policy {new} superseded {old}, which would take effect again; revoke {old} first, and erase its history too if {new} has already begun"
             )));

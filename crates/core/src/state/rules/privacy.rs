@@ -1,4 +1,7 @@
 //! Which events are private, and to which offices.
+//!
+//! A *private* event shares only its time with other offices, and a *secret* (confidential) one nothing. Its details are in an
+//! *overlay*, which stays at its own office. A calendar's properties are stored like an event, under a UID of their own.
 
 use std::collections::BTreeSet;
 
@@ -35,9 +38,8 @@ pub(crate) fn has_private_part(
         return true;
     }
     // Existing calendars and policies stay shared, whatever another office writes into them.
-    let can_be_private = !is_calendar(uid) && !policy::is_policy(uid, before)
-        || before.is_empty()
-        || changes_privacy(edits);
+    let is_ordinary = !is_calendar(uid) && !policy::is_policy(uid, before);
+    let can_be_private = is_ordinary || before.is_empty() || changes_privacy(edits);
     can_be_private
         && effective(calendars, uid, &event::edited(before.clone(), edits)) != Privacy::Public
 }
@@ -53,19 +55,23 @@ pub(crate) fn owners(
     calendars: &CalendarState,
     uid: &str,
 ) -> BTreeSet<OfficeIdentity> {
-    let (mut owners, graph) = (BTreeSet::new(), log.graph());
+    let graph = log.graph();
     let entries = history::entries(calendars, uid);
     let footprints = calendars.documents().footprints(graph, uid);
+
+    let mut owners = BTreeSet::new();
     for at in footprints.matching(|edit| edit.writes(Privacy::FIELD)) {
         let Some(edit) = surviving_edit(log, at) else { continue };
         let Some((_, value)) = edit.fields.iter().find(|(path, _)| path == Privacy::FIELD) else {
             continue;
         };
+
         let office = log.origin_of(at);
         if !Privacy::is_restricted(value.as_ref()) {
             owners.remove(&office);
             continue;
         }
+
         // An admin that erases the history rewrites the event without becoming its owner.
         let is_rewrite = history::erasures(log, calendars, uid)
             .into_iter()

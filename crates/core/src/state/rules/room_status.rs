@@ -1,9 +1,14 @@
-//! Compares an event's effective version with its bookings, for the notes that calendars show.
+//! Compares an event with its bookings, for the notes about rooms that calendars show ([`RoomNotes`]).
+//!
+//! An event without a location shows its booked rooms there. One that lacks a room gets a *label* before its title, such as
+//! `[Room taken]`. A booking *claims* each occurrence's time, and a [`Key`] names one claim. A policy's meeting uses the room that
+//! the policy names, unless this office *chose* its own.
 
 use std::collections::BTreeSet;
 
 use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_booking::{Key, ResourceBookings};
+use fasti_calendar::{Occurrence, Series};
 use fasti_events::overrides;
 use fasti_events::parsed::Event;
 use fasti_events::privacy::is_redacted;
@@ -14,10 +19,10 @@ use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use super::bookings::{local_time, state};
+use super::bookings::{local_time, occurrence_id, state};
 use super::collisions::typed;
 use super::conflicts::moved;
-use super::invitations::{self, Invited, claimed_occurrences};
+use super::invitations::{self, Claimed, Invited, claimed_occurrences};
 use super::meeting_rooms;
 use crate::model::{BookingState, Rsvp};
 use crate::state::CalendarState;
@@ -56,22 +61,30 @@ pub(crate) fn notes(
         let names: Vec<&str> = rooms.iter().map(|room| &*room.description().name).collect();
         location = Some(names.join(ROOM_SEPARATOR));
     }
+    if event.is_canceled() {
+        rooms.clear();
+    }
+
     let is_shown_there = is_meeting || only.is_some();
     let has_place = is_shown_there || event.policy().is_some() || has_location(event.object());
     let shows_rooms = !has_place && !is_redacted(event.object());
-    let (mut first_label, mut names) = (None, Vec::new());
-    for room in rooms.into_iter().filter(|_| !event.is_canceled()) {
+
+    let mut first_label = None;
+    let mut names = Vec::new();
+    for room in rooms {
         let label =
-            shortage(log, calendars, room, (uid, event), is_shown_there).map(|found| found.label);
-        if shows_rooms && is_for_whole_event(calendars, room, (uid, event), label.as_deref()) {
+            shortage(log, calendars, room, uid, event, is_shown_there).map(|found| found.label);
+        if shows_rooms && is_for_whole_event(calendars, room, uid, event, label.as_deref()) {
             names.push(room.description().name.as_str());
         }
         first_label = first_label.or(label);
     }
     names.sort_unstable();
     let booked = (!names.is_empty()).then(|| names.join(ROOM_SEPARATOR));
+
+    // A room that the event only names as its location can be taken too.
     let may_be_typed = first_label.is_none() && only.is_none();
-    let typed = may_be_typed.then(|| typed::label(log, calendars, uid, event)).flatten();
+    let typed = if may_be_typed { typed::label(log, calendars, uid, event) } else { None };
     RoomNotes { is_typed: typed.is_some(), label: first_label.or(typed), location, booked }
 }
 
@@ -89,7 +102,7 @@ pub(crate) fn labeled(calendars: &CalendarState, uid: &str) -> Option<Event> {
     RoomNotes::among(&responses).label.is_some().then_some(copy.event)
 }
 
-/// For one series of a policy's meeting.
+/// The last day on which one series of a policy's meeting lacks its room.
 fn last_day_without_room(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Date> {
     let event = labeled(calendars, uid)?;
     let mut rooms = chosen_rooms(log, calendars, uid);
@@ -98,7 +111,7 @@ fn last_day_without_room(log: &Replica, calendars: &CalendarState, uid: &str) ->
     }
 
     let shortages =
-        rooms.into_iter().filter_map(|room| shortage(log, calendars, room, (uid, &event), true));
+        rooms.into_iter().filter_map(|room| shortage(log, calendars, room, uid, &event, true));
     shortages.map(|found| found.last_day).max()
 }
 
@@ -120,31 +133,37 @@ fn rooms_among(
     registers.filter(|register| register.description().kind == ResourceKind::Room).collect()
 }
 
-/// A series has one location, so each occurrence must have the room unless the label names its day.
+/// Whether a room can be shown as the event's location. A series has one location, so each occurrence must have the room unless
+/// the label names its day.
 fn is_for_whole_event(
     calendars: &CalendarState,
     room: ResourceBookings<'_>,
-    (uid, event): (&str, &Event),
+    uid: &str,
+    event: &Event,
     label: Option<&str>,
 ) -> bool {
+    // A label without days applies to all occurrences.
     let lacks_room = [TAKEN, UNBOOKED]
         .iter()
         .any(|opening| label == Some(room_label::label(opening, &[]).as_str()));
     if lacks_room || room.live(uid, |_| true).all(|key| is_taken(room, key)) {
         return false;
     }
+
     let invited = Invited::of(calendars, uid, event);
     if invited.ids().contains(&room.id) {
         let changed = overrides::all(event.object()).map(|(id, _)| id.as_str());
         return changed.chain([""]).all(|id| invited.includes(room.id, id));
     }
+
     let released = &room.given_up(uid, |_| true) - &room.occurrences(uid, |_| true);
     released.is_empty()
         || claimed_occurrences(room, uid, event)
             .iter()
-            .all(|(occurrence, _)| !released.contains(&local_time(occurrence.recurrence_id)))
+            .all(|one| !released.contains(&local_time(one.occurrence.recurrence_id)))
 }
 
+/// Whether a claim lost its time to another, or will once the owner grants it.
 fn is_taken(room: ResourceBookings<'_>, key: Key) -> bool {
     match state(room, key) {
         BookingState::Displaced => true,
@@ -160,49 +179,66 @@ struct Shortage {
     last_day: Date,
 }
 
-/// A booking that only awaits a grant, or is about to follow its event, is no shortage.
+/// The occurrences for which a room is taken or no longer booked. A booking that only awaits a grant, or is about to follow its
+/// event, is no shortage. With `is_shown_there`, all occurrences count as naming the room.
 fn shortage(
     log: &Replica,
     calendars: &CalendarState,
     room: ResourceBookings<'_>,
-    (uid, event): (&str, &Event),
+    uid: &str,
+    event: &Event,
     is_shown_there: bool,
 ) -> Option<Shortage> {
     let is_taken = |key: Key| is_taken(room, key);
-    let offices: BTreeSet<OfficeId> =
+    let bookers: BTreeSet<OfficeId> =
         room.live(uid, |_| true).map(|key| room.author(key)).collect();
+    // The event moved, and a user must decide whether its booking follows.
     let is_moved =
-        offices.iter().any(|office| moved::may_await_user(log, calendars, room, uid, office));
+        bookers.iter().any(|office| moved::may_await_user(log, calendars, room, uid, office));
     let given_up = room.given_up(uid, |_| true);
     if !is_moved && given_up.is_empty() && !room.live(uid, |_| true).any(is_taken) {
         return None;
     }
-    let (series, invited) = (event.series().ok()?, Invited::of(calendars, uid, event));
+
+    let series = event.series().ok()?;
+    let invited = Invited::of(calendars, uid, event);
     let booked = room.occurrences(uid, |_| true);
     let claimed = claimed_occurrences(room, uid, event);
-    let (mut days, mut opening) = (Vec::new(), TAKEN);
-    for (occurrence, key) in &claimed {
-        let id = if series.is_recurring() {
-            local_time(occurrence.recurrence_id)
-        } else {
-            String::new()
-        };
-        let is_location = || {
-            let instance = series.instance(occurrence.recurrence_id);
-            let mut places =
-                instance.get("locations").and_then(Value::as_object).into_iter().flatten();
-            places.any(|(_, place)| place["name"] == room.description().name)
-        };
-        let names_room = || is_shown_there || invited.includes(room.id, &id) || is_location();
-        let is_canceled = offices.is_empty() || given_up.contains(&id) && !booked.contains(&id);
-        match key.filter(|key| !room.is_given_up(*key)) {
-            Some(key) if is_taken(key) => {}
-            None if is_canceled && names_room() || !is_canceled && is_moved => opening = UNBOOKED,
-            _ => continue,
+
+    let mut days = Vec::new();
+    let mut opening = TAKEN;
+    for Claimed { occurrence, claim } in &claimed {
+        if let Some(key) = claim.filter(|key| !room.is_given_up(*key)) {
+            if is_taken(key) {
+                days.push(occurrence.start.date());
+            }
+            continue;
         }
-        days.push(occurrence.start.date());
+
+        let id = occurrence_id(series, occurrence);
+        let is_released = given_up.contains(&id) && !booked.contains(&id);
+        // After a user cancels the booking, the room is missed only if the occurrence still names it.
+        let is_missed = if bookers.is_empty() || is_released {
+            is_shown_there
+                || invited.includes(room.id, &id)
+                || is_location(room, series, occurrence)
+        } else {
+            is_moved
+        };
+        if is_missed {
+            opening = UNBOOKED;
+            days.push(occurrence.start.date());
+        }
     }
+
     let listed = if days.len() == claimed.len() { &[][..] } else { &days };
     let last_day = *days.iter().max()?;
     Some(Shortage { label: room_label::label(opening, listed), last_day })
+}
+
+/// Whether an occurrence has the room's exact name as a location.
+fn is_location(room: ResourceBookings<'_>, series: &Series, occurrence: &Occurrence) -> bool {
+    let instance = series.instance(occurrence.recurrence_id);
+    let mut places = instance.get("locations").and_then(Value::as_object).into_iter().flatten();
+    places.any(|(_, place)| place["name"] == room.description().name)
 }

@@ -1,4 +1,7 @@
 //! Which conflicts an approver settles by approving one side, and which approver may do that.
+//!
+//! A conflict's *sides* are the concurrent edits that clash, and its [`Subject`] names them. Under the *four-eyes* rule, users
+//! cannot approve content that they wrote.
 
 use std::collections::BTreeSet;
 

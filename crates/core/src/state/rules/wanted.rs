@@ -1,4 +1,8 @@
 //! The bookings that this office wants for an event. They follow from the live occurrences of its effective version.
+//!
+//! The *effective version* is the one that calendars show. A resource's *register* has all offices' bookings of it, and each
+//! booking *claims* the times of some occurrences. An event *invites* a resource that is among its participants. An occurrence
+//! is *given up* if a user canceled its booking.
 
 use fasti_base::ids::OfficeId;
 use fasti_booking::{Key, ResourceBookings};
@@ -34,26 +38,33 @@ pub(crate) fn times(
     demand: Demand<'_>,
     now: i64,
 ) -> Option<Times> {
-    let (office, resource) = (log.origin().first_key(), register.id);
-    let is_ours = |author: &OfficeId| *author == office;
     let applies = match demand {
         Demand::Follow => follows(log, calendars, register, uid),
         // A booking would reveal a secret event's time to all offices.
         _ => !calendars.private().is_secret(uid),
     };
-    if !applies || event.is_canceled() {
-        return applies.then(|| Times::none_after(now));
+    if !applies {
+        return None;
     }
+    if event.is_canceled() {
+        return Some(Times::none_after(now));
+    }
+
     // An event without a duration keeps the times that were listed for it.
     let mut times = Times::live(event, now).ok()?;
+    let office = log.origin().first_key();
+    let is_ours = |author: &OfficeId| *author == office;
     let ours = register.occurrences(uid, is_ours);
     let theirs = register.occurrences(uid, |author| !is_ours(author));
+
+    // An invitation or a policy's meeting needs only one office's booking for each occurrence.
     let invited = Invited::of(calendars, uid, event);
-    let is_by_invitation = invited.ids().contains(&resource);
+    let is_by_invitation = invited.ids().contains(&register.id);
     let is_open = |id: &String| match is_by_invitation {
-        true => invited.includes(resource, id) && !theirs.contains(id),
-        false => !(parts::is_part(uid) && theirs.contains(id)),
+        true => invited.includes(register.id, id) && !theirs.contains(id),
+        false => !parts::is_part(uid) || !theirs.contains(id),
     };
+
     let source = if let Demand::Inherit(source) = demand { source } else { uid };
     let mut given_up = register.given_up(source, is_ours);
     match demand {
@@ -61,20 +72,37 @@ pub(crate) fn times(
         Demand::Request => given_up.clear(),
         Demand::Invitation { before } => {
             let old = invited_by(calendars, uid, before);
-            let is_moved =
-                || before.and_then(|old| Times::live(old, now).ok()).as_ref() != Some(&times);
-            // After the owner cancels a booking, a new time requests it again, but a new title does not.
-            let is_fresh = ours.is_empty()
-                && theirs.is_empty()
-                && (register.books(uid).next().is_none() || is_moved());
-            let is_new = |id: &String| is_fresh || !old.includes(resource, id);
-            times.occurrences().find(|id| is_new(id) && is_open(id) && !ours.contains(*id))?;
+            let is_unbooked = ours.is_empty() && theirs.is_empty();
+            let is_new_request = is_unbooked && requests_again(register, uid, before, &times, now);
+            let is_new = |id: &String| is_new_request || !old.includes(register.id, id);
+
+            let adds_occurrence =
+                times.occurrences().any(|id| is_new(id) && is_open(id) && !ours.contains(id));
+            if !adds_occurrence {
+                return None;
+            }
             given_up.retain(|id| !is_new(id));
         }
     }
+
     // Existing bookings stay, because any office can edit participants.
-    times.retain(|id| ours.contains(id) || is_open(id) && !given_up.contains(id));
+    let can_be_added = |id: &String| is_open(id) && !given_up.contains(id);
+    times.retain(|id| ours.contains(id) || can_be_added(id));
     Some(times)
+}
+
+/// Whether an edit of an event without live claims requests an invited resource for all its `times`.
+///
+/// After the owner cancels a booking, a new time requests it again, but a new title does not.
+fn requests_again(
+    register: ResourceBookings<'_>,
+    uid: &str,
+    before: Option<&Event>,
+    times: &Times,
+    now: i64,
+) -> bool {
+    let was_never_booked = register.books(uid).next().is_none();
+    was_never_booked || before.and_then(|old| Times::live(old, now).ok()).as_ref() != Some(times)
 }
 
 /// Whether this office has a booking that follows the event.
@@ -88,7 +116,7 @@ pub(crate) fn follows(
         && !moved::awaits_user(log, calendars, register, uid)
 }
 
-/// A canceled event invites nothing, so reinstating it invites its resources again.
+/// The resources that a version invites. A canceled event invites nothing, so reinstating it invites its resources again.
 pub(crate) fn invited_by(calendars: &CalendarState, uid: &str, event: Option<&Event>) -> Invited {
     let event = event.filter(|event| !event.is_canceled());
     event.map(|event| Invited::of(calendars, uid, event)).unwrap_or_default()
@@ -104,7 +132,8 @@ pub(crate) fn uninvited(
     let is_removed = !new.ids().contains(&register.id);
     let is_dropped = |key: &Key| {
         let id = &register.slot(*key).occurrence;
-        is_removed || old.includes(register.id, id) && !new.includes(register.id, id)
+        let is_uninvited = old.includes(register.id, id) && !new.includes(register.id, id);
+        is_removed || is_uninvited
     };
     register.live(uid, |_| true).filter(is_dropped).collect()
 }
@@ -117,12 +146,15 @@ pub(crate) fn approved_when_booked(
     uid: &str,
 ) -> Option<Invited> {
     let statements = &calendars.approvals().policy(uid)?.said;
-    let booked = register.live(uid, |author| *author == log.origin().first_key()).last()?.book;
-    let mut approvals = statements.iter().filter_map(|(at, said)| match &said.what {
+    let own_claims = register.live(uid, |author| *author == log.origin().first_key());
+    let last_booking = own_claims.last()?.book;
+
+    let mut approvals = statements.iter().filter_map(|(at, statement)| match &statement.what {
         What::Approved(content) => Some((*at, content)),
         _ => None,
     });
-    let known = approvals.clone().rfind(|(at, _)| log.graph().is_ancestor(*at, &[booked]));
-    let (_, content) = known.or_else(|| approvals.next())?;
+    let last_known =
+        approvals.clone().rfind(|(at, _)| log.graph().is_ancestor(*at, &[last_booking]));
+    let (_, content) = last_known.or_else(|| approvals.next())?;
     Some(Invited::of(calendars, uid, &Event::new(content.object(log.graph()))))
 }

@@ -1,4 +1,7 @@
 //! The meetings that a policy requires, and of which offices.
+//!
+//! A policy's terms can have a meeting, which becomes one or more recurring events (its *series*). They differ between offices,
+//! because amendments, stays and successors decide in which periods the policy binds each.
 
 use std::collections::BTreeSet;
 
@@ -15,18 +18,27 @@ use crate::state::present::Audience;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 
+/// One series of a policy's meeting.
+pub(super) struct AttendedSeries {
+    pub(super) uid: String,
+    pub(super) event: Event,
+    /// The offices that attend it, sorted.
+    pub(super) offices: Vec<OfficeIdentity>,
+}
+
 /// Whether a policy's terms have a meeting in any period.
 pub(super) fn has_meeting(terms: &Object) -> bool {
     amendments::values(terms, &MEETING).next().is_some()
 }
 
-/// The series that take place, each with its UID and the sorted offices that attend it.
-pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<(String, Event, Vec<OfficeIdentity>)> {
+/// The series that take place, in the version that calendars show.
+pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<AttendedSeries> {
     let timeline = record.shown_timeline();
     let Some(content) = record.version(Audience::Agenda) else { return Vec::new() };
     if !has_meeting(content) && !record.lifecycle.shows_proposal() {
         return Vec::new();
     }
+
     // Offices with the same periods have the same series.
     let mut groups: Vec<(_, Vec<OfficeIdentity>)> = Vec::new();
     for office in BTreeSet::from_iter(record.scope.log.roster().identities()) {
@@ -36,14 +48,14 @@ pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<(String, Event, Vec<OfficeIde
             None => groups.push((periods, vec![office])),
         }
     }
+
     let mut all = Vec::new();
     for (_, offices) in groups {
-        for (uid, part) in
-            offices.first().map(|office| effective::parts_at(record, office)).unwrap_or_default()
-        {
+        let Some(office) = offices.first() else { continue };
+        for (uid, part) in effective::parts_at(record, office) {
             let event = Event::new(part);
             if parts::is_meeting(&uid) && !event.is_canceled() {
-                all.push((uid, event, offices.clone()));
+                all.push(AttendedSeries { uid, event, offices: offices.clone() });
             }
         }
     }
@@ -52,17 +64,26 @@ pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<(String, Event, Vec<OfficeIde
 
 /// Updates the cache of required meetings. Returns whether there are any.
 pub(super) fn refresh(log: &Replica, calendars: &CalendarState, now: i64) -> bool {
+    // A change of the membership or the settings, or a new day, outdates the whole cache.
     let entries = log.membership().statements().len() + calendars.settings().entries().count();
-    let all = || {
-        let mut series = Vec::new();
-        calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
-            series.extend(parts::is_meeting(&uid).then(|| uid.clone()));
-            parts::is_part(&uid)
-        });
-        series.iter().map(|uid| effective::source(calendars, uid)).collect()
-    };
-    let load = |uid: &str| required(log, calendars, uid, now).unwrap_or_default();
-    calendars.required().refresh((entries, calendars.today()), all, load)
+    let generation = (entries, calendars.today());
+    calendars.required().refresh(
+        generation,
+        || policies_with_meetings(calendars),
+        |uid: &str| required(log, calendars, uid, now).unwrap_or_default(),
+    )
+}
+
+fn policies_with_meetings(calendars: &CalendarState) -> BTreeSet<String> {
+    let mut series = Vec::new();
+    calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
+        let is_part = parts::is_part(&uid);
+        if parts::is_meeting(&uid) {
+            series.push(uid);
+        }
+        is_part
+    });
+    series.iter().map(|uid| effective::source(calendars, uid)).collect()
 }
 
 /// The series of an adopted policy that have not ended. Marks name the policy to all users, so it must not be private.
@@ -72,14 +93,22 @@ fn required(
     uid: &str,
     now: i64,
 ) -> Option<Vec<MeetingSeries>> {
-    let policy_id = policy::candidate_id(uid).filter(|_| !calendars.private().contains(uid))?;
-    let record = PolicyRecord::now(log, calendars, uid).existing();
-    let record = record.filter(|record| record.lifecycle.was_adopted())?;
-    let upcoming = |(uid, event, offices): (String, Event, Vec<OfficeIdentity>)| {
-        let series = event.series().ok()?;
-        series.last_second().is_none_or(|last| last >= now.div_euclid(1000)).then(|| {
-            MeetingSeries { uid, policy_id: policy_id.to_owned(), offices, series: series.clone() }
-        })
-    };
-    Some(of(&record).into_iter().filter_map(upcoming).collect())
+    let policy_id = policy::candidate_id(uid)?;
+    if calendars.private().contains(uid) {
+        return None;
+    }
+    let record = PolicyRecord::now(log, calendars, uid).existing()?;
+    if !record.lifecycle.was_adopted() {
+        return None;
+    }
+
+    let mut upcoming = Vec::new();
+    for AttendedSeries { uid, event, offices } in of(&record) {
+        let Ok(series) = event.series() else { continue };
+        if series.last_second().is_none_or(|last| last >= now.div_euclid(1000)) {
+            let policy_id = policy_id.to_owned();
+            upcoming.push(MeetingSeries { uid, policy_id, offices, series: series.clone() });
+        }
+    }
+    Some(upcoming)
 }

@@ -1,4 +1,7 @@
 //! The rooms that an occurrence needs, and whether other bookings hold them.
+//!
+//! An event can book a room ([`BookedRoom`]), or only name it as its location ([`NamedRooms`]). A room's *register* has its
+//! bookings, and a [`Key`] names one claim in it. A policy's meeting can be several series, whose UIDs share a *base UID*.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,18 +35,24 @@ pub(super) struct BookedRoom<'a> {
 pub(super) struct NamedRooms<'a>(BTreeMap<(OfficeIdentity, String), Vec<ResourceBookings<'a>>>);
 
 /// An event's rooms. Those of a policy's meeting are the one that it names, and those that `offices` chose.
+///
+/// `related` has the base UIDs of the meetings that replace this one or that it replaces. They do not compete with it.
 pub(super) fn booked<'a>(
     calendars: &'a CalendarState,
-    (uid, event): (&str, &Event),
+    uid: &str,
+    event: &Event,
     offices: &[OfficeIdentity],
     related: &BTreeSet<String>,
     now: i64,
 ) -> Vec<BookedRoom<'a>> {
-    let (bookings, is_meeting) = (calendars.bookings(), parts::is_meeting(uid));
+    let bookings = calendars.bookings();
     if bookings.registers().next().is_none() {
         return Vec::new();
     }
-    let (invited, mut ids) = (Invited::of(calendars, uid, event).ids(), BTreeSet::new());
+
+    let is_meeting = parts::is_meeting(uid);
+    let invited = Invited::of(calendars, uid, event).ids();
+    let mut ids = BTreeSet::new();
     if is_meeting {
         let base = base_uid(uid);
         ids.extend(parts::room(event.object()));
@@ -52,6 +61,7 @@ pub(super) fn booked<'a>(
         ids.extend(bookings.of_event(uid).filter(|id| bookings.is_booked(id, uid)));
         ids.extend(&invited);
     }
+
     let room = |register: ResourceBookings<'a>| BookedRoom {
         register,
         invited: invited.contains(&register.id).then(|| Invited::of(calendars, uid, event)),
@@ -66,6 +76,7 @@ pub(super) fn booked<'a>(
 }
 
 impl<'a> BookedRoom<'a> {
+    /// Whether an occurrence needs this room.
     pub(super) fn is_for(&self, recurrence_id: &str) -> bool {
         match &self.invited {
             Some(invited) => invited.includes(self.register.id, recurrence_id),
@@ -73,11 +84,16 @@ impl<'a> BookedRoom<'a> {
         }
     }
 
+    /// The room's name, if other events hold it at this time or are about to book it.
     pub(super) fn name_if_taken(&self, span: Span, is_own: IsOwn<'_>) -> Option<&'a str> {
         let description = self.register.description();
         let rivals = self.promised.iter().filter(|other| other.overlaps(span)).count();
-        (rivals >= description.terms.capacity as usize || is_taken(self.register, span, is_own))
-            .then_some(description.name.as_str())
+        let is_promised = rivals >= description.terms.capacity as usize;
+        if is_promised || is_taken(self.register, span, is_own) {
+            Some(&description.name)
+        } else {
+            None
+        }
     }
 }
 
@@ -117,14 +133,19 @@ pub(super) fn is_room(register: ResourceBookings<'_>) -> bool {
     register.description().kind == ResourceKind::Room
 }
 
-/// An event keeps the time that it holds, even if the room's buffers or capacity have changed since.
+/// Whether other events' bookings leave no capacity for this time.
 fn is_taken(room: ResourceBookings<'_>, span: Span, is_own: IsOwn<'_>) -> bool {
     let is_own = |key: Key| is_own(&room.book(key.book).uid);
-    let covers = |(key, held): (Key, Span)| {
-        let is_held = || room.state(key) == Some(State::Held) && !room.is_given_up(key);
-        held.start <= span.start && span.end <= held.end && is_own(key) && is_held()
-    };
-    !room.fits(span, is_own) && !room.overlapping(span).into_iter().any(covers)
+    if room.fits(span, is_own) {
+        return false;
+    }
+
+    // An event keeps the time that it holds, even if the room's buffers or capacity have changed since.
+    let already_holds = room.overlapping(span).into_iter().any(|(key, held)| {
+        let covers = held.start <= span.start && span.end <= held.end;
+        covers && is_own(key) && room.state(key) == Some(State::Held) && !room.is_given_up(key)
+    });
+    !already_holds
 }
 
 /// The times of other policies' meetings that the room's owner is about to book.
@@ -135,15 +156,23 @@ fn unbooked_meetings(
     related: &BTreeSet<String>,
     now: i64,
 ) -> Vec<Span> {
-    let (bookings, except) = (calendars.bookings(), base_uid(except));
-    bookings
-        .recent_meetings()
-        .take_while(|uid| !uid.starts_with(&except))
-        .filter(|uid| !bookings.is_booked(&room, uid) && !related.contains(&base_uid(uid)))
-        .filter_map(|uid| Some(calendars.projection().working_copy(uid)?.event))
-        .filter(|event| !event.is_canceled() && parts::room(event.object()) == Some(room))
-        .filter_map(|event| Times::live(&event, now).ok())
-        .flat_map(|times| times.into_parts().0)
-        .map(|slot| Span::of(&slot))
-        .collect()
+    let bookings = calendars.bookings();
+    let own_base = base_uid(except);
+
+    let mut spans = Vec::new();
+    // Only the meetings that are listed before this one count.
+    for uid in bookings.recent_meetings().take_while(|uid| !uid.starts_with(&own_base)) {
+        if bookings.is_booked(&room, uid) || related.contains(&base_uid(uid)) {
+            continue;
+        }
+        let Some(copy) = calendars.projection().working_copy(uid) else { continue };
+
+        let needs_room =
+            !copy.event.is_canceled() && parts::room(copy.event.object()) == Some(room);
+        if needs_room && let Ok(times) = Times::live(&copy.event, now) {
+            let (slots, _) = times.into_parts();
+            spans.extend(slots.iter().map(Span::of));
+        }
+    }
+    spans
 }

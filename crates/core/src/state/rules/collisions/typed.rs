@@ -1,9 +1,13 @@
 //! Events that name a room of their office as their location, without booking it.
+//!
+//! Such a room is *typed*: a user wrote "Board Room" as the location. The event holds nothing, so another event can book the
+//! room at the same time. The first event then gets a label, and the second event's author a warning.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::ids::OfficeIdentity;
 use fasti_booking::{ResourceBookings, Span};
 use fasti_events::overrides;
 use fasti_events::parsed::Event;
@@ -29,48 +33,84 @@ pub(crate) fn label(
     uid: &str,
     event: &Event,
 ) -> Option<String> {
-    let bookings = calendars.bookings();
-    let names = bookings
-        .registers()
-        .next()
-        .map(|_| names_in(uid, event))
-        .filter(|names| !names.is_empty())?;
-    let office = office_of(log, calendars, uid);
-    let is_typed = |room: &ResourceBookings<'_>| {
-        names.iter().any(|name| is_named(*room, office, name)) && !bookings.is_booked(&room.id, uid)
-    };
-    let rooms = Vec::from_iter(bookings.registers().filter(is_typed));
-    rooms.first()?;
-    let edited = event.object().get("updated").and_then(|time| time.as_str()?.parse().ok());
-    let (whole, mut since) = (extent(event)?, edited.map_or(0, Timestamp::as_second));
-    let whole = Span { start: whole.start.max(since), ..whole };
-    let claims =
-        rooms.iter().filter(|_| whole.start < whole.end).flat_map(|room| room.overlapping(whole));
-    let end = claims.map(|(_, span)| span.end).max()? + 86_400;
+    // Most networks have no resources, and most events no location.
+    calendars.bookings().registers().next()?;
+    let names = names_in(uid, event);
+    if names.is_empty() {
+        return None;
+    }
 
-    let (mut named, mut taken) = (NamedRooms::default(), Vec::new());
-    for (occurrence, candidate) in occurrences(log, calendars, event, Span { end, ..whole }) {
-        let is_taken = |place: &String| {
+    let office = office_of(log, calendars, uid);
+    let rooms = typed_rooms(calendars, uid, &names, office);
+    if rooms.is_empty() {
+        return None;
+    }
+
+    let edited = event.object().get("updated").and_then(|time| time.as_str()?.parse().ok());
+    let edited = edited.map_or(0, Timestamp::as_second);
+    let within = contested_span(event, &rooms, edited)?;
+
+    let mut named = NamedRooms::default();
+    let mut taken = Vec::new();
+    // The time of the last edit or of the newest colliding booking.
+    let mut since = edited;
+    for (occurrence, candidate) in occurrences(log, calendars, event, within) {
+        let is_own = |other: &str| other == uid;
+        let is_taken = candidate.places.iter().any(|place| {
             rooms.iter().any(|room| is_named(*room, office, place))
-                && named
-                    .name_if_taken(calendars, office, place, candidate.span, &|other| other == uid)
-                    .is_some()
-        };
-        if candidate.places.iter().any(is_taken) {
-            for room in &rooms {
-                let times = room
-                    .overlapping(candidate.span)
-                    .into_iter()
-                    .map(|(key, _)| room.book(key.book).time / 1000);
-                since = times.fold(since, i64::max);
-            }
+                && named.name_if_taken(calendars, office, place, candidate.span, &is_own).is_some()
+        });
+        if is_taken {
+            since = since.max(newest_booking(&rooms, candidate.span));
             taken.push((candidate.span.end, occurrence.start.date()));
         }
     }
+
     let days =
         Vec::from_iter(taken.into_iter().filter(|(end, _)| *end > since).map(|(_, day)| day));
+    if days.is_empty() {
+        return None;
+    }
     let listed = if event.series().ok()?.is_recurring() { &days[..] } else { &[] };
-    (!days.is_empty()).then(|| room_label::label(TAKEN, listed))
+    Some(room_label::label(TAKEN, listed))
+}
+
+/// An office's rooms that have one of these names, and that the event has not booked.
+fn typed_rooms<'a>(
+    calendars: &'a CalendarState,
+    uid: &str,
+    names: &BTreeSet<String>,
+    office: OfficeIdentity,
+) -> Vec<ResourceBookings<'a>> {
+    let bookings = calendars.bookings();
+    let is_typed = |room: &ResourceBookings<'_>| {
+        names.iter().any(|name| is_named(*room, office, name)) && !bookings.is_booked(&room.id, uid)
+    };
+    bookings.registers().filter(is_typed).collect()
+}
+
+/// The time in which an event can collide: from `since` until a day after the rooms' last claim during it.
+fn contested_span(event: &Event, rooms: &[ResourceBookings<'_>], since: i64) -> Option<Span> {
+    let whole = extent(event)?;
+    let start = whole.start.max(since);
+    if start >= whole.end {
+        return None;
+    }
+
+    let claims = rooms.iter().flat_map(|room| room.overlapping(Span { start, ..whole }));
+    let last_end = claims.map(|(_, span)| span.end).max()?;
+    Some(Span { start, end: last_end + 86_400 })
+}
+
+/// The Unix time at which the newest booking that overlaps a span was made, or `i64::MIN` without one.
+fn newest_booking(rooms: &[ResourceBookings<'_>], span: Span) -> i64 {
+    let mut newest = i64::MIN;
+    for room in rooms {
+        for (key, _) in room.overlapping(span) {
+            newest = newest.max(room.book(key.book).time / 1000);
+        }
+    }
+    newest
 }
 
 /// The events that name a room during any of these times, as of the last step, each with the times that it meets.
@@ -82,10 +122,13 @@ pub(crate) fn during(
 ) -> Vec<(String, Vec<Span>)> {
     let hull = |a: Span, b: Span| Span { start: a.start.min(b.start), end: a.end.max(b.end) };
     let description = room.description();
+    // A room can need free time before and after each booking.
     let buffer = i64::from(description.terms.before) + i64::from(description.terms.after);
     let padded = |span: Span| Span { start: span.start - buffer, end: span.end + buffer };
     let Some(whole) = times.iter().copied().reduce(hull).map(padded) else { return Vec::new() };
-    let (name, mut found) = (folded(&description.name), Vec::new());
+
+    let name = folded(&description.name);
+    let mut found = Vec::new();
     for (uid, (names, span)) in index(log, calendars).events() {
         if span.overlaps(whole)
             && names.contains(&name)
@@ -93,11 +136,18 @@ pub(crate) fn during(
             && is_named(room, office_of(log, calendars, uid), &name)
             && let Some(event) = effective::scheduled(log, calendars, uid)
         {
-            let mut own = occurrences(log, calendars, &event, whole);
-            own.retain(|(_, one)| one.places.iter().any(|place| folded(place) == name));
-            let meets = |time: &Span| own.iter().any(|(_, one)| padded(one.span).overlaps(*time));
+            let mut in_room = occurrences(log, calendars, &event, whole);
+            in_room.retain(|(_, candidate)| {
+                candidate.places.iter().any(|place| folded(place) == name)
+            });
+
+            let meets = |time: &Span| {
+                in_room.iter().any(|(_, candidate)| padded(candidate.span).overlaps(*time))
+            };
             let met = Vec::from_iter(times.iter().copied().filter(meets));
-            found.extend((!met.is_empty()).then(|| (uid.clone(), met)));
+            if !met.is_empty() {
+                found.push((uid.clone(), met));
+            }
         }
     }
     found
@@ -107,18 +157,24 @@ pub(crate) fn during(
 pub(crate) fn index(log: &Replica, calendars: &CalendarState) -> Arc<LocationIndex> {
     let names = RefCell::new(BTreeSet::new());
     for room in calendars.bookings().registers().filter(|room| is_room(*room)) {
+        // A test that no name passes visits them all.
         room.was_named(|name| {
             names.borrow_mut().insert(folded(name));
             false
         });
     }
+
+    // The index is built only if the cached one does not fit.
     calendars.located().get(names.into_inner(), |index| {
+        // A search of each event's stored JSON avoids parsing most of them.
         let quoted =
             Vec::from_iter(index.names.iter().map(|name| serde_json::json!(name).to_string()));
-        let may_name_room = |text: &str| {
-            let text = text.find("\"locations").map(|start| text[start..].to_lowercase());
-            text.is_some_and(|text| quoted.iter().any(|name| text.contains(name.trim_matches('"'))))
+        let may_name_room = |json: &str| {
+            let Some(start) = json.find("\"locations") else { return false };
+            let rest = json[start..].to_lowercase();
+            quoted.iter().any(|name| rest.contains(name.trim_matches('"')))
         };
+
         let range = timestamp(start_of_today(calendars))..Timestamp::MAX;
         for uid in calendars.projection().near(range, usize::MAX, may_name_room) {
             update(index, &uid, effective::scheduled(log, calendars, &uid).as_ref());
@@ -128,12 +184,21 @@ pub(crate) fn index(log: &Replica, calendars: &CalendarState) -> Arc<LocationInd
 
 /// Records an event's new effective version.
 pub(crate) fn update(index: &mut LocationIndex, uid: &str, event: Option<&Event>) {
-    let located = event.filter(|_| !index.names.is_empty()).and_then(|event| {
-        let names = &names_in(uid, event) & &index.names;
-        names.first()?;
-        Some((names, extent(event)?))
-    });
+    let located = event.and_then(|event| rooms_and_extent(&index.names, uid, event));
     index.set(uid, located);
+}
+
+/// The rooms' names that are among an event's locations, and the event's extent. `None` if it names no room.
+fn rooms_and_extent(
+    room_names: &BTreeSet<String>,
+    uid: &str,
+    event: &Event,
+) -> Option<(BTreeSet<String>, Span)> {
+    if room_names.is_empty() {
+        return None;
+    }
+    let names = &names_in(uid, event) & room_names;
+    if names.is_empty() { None } else { Some((names, extent(event)?)) }
 }
 
 /// The locations of all occurrences, in lowercase. That of a policy's meeting is the room that it books.
@@ -141,6 +206,7 @@ fn names_in(uid: &str, event: &Event) -> BTreeSet<String> {
     if parts::is_part(uid) || event.policy().is_some() || event.is_canceled() {
         return BTreeSet::new();
     }
+
     let relocated = overrides::all(event.object()).filter(|(_, patch)| {
         patch
             .as_object()
@@ -151,7 +217,7 @@ fn names_in(uid: &str, event: &Event) -> BTreeSet<String> {
     others.chain(places(event.object())).flatten().map(|place| folded(&place)).collect()
 }
 
-/// Includes all occurrences in any time zone, and any buffers.
+/// A span that includes all of an event's occurrences in any time zone, and any buffers.
 fn extent(event: &Event) -> Option<Span> {
     const MARGIN: i64 = 2 * 86_400;
     let series = event.series().ok()?;

@@ -1,6 +1,8 @@
-//! Describes the collisions of whole events and policies, for writes and reviews.
+//! Describes the collisions of whole events and policies, as warnings for writes and reviews.
 //!
-//! A warning names a room or a policy's ID, and never another event.
+//! An occurrence collides with a room that is taken, with a meeting that a policy requires, or with an event that has its booked
+//! room as a *typed* location without booking it. A policy has a *working copy* with all edits, and an *effective version* that
+//! calendars show. A warning names a room or a policy's ID, and never another event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +15,7 @@ use fasti_policy::fields::REPLACES;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
+use super::rooms::BookedRoom;
 use super::{Finder, Subject, meetings, occurrences, office_of, rooms, typed, zone_of};
 use crate::model::{Candidate, CollisionKind};
 use crate::state::CalendarState;
@@ -65,22 +68,27 @@ pub(crate) fn of_write(
     now: i64,
 ) -> Vec<String> {
     let Some(mut finder) = Finder::new(log, calendars, now) else { return Vec::new() };
-    let titles = written.values().filter_map(|what| match what {
+    let titles = written.values().filter_map(|action| match action {
         Written::Edited(event) => Some(event.title()),
         Written::Proposed | Written::Applied => None,
     });
-    let (names_events, mut warnings) = (BTreeSet::from_iter(titles).len() > 1, Vec::new());
-    for (uid, what) in written {
+    // If the command edited events with different titles, each warning names its event.
+    let names_events = BTreeSet::from_iter(titles).len() > 1;
+
+    let mut warnings = Vec::new();
+    for (uid, action) in written {
         let has_versions =
             policy::candidate_id(uid).is_some() || policies::has_approvals(calendars, uid);
-        let lines = match what {
+        let lines = match action {
             Written::Edited(event) if !has_versions => describe(&of_event(&mut finder, uid, event)),
             Written::Applied => {
                 describe(&of_version(&mut finder, &PolicyRecord::now(log, calendars, uid)))
             }
-            _ => of_edited(&mut finder, &PolicyRecord::now(log, calendars, uid)),
+            Written::Edited(_) | Written::Proposed => {
+                of_edited(&mut finder, &PolicyRecord::now(log, calendars, uid))
+            }
         };
-        warnings.extend(lines.into_iter().map(|line| match what {
+        warnings.extend(lines.into_iter().map(|line| match action {
             Written::Edited(event) if names_events => format!("{:?}: {line}", event.title()),
             _ => line,
         }));
@@ -93,10 +101,13 @@ pub(crate) fn of_write(
 
 /// The collisions that approving the working copy would leave. Empty if nothing awaits approval.
 pub(crate) fn of_pending(record: &PolicyRecord<'_>, now: i64) -> Vec<String> {
-    let is_pending = may_collide(&record.working().event) && record.awaits_approval();
-    let finder = is_pending.then(|| Finder::new(record.scope.log, record.scope.calendars, now));
-    let found = finder.flatten().map(|mut finder| of_version(&mut finder, &record.if_approved()));
-    bounded(describe(&found.unwrap_or_default()))
+    if !may_collide(&record.working().event) || !record.awaits_approval() {
+        return Vec::new();
+    }
+    let Some(mut finder) = Finder::new(record.scope.log, record.scope.calendars, now) else {
+        return Vec::new();
+    };
+    bounded(describe(&of_version(&mut finder, &record.if_approved())))
 }
 
 /// The taken rooms of the version that calendars show.
@@ -114,12 +125,19 @@ pub(crate) fn of_typed_rooms(
     uid: &str,
     now: i64,
 ) -> Option<TypedRooms> {
+    let is_booked = calendars.bookings().of_event(uid).next().is_some();
     // The bookings of a policy's meeting change only after the command.
-    calendars.bookings().of_event(uid).next().filter(|_| !policy::parts::is_part(uid))?;
-    typed::index(log, calendars).events().first_key_value()?;
+    if !is_booked || policy::parts::is_part(uid) {
+        return None;
+    }
+    if typed::index(log, calendars).events().is_empty() {
+        return None;
+    }
+
     let event = effective::scheduled(log, calendars, uid)?;
     let mut found = of_event(&mut Finder::new(log, calendars, now)?, uid, &event);
     found.retain(|(kind, _), _| *kind == Obstacle::TypedRoom);
+
     let mut starts = BTreeSet::new();
     for ((_, room), times) in &found {
         starts.extend(times.keys().map(|start| (room.clone(), *start)));
@@ -141,33 +159,38 @@ fn of_edited(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Vec<String> 
 
 /// The collisions of a record's effective version, and of its meetings at all offices.
 fn of_version(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Found {
-    let (log, calendars, uid) = (finder.log, finder.calendars, &record.uid);
+    let Finder { log, calendars, .. } = *finder;
+    let uid = &record.uid;
     if record.shown_timeline().is_draft {
         return Found::new();
     }
     let mut found = of_event(finder, uid, &Event::new(effective::unlabeled(record).into_owned()));
+
     let all = meetings::of(record);
     if !all.is_empty() {
         let mut related = meeting_rooms::succession(log, calendars, uid);
         // A proposal's predecessor is linked only at the approval.
         let replaced = REPLACES.value(record.working().event.object()).and_then(|id| id.as_str());
         related.extend(replaced.map(|id| meeting_rooms::base_uid(&policy::uid(id))));
-        for (uid, event, offices) in all {
-            collect(finder, (&uid, &event), &offices, &related, &mut found);
+        for series in all {
+            collect(finder, &series.uid, &series.event, &series.offices, &related, &mut found);
         }
     }
     found
 }
 
 fn of_event(finder: &mut Finder<'_>, uid: &str, event: &Event) -> Found {
-    let (offices, mut found) = ([office_of(finder.log, finder.calendars, uid)], Found::new());
-    collect(finder, (uid, event), &offices, &BTreeSet::new(), &mut found);
+    let offices = [office_of(finder.log, finder.calendars, uid)];
+    let mut found = Found::new();
+    collect(finder, uid, event, &offices, &BTreeSet::new(), &mut found);
     found
 }
 
+/// Adds the collisions of an event's upcoming occurrences. For `offices` and `related`, see [`Subject`].
 fn collect(
     finder: &mut Finder<'_>,
-    (uid, event): (&str, &Event),
+    uid: &str,
+    event: &Event,
     offices: &[OfficeIdentity],
     related: &BTreeSet<String>,
     found: &mut Found,
@@ -176,41 +199,58 @@ fn collect(
     if upcoming.is_empty() {
         return;
     }
-    let rooms = rooms::booked(finder.calendars, (uid, event), offices, related, finder.now);
+
+    let rooms = rooms::booked(finder.calendars, uid, event, offices, related, finder.now);
     let subject = Subject { uid, offices, related, rooms };
-    let mut add = |obstacle, name: &str, Occurrence { starts_at, zone, .. }: &Occurrence| {
-        found.entry((obstacle, name.to_owned())).or_default().insert(*starts_at, zone.clone());
-    };
     for (occurrence, candidate) in &upcoming {
         for (kind, name) in finder.find(&subject, candidate) {
-            add(Obstacle::Collision(kind), &name, occurrence);
+            add(found, Obstacle::Collision(kind), &name, occurrence);
         }
     }
     for room in &subject.rooms {
-        let own =
-            Vec::from_iter(upcoming.iter().filter(|(_, one)| room.is_for(&one.recurrence_id)));
-        let times = Vec::from_iter(own.iter().map(|(_, one)| one.span));
-        let mut rivals = typed::during(finder.log, finder.calendars, room.register, &times);
-        // A warning would reveal a private event's location.
-        rivals.retain(|(other, _)| other != uid && !finder.calendars.private().contains(other));
-        let description = room.register.description();
-        let capacity = description.terms.capacity as usize;
-        for (position, (occurrence, Candidate { span, .. })) in own.into_iter().enumerate() {
-            // One occurrence was moved onto another.
-            if times[..position].iter().filter(|earlier| earlier.overlaps(*span)).count()
-                >= capacity
-            {
-                add(Obstacle::Collision(CollisionKind::Room), &description.name, occurrence);
-            } else if rivals.iter().filter(|(_, times)| times.contains(span)).count() >= capacity {
-                add(Obstacle::TypedRoom, &description.name, occurrence);
-            }
+        collect_rivals(finder, uid, room, &upcoming, found);
+    }
+}
+
+/// Adds the occurrences that compete for a booked room with the event's own occurrences, or with events that only name it.
+fn collect_rivals(
+    finder: &Finder<'_>,
+    uid: &str,
+    room: &BookedRoom<'_>,
+    upcoming: &[(Occurrence, Candidate)],
+    found: &mut Found,
+) {
+    let in_room = Vec::from_iter(
+        upcoming.iter().filter(|(_, candidate)| room.is_for(&candidate.recurrence_id)),
+    );
+    let times = Vec::from_iter(in_room.iter().map(|(_, candidate)| candidate.span));
+    let mut rivals = typed::during(finder.log, finder.calendars, room.register, &times);
+    // A warning would reveal a private event's location.
+    rivals.retain(|(other, _)| other != uid && !finder.calendars.private().contains(other));
+
+    let description = room.register.description();
+    let capacity = description.terms.capacity as usize;
+    for (position, (occurrence, Candidate { span, .. })) in in_room.into_iter().enumerate() {
+        // These overlap if one occurrence was moved onto another.
+        let own_overlaps = times[..position].iter().filter(|earlier| earlier.overlaps(*span));
+        let typed_overlaps = rivals.iter().filter(|(_, times)| times.contains(span));
+        if own_overlaps.count() >= capacity {
+            add(found, Obstacle::Collision(CollisionKind::Room), &description.name, occurrence);
+        } else if typed_overlaps.count() >= capacity {
+            add(found, Obstacle::TypedRoom, &description.name, occurrence);
         }
     }
 }
 
+fn add(found: &mut Found, obstacle: Obstacle, name: &str, occurrence: &Occurrence) {
+    let starts = found.entry((obstacle, name.to_owned())).or_default();
+    starts.insert(occurrence.starts_at, occurrence.zone.clone());
+}
+
 /// As many occurrences as a booking covers, from the next one on.
 fn upcoming(finder: &Finder<'_>, event: &Event) -> Vec<(Occurrence, Candidate)> {
-    let (start, mut end) = (finder.now.div_euclid(1000), i64::MAX);
+    let start = finder.now.div_euclid(1000);
+    let mut end = i64::MAX;
     if let Some(series) = event.series().ok().filter(|series| series.is_recurring()) {
         let zone = zone_of(finder.log, finder.calendars, event);
         let next = series.occurrences(timestamp(start)..Timestamp::MAX, &zone, 1).occurrences.pop();
@@ -219,9 +259,11 @@ fn upcoming(finder: &Finder<'_>, event: &Event) -> Vec<(Occurrence, Candidate)> 
     occurrences(finder.log, finder.calendars, event, Span { start, end })
 }
 
+/// One warning for each room or policy.
 fn describe(found: &Found) -> Vec<String> {
-    let line = |((kind, name), starts): (&(Obstacle, String), &BTreeMap<Timestamp, Zone>)| {
-        let (first, zone) = starts.first_key_value()?;
+    let mut lines = Vec::new();
+    for ((kind, name), starts) in found {
+        let Some((first, zone)) = starts.first_key_value() else { continue };
         let first = format!("{} {}", zone.to_local(*first).strftime("%Y-%m-%d %H:%M"), zone.name());
         let obstacle = match kind {
             Obstacle::TypedRoom => {
@@ -232,12 +274,13 @@ fn describe(found: &Found) -> Vec<String> {
                 format!("it overlaps a required meeting of policy {name}")
             }
         };
-        Some(match starts.len() {
+
+        lines.push(match starts.len() {
             1 => format!("{obstacle} at {first}"),
             count => format!("{obstacle} for {count} occurrences, first at {first}"),
-        })
-    };
-    found.iter().filter_map(line).collect()
+        });
+    }
+    lines
 }
 
 fn bounded(mut warnings: Vec<String>) -> Vec<String> {
