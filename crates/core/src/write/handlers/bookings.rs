@@ -1,4 +1,7 @@
 //! Commands that book a resource for an event, or cancel a booking.
+//!
+//! A *resource* is a room, vehicle or person. A booking either *follows* its event's time, or is for the slots that the request
+//! lists. A request that names a policy makes the resource this office's choice for that policy's meeting.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;
@@ -27,57 +30,89 @@ pub(crate) fn book(
     request: BookRequest,
 ) -> Result<ResourceId, CommandError> {
     let BookRequest { resource, uid, mut event, slots, zone } = request;
-    event.iter_mut().for_each(fasti_calendar::normalize);
+    if let Some(event) = &mut event {
+        fasti_calendar::normalize(event);
+    }
     tx.refresh_bookings();
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
     claims::check_caught_up(tx, &resource)?;
-    let meeting = (event.is_none() && slots.is_empty()).then(|| find_meeting(tx, &uid)).flatten();
+
+    let follows_event = slots.is_empty();
+    let meeting = if follows_event && event.is_none() { find_meeting(tx, &uid) } else { None };
     staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_ref().unwrap_or(&uid))?;
     if let Some(meeting) = meeting {
-        meeting_rooms::choose(tx, &meeting, resource)?;
-        if let Some(series) = rules::meeting_rooms::series(tx.calendars(), &meeting).first() {
-            tx.check_collisions(
-                &rules::effective::source(tx.calendars(), series),
-                Written::Applied,
-            );
-        }
+        book_meeting(tx, &meeting, resource)?;
         return Ok(resource);
     }
     check_not_part(tx.calendars(), &uid)?;
     meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-    let follows_event = slots.is_empty();
-    let zone = if follows_event {
-        zone.or_else(|| default_zone(tx, resource, &uid, event.as_ref()))
-    } else {
-        None
-    };
-    let zone = Object::from_iter(zone.map(|zone| (ZONE.to_owned(), json!(zone))));
+
+    let mut zone_patch = Object::new();
     let times = if follows_event {
-        let stored = || tx.event(&uid).map(|copy| copy.event.into_object());
-        let approved = tx.policy(&uid).protected().cloned();
-        let mut event = approved.or_else(|| event.clone()).map_or_else(stored, Ok)?;
-        event.extend(zone.clone());
-        Times::of(&Event::new(event), tx.time())?
+        if let Some(zone) = zone.or_else(|| default_zone(tx, resource, &uid, event.as_ref())) {
+            zone_patch.insert(ZONE.to_owned(), json!(zone));
+        }
+        let mut followed = followed_version(tx, &uid, event.as_ref())?;
+        followed.extend(zone_patch.clone());
+        Times::of(&Event::new(followed), tx.time())?
     } else {
         Times::explicit(slots)?
     };
-    // A floating event records the zone of its booking, so that all offices compute the same times.
-    if let Some(mut event) = event {
-        if room_zones::is_needed(&Event::new(event.clone())) {
-            event.extend(zone);
-        }
-        resolve_calendar(tx, &mut event)?;
-        write(tx, &uid, Change::Replace(event), &Condition::Always)?;
-    } else if room_zones::is_needed(&tx.event(&uid)?.event) && !zone.is_empty() {
-        write(tx, &uid, Change::Patch(zone), &Condition::Always)?;
-    }
+
+    write_event(tx, &uid, event, zone_patch)?;
     reconcile(tx, resource, vec![(&uid, times)], true)?;
+
     if follows_event && let Some(warning) = zone_warning(tx, resource, &uid) {
         tx.warn(warning);
     }
     tx.check_collisions(&uid, Written::Applied);
     Ok(resource)
+}
+
+/// Chooses a resource for a policy's meeting. The UIDs of the meeting's series begin with `base`.
+fn book_meeting(
+    tx: &mut Transaction<'_>,
+    base: &str,
+    resource: ResourceId,
+) -> Result<(), CommandError> {
+    meeting_rooms::choose(tx, base, resource)?;
+    if let Some(series) = rules::meeting_rooms::series(tx.calendars(), base).first() {
+        let policy = rules::effective::source(tx.calendars(), series);
+        tx.check_collisions(&policy, Written::Applied);
+    }
+    Ok(())
+}
+
+/// The version whose times are booked: the approved one, or else the request's, or else the stored one.
+fn followed_version(
+    tx: &Transaction<'_>,
+    uid: &str,
+    replacement: Option<&Object>,
+) -> Result<Object, CommandError> {
+    match tx.policy(uid).protected().or(replacement) {
+        Some(version) => Ok(version.clone()),
+        None => Ok(tx.event(uid)?.event.into_object()),
+    }
+}
+
+/// Writes the request's event. A floating event also records its booking's zone, so that all offices compute the same times.
+fn write_event(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    replacement: Option<Object>,
+    zone_patch: Object,
+) -> Result<(), CommandError> {
+    if let Some(mut event) = replacement {
+        if room_zones::is_needed(&Event::new(event.clone())) {
+            event.extend(zone_patch);
+        }
+        resolve_calendar(tx, &mut event)?;
+        write(tx, uid, Change::Replace(event), &Condition::Always)?;
+    } else if room_zones::is_needed(&tx.event(uid)?.event) && !zone_patch.is_empty() {
+        write(tx, uid, Change::Patch(zone_patch), &Condition::Always)?;
+    }
+    Ok(())
 }
 
 /// The zone of a request that names none: that of the event's first booking, or else the room's.
@@ -131,10 +166,12 @@ pub(crate) fn cancel(
             ));
         }
     }
+
     check_not_part(tx.calendars(), uid)?;
     if resource.is_none() {
         meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), uid)?;
     }
+
     let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();
     let resources = only.map_or_else(|| booked.clone(), |resource| vec![resource]);
     claims::release(tx, uid, &resources)?;
@@ -147,6 +184,7 @@ pub(crate) fn cancel(
     if only.is_some() {
         return Ok(());
     }
+
     match write(tx, uid, Change::Cancel, &Condition::Always) {
         // Bookings can outlive their event.
         Err(CommandError::UnknownEvent(_)) if !booked.is_empty() => Ok(()),
@@ -171,6 +209,7 @@ pub(super) fn resolve_displaced(
         claims::release_claims(tx, resource, &uid, keys)?;
         return Ok(uid);
     }
+
     let zone = tx.event(&uid)?.event.schedule().zone().unwrap_or_else(Zone::utc);
     let start: Timestamp = choice
         .parse()
@@ -188,5 +227,5 @@ pub(super) fn resolve_displaced(
 /// The policy's meeting that a request names. A draft's ID is unknown to a user who cannot see it.
 fn find_meeting(tx: &Transaction<'_>, name: &str) -> Option<String> {
     let is_hidden = meetings::hides_draft(tx.calendars(), tx.actor(), &policy::uid(name));
-    rules::meeting_rooms::find(tx.log(), tx.calendars(), name).filter(|_| !is_hidden)
+    if is_hidden { None } else { rules::meeting_rooms::find(tx.log(), tx.calendars(), name) }
 }

@@ -1,4 +1,8 @@
 //! The command that resolves a conflict. A decision is an ordinary entry, and applies at all offices.
+//!
+//! A [`Conflict`] is a merge result that needs a user's decision. Each offers choices, and the request names one by its `keep`
+//! value. Under the *four-eyes* rule, users cannot approve what they wrote, so it matters whether a decision only *chooses*
+//! an offered value or counts as writing one.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +60,9 @@ pub(crate) fn resolve(
 
     if bars_approval {
         let needs_approval = written.pending || !tx.policy(&written.uid).lifecycle.was_adopted();
-        written.warnings.extend(needs_approval.then(|| MAKES_AUTHOR.into()));
+        if needs_approval {
+            written.warnings.push(MAKES_AUTHOR.into());
+        }
     }
     Ok(written)
 }
@@ -177,7 +183,7 @@ fn choose(
     write(tx, uid, Change::Choose { path, value }, &Condition::Always)
 }
 
-/// Drops an orphaned override, adds it as an occurrence, or moves it to the chosen occurrence.
+/// An *orphan* is a change to an occurrence that its series no longer has. Drops it, adds it as an occurrence, or moves it to the chosen occurrence.
 fn resolve_orphan(
     tx: &mut Transaction<'_>,
     uid: &str,

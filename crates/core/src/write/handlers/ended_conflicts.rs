@@ -19,8 +19,11 @@ pub(crate) fn log(tx: &mut Transaction<'_>) {
 
 /// Leaves a note on a synced calendar's copy, or extends the one that this import has left.
 pub(crate) fn leave_note(tx: &mut Transaction<'_>, uid: &str) {
-    let shown = has_any(tx, uid).then(|| effective::scheduled(tx.log(), tx.calendars(), uid));
-    let Some(event) = shown.flatten() else { return };
+    if !has_any(tx, uid) {
+        return;
+    }
+    let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else { return };
+
     let mut note = EditNote::new(uid, event.object(), ENDED.into(), tx.time());
     note.is_undone = false;
     let stored = copies::note(tx.calendars().people().pages(), tx.editor(), uid);
@@ -28,6 +31,7 @@ pub(crate) fn leave_note(tx: &mut Transaction<'_>, uid: &str) {
         note = first;
         note.text = extended(&note.text);
     }
+
     tx.set_note(uid, Some(&note));
     tx.resend(uid);
 }

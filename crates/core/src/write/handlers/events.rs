@@ -1,4 +1,8 @@
 //! Commands that write one event or calendar.
+//!
+//! Each command describes a [`Change`]. The transaction *interprets* it as an edit, and [`apply`] commits that edit and updates
+//! the event's bookings. A *publication* is a publisher's payload for a policy. An edit of a policy changes its *working copy*,
+//! and is *pending* until it is approved if the policy has a *protected* (adopted) version.
 
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
 use fasti_events::address;
@@ -141,8 +145,9 @@ pub(super) fn still_pending(
     let record = tx.policy(&publication.uid());
     let fields = paths::flatten(publication.fields()).ok()?;
     let day = paths::from_day(&fields).unwrap_or(record.today);
-    let [adopted, working] = [record.protected()?, record.working().event.object()]
-        .map(|version| record_of(&amendments::on(version, day), version));
+    let terms_on_day = |version: &Object| record_of(&amendments::on(version, day), version);
+    let adopted = terms_on_day(record.protected()?);
+    let working = terms_on_day(record.working().event.object());
 
     let differs = |path: &String| adopted.get(path) != working.get(path);
     // Null also removes an object's members.
@@ -227,8 +232,10 @@ pub(super) fn upload(
 /// An app shows no outcomes, so its copy gets a note if the user's last edit replaced a pending change or ended a conflict.
 fn note_replacement(tx: &mut Transaction<'_>, written: &Written, text: Option<&str>) {
     let uid = &written.uid;
-    let shown = text.and_then(|_| effective::scheduled(tx.log(), tx.calendars(), uid));
-    let (Some(event), Some(text)) = (shown, text) else { return tx.set_note(uid, None) };
+    let Some(text) = text else { return tx.set_note(uid, None) };
+    let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else {
+        return tx.set_note(uid, None);
+    };
 
     let mut note = EditNote::new(uid, event.object(), text.into(), tx.time());
     note.is_undone = false;

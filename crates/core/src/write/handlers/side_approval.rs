@@ -2,6 +2,9 @@
 //!
 //! It writes the choice and then the approval. Only the result of the first shows whether the second is allowed, and entries
 //! cannot be taken back, so the dispatcher first tries the command on a copy of the state.
+//!
+//! A conflict's *sides* are the concurrent edits that clash, and its *card* is what the approver saw of them. The approval covers
+//! as little as possible beyond the card. If it needs *other terms* too, the request must allow that.
 
 use std::collections::BTreeSet;
 

@@ -82,8 +82,8 @@ fn align_days(
     let before = target.fields();
     let after = event::edited(before.clone(), edits);
     // A difference that the policy already has is a conflict, and stays.
-    let [was_aligned, is_aligned] =
-        [before, &after].map(|fields| !days::disagree(uid, &event::unflatten(fields)));
+    let was_aligned = !days::disagree(uid, &event::unflatten(before));
+    let is_aligned = !days::disagree(uid, &event::unflatten(&after));
     if was_aligned && !is_aligned {
         let reversed = || CommandError::NotAllowed("the policy would end before it starts".into());
         *edits =
@@ -194,30 +194,15 @@ impl Selection<'_> {
         let selected = local
             .take_while(|at| graph.node(*at).time >= earliest)
             .filter(|at| self.contains(log, *at) && log.is_accepted(*at));
-        // A withdrawal by an office that does not approve is a retraction.
-        let is_revocation = |uid: &str, at: Index| {
-            let said = tx.calendars().approvals().policy(uid).and_then(|all| all.said.get(&at));
-            said.is_some_and(|said| matches!(said.what, What::Withdrawn))
-        };
 
         let mut uids = BTreeSet::new();
         let mut omitted = BTreeSet::new();
         for (at, statement) in selected.filter_map(|at| Some((at, log.statement(at)?))) {
-            omitted.extend(match &statement {
-                Statement::Edit(edit) if is_calendar(&edit.uid) => Some("changes to calendars"),
-                Statement::Edit(edit) if tx.calendars().private().contains(&edit.uid) => {
-                    Some(PRIVATE)
-                }
-                Statement::Approval(Approval::Reject(_)) => Some("rejections"),
-                Statement::Approval(Approval::Withdraw(ended)) if is_revocation(&ended.uid, at) => {
-                    Some("revocations")
-                }
-                Statement::SignOff(_) | Statement::SignOffRequests(..) => Some("sign-offs"),
-                Statement::Erase(_) => Some("erasures"),
-                _ => None,
-            });
+            omitted.extend(omitted_kind(tx, at, &statement));
             match statement {
-                Statement::Edit(edit) if !is_calendar(&edit.uid) => drop(uids.insert(edit.uid)),
+                Statement::Edit(edit) if !is_calendar(&edit.uid) => {
+                    uids.insert(edit.uid);
+                }
                 Statement::Approval(approval) => uids.extend(approval.uids().cloned()),
                 _ => {}
             }
@@ -235,6 +220,26 @@ impl Selection<'_> {
     }
 }
 
+/// The name of an entry's kind, if an undo cannot reverse it.
+fn omitted_kind(tx: &Transaction<'_>, at: Index, statement: &Statement) -> Option<&'static str> {
+    // A withdrawal by an office that does not approve is a retraction.
+    let is_revocation = |uid: &str| {
+        let counted = tx.calendars().approvals().policy(uid).and_then(|all| all.said.get(&at));
+        counted.is_some_and(|counted| matches!(counted.what, What::Withdrawn))
+    };
+    match statement {
+        Statement::Edit(edit) if is_calendar(&edit.uid) => Some("changes to calendars"),
+        Statement::Edit(edit) if tx.calendars().private().contains(&edit.uid) => Some(PRIVATE),
+        Statement::Approval(Approval::Reject(_)) => Some("rejections"),
+        Statement::Approval(Approval::Withdraw(ended)) if is_revocation(&ended.uid) => {
+            Some("revocations")
+        }
+        Statement::SignOff(_) | Statement::SignOffRequests(..) => Some("sign-offs"),
+        Statement::Erase(_) => Some("erasures"),
+        _ => None,
+    }
+}
+
 /// Undoes the selected edits and decisions about one event. `None` if there is nothing to undo or report.
 fn undo_event(
     tx: &mut Transaction<'_>,
@@ -248,6 +253,7 @@ fn undo_event(
         return None;
     }
 
+    // Plan the edit. `later` has the other edits that the selected ones had not seen.
     let (selected, mut later): (Vec<Index>, Vec<Index>) = history::edits(log, calendars, &uid)
         .into_iter()
         .partition(|at| selection.contains(log, *at));
@@ -272,6 +278,7 @@ fn undo_event(
         edits.clear();
     }
 
+    // Plan the changes to proposals and approvals.
     let cancels_event = !existed && !edits.is_empty();
     let reversal =
         approvals::plan(tx, &uid, &|at| selection.contains(log, at), cancels_event).transpose();
@@ -288,6 +295,7 @@ fn undo_event(
         return None;
     }
 
+    // Carry out both plans. A failure is reported for this event, and does not end the batch.
     let title = event.title().to_owned();
     let mut fields = Vec::from_iter(edits.keys().cloned());
     let is_preview = selection.request.preview;

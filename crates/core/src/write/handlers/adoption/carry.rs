@@ -1,4 +1,9 @@
 //! Takes the passages of a rejected, undone or removed change out of later pending amendments, which store whole values.
+//!
+//! An *amendment* changes a policy's terms from a given day. For example, Ana adds a sentence to the text, and Bo then amends
+//! that text from July. His amendment stores the whole text, with her sentence. If her change is rejected, a second edit
+//! *carries* the rejection into July. Where that clashes with Bo's own change, the other value is kept as a *rival*, which
+//! users see as a conflict.
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::EntryHash;
@@ -30,17 +35,22 @@ pub(crate) fn commit(
     let uid = edit.uid().to_owned();
     let conflicts = outdated::with_waiting(Scope::now(tx.log(), tx.calendars()), &uid);
     let (entry, mut effect) = tx.commit(edit)?;
+
     let Carried { edits, notes, mut warnings } =
         Carried::after(tx, &uid, &effect, &conflicts).unwrap_or_default();
     // The first edit cannot be taken back, so an error must not end the command.
     match write(tx, &uid, edits, notes) {
-        Ok(Some(carried)) => (effect.after, effect.etag) = (carried.after, carried.etag),
+        Ok(Some(carried)) => {
+            effect.after = carried.after;
+            effect.etag = carried.etag;
+        }
         Ok(None) => {}
         Err(error) => warnings.push(format!(
             "later amendments may still contain the discarded change; check them before approval: {error}"
         )),
     }
-    // The answer to a rejection or an undo has no warnings of its own.
+
+    // The response to a rejection or an undo has no warnings of its own.
     match effect.cause {
         Cause::Restored => warnings.into_iter().for_each(|warning| tx.warn(warning)),
         _ => effect.warnings.extend(warnings),
@@ -58,11 +68,12 @@ fn write(
         return Ok(None);
     }
     match tx.interpret(uid, Change::Carry(edits, notes), &Condition::Always)? {
-        Interpretation::Edit(edit) => Ok(Some(tx.commit(*edit)?.1)),
+        Interpretation::Edit(edit) => tx.commit(*edit).map(|(_, effect)| Some(effect)),
         _ => Ok(None),
     }
 }
 
+/// The second edit.
 #[derive(Default)]
 struct Carried {
     edits: FieldEdits,
@@ -85,27 +96,51 @@ struct Withdrawal<'a, 't> {
     outdated: Vec<String>,
 }
 
+/// An amendment's value of one field, whose preceding value has changed.
+struct Heir<'a> {
+    day: Date,
+    name: &'a str,
+    shape: Shape,
+    own: &'a Leaf,
+    /// The preceding period's value before the withdrawal.
+    inherited_before: Value,
+    /// The preceding period's value after it.
+    inherited_after: Value,
+}
+
+/// An amendment's value without the withdrawn change.
+struct Rebased {
+    value: Leaf,
+    /// The other value, if they clash.
+    rival: Option<Leaf>,
+}
+
 impl Carried {
+    /// `None` if the edit with this effect withdrew nothing. `conflicts` are the amendments that were outdated before it.
     fn after(
         tx: &Transaction<'_>,
         uid: &str,
         effect: &Effect,
         conflicts: &[Outdated],
     ) -> Option<Self> {
-        let (before, after) = (effect.before.as_ref()?.object(), effect.after.object());
+        let before = effect.before.as_ref()?.object();
+        let after = effect.after.object();
         if !tx.is_level_4() || amendments::all(after).is_empty() || is(Mutation::KeepRejected) {
             return None;
         }
-        let (before, after) = (event::flatten(before).ok()?, event::flatten(after).ok()?);
-        let [clashes, outdated] = [true, false].map(|is_stored| {
-            let found = conflicts.iter().filter(|found| found.is_stored() == is_stored);
-            Vec::from_iter(found.map(Outdated::path))
-        });
-        let removes =
+
+        let before = event::flatten(before).ok()?;
+        let after = event::flatten(after).ok()?;
+        let clashes =
+            Vec::from_iter(conflicts.iter().filter(|found| found.is_stored()).map(Outdated::path));
+        let outdated =
+            Vec::from_iter(conflicts.iter().filter(|found| !found.is_stored()).map(Outdated::path));
+        let removes_amendment =
             marks::under(&before, event::AMENDMENTS).any(|path| !after.contains_key(path));
-        if effect.cause != Cause::Restored && !removes && clashes.is_empty() {
+        if effect.cause != Cause::Restored && !removes_amendment && clashes.is_empty() {
             return None;
         }
+
         let record = tx.policy(uid);
         let adopted = match record.adopted() {
             Some(adopted) => event::flatten(adopted.content()).ok()?,
@@ -117,11 +152,11 @@ impl Carried {
         for (name, shape) in carry::with_parts(&withdrawal.before) {
             withdrawal.carry(&name, shape, &mut carried);
         }
+
         // Without the mark, an edit of a published policy would put the pending amendments in force.
         if record.lifecycle.was_only_published() && !carried.edits.is_empty() {
-            carried
-                .edits
-                .insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+            let proposal = Leaf::Text(marks::PROPOSAL.into());
+            carried.edits.insert(marks::REVIEW_PATH.into(), Some(proposal));
         }
         Some(carried)
     }
@@ -130,105 +165,147 @@ impl Carried {
 impl Withdrawal<'_, '_> {
     /// Follows one field through the amendments, each of which inherits from the one before.
     fn carry(&self, name: &str, shape: Shape, carried: &mut Carried) {
-        let [old, new] = [&self.before, &self.after].map(|fields| carry::periods(fields, name));
-        let (mut preceding, mut previous, mut withdrawn) = (Value::Null, ORIGINAL, None);
+        let old = carry::periods(&self.before, name);
+        let new = carry::periods(&self.after, name);
         let label = display::label(&paths::name(name)).to_string();
-        for (&day, &leaf) in &new {
-            let is_withdrawn = |(day, leaf): &(&Date, &&Leaf)| match new.get(day) {
-                Some(new) => {
-                    new != *leaf
-                        && (self.cause == Cause::Restored
-                            || self.clashes.contains(&path_in(**day, name)))
+
+        // The first day and the value of the preceding period, with what has been carried into it.
+        let mut preceding_day = ORIGINAL;
+        let mut preceding = Value::Null;
+        // The latest period so far whose change was withdrawn.
+        let mut withdrawn = None;
+        for (&day, &own) in &new {
+            for (&earlier, &old_value) in old.range(preceding_day..day) {
+                if self.is_withdrawn(&path_in(earlier, name), old_value, new.get(&earlier).copied())
+                {
+                    withdrawn = Some(earlier);
                 }
-                None => true,
-            };
-            withdrawn =
-                old.range(previous..day).rfind(is_withdrawn).map(|(day, _)| *day).or(withdrawn);
-            let (path, before) = (path_in(day, name), carry::preceding(&old, day));
-            let after = std::mem::replace(&mut preceding, leaf.to_json());
-            previous = day;
-            let Some(source) =
-                withdrawn.filter(|_| old.get(&day) == Some(&leaf) && before != after)
-            else {
-                continue;
-            };
-            let Some((value, rival)) =
-                self.without_change(shape, (day, name), [&before, &after], leaf)
-            else {
-                continue;
-            };
-            if self.adopted.get(&path) == Some(leaf) {
-                let source = if source == ORIGINAL {
-                    "in the original terms".into()
-                } else {
-                    format!("from {source}")
-                };
-                carried.warnings.push(format!(
-                    "the amendment from {day} may still contain the change to {label:?} {source}; check it and any later ones"
-                ));
+            }
+            preceding_day = day;
+            let inherited_before = carry::preceding(&old, day);
+            let inherited_after = std::mem::replace(&mut preceding, own.to_json());
+
+            let Some(source) = withdrawn else { continue };
+            let was_edited = old.get(&day) != Some(&own);
+            if was_edited || inherited_before == inherited_after {
                 continue;
             }
-            preceding = value.to_json();
-            let rival = rival.filter(|_| self.adopted.get(&path) != Some(&value));
-            if rival.is_some() {
-                carried.warnings.push(format!(
-                    "{label:?} in the amendment from {day} clashes with the discarded change; resolve that conflict before approval"
-                ));
-                carried.notes.insert(path.clone(), FieldNote { rival, ..FieldNote::default() });
+            let heir = Heir { day, name, shape, own, inherited_before, inherited_after };
+            let Some(rebased) = self.without_change(&heir) else { continue };
+
+            // An amendment that is already adopted is only reported.
+            if self.adopted.get(&path_in(day, name)) == Some(own) {
+                carried.warnings.push(adopted_warning(day, &label, source));
+                continue;
             }
-            carried.edits.insert(path, Some(value));
-            // This edit must not decide whether the amendment stays.
-            let removal = path_in(day, marks::REMOVED);
-            if self.has_mark(Mark::Field(removal.clone())) {
-                carried.edits.insert(overwrite::mark(&removal), None);
-            }
+            preceding = rebased.value.to_json();
+            self.add_edit(&heir, &label, rebased, carried);
         }
     }
 
-    /// An amendment's value after the preceding one has changed, and its rival if they clash. `None` if it stays as it is.
-    fn without_change(
-        &self,
-        shape: Shape,
-        (day, name): (Date, &str),
-        [before, after]: [&Value; 2],
-        own: &Leaf,
-    ) -> Option<(Leaf, Option<Leaf>)> {
-        let (log, calendars, path) = (self.tx.log(), self.tx.calendars(), path_in(day, name));
-        let mut values = calendars.documents().variants(log.graph(), self.uid, &path);
+    /// Whether the edit withdrew a period's value: by removing it, by restoring an earlier one, or by settling its clash.
+    fn is_withdrawn(&self, path: &str, old: &Leaf, new: Option<&Leaf>) -> bool {
+        let Some(new) = new else { return true };
+        let can_withdraw =
+            self.cause == Cause::Restored || self.clashes.iter().any(|clash| clash == path);
+        can_withdraw && new != old
+    }
+
+    fn add_edit(&self, heir: &Heir<'_>, label: &str, rebased: Rebased, carried: &mut Carried) {
+        let Heir { day, name, .. } = *heir;
+        let Rebased { value, rival } = rebased;
+        let path = path_in(day, name);
+
+        if rival.is_some() && self.adopted.get(&path) != Some(&value) {
+            carried.warnings.push(format!(
+                    "{label:?} in the amendment from {day} clashes with the discarded change; resolve that conflict before approval"
+            ));
+            carried.notes.insert(path.clone(), FieldNote { rival, ..FieldNote::default() });
+        }
+        carried.edits.insert(path, Some(value));
+
+        // This edit must not decide whether the amendment stays.
+        let removal = path_in(day, marks::REMOVED);
+        if self.has_mark(Mark::Field(removal.clone())) {
+            carried.edits.insert(overwrite::mark(&removal), None);
+        }
+    }
+
+    /// Merges the change of the preceding value into an amendment. `None` if the amendment stays as it is.
+    fn without_change(&self, heir: &Heir<'_>) -> Option<Rebased> {
+        let Heir { day, name, shape, own, inherited_before, inherited_after } = heir;
+        let log = self.tx.log();
+        let path = path_in(*day, name);
+
+        // After concurrent edits, the field has several values. The last one is the winner, `own`.
+        let mut values = self.tx.calendars().documents().variants(log.graph(), self.uid, &path);
         let writers = Vec::from_iter(
             values.iter().filter_map(|value| log.graph().index_by_prefix(&value.by)),
         );
-        let origin =
-            |at: &Index| outdated::origin(Scope::now(log, calendars), self.uid, &path, *at);
-        let origins = Vec::from_iter(writers.iter().map(origin));
-        let is_known = |at: Index| log.graph().is_ancestor(at, &origins);
-        let known = history::fields_at(log, calendars, self.uid, is_known)?;
-        let known = carry::preceding(&carry::periods(&known, name), day);
+        let known = self.preceding_known_to(&writers, *day, name)?;
         // An amendment that removes the field inherits nothing. If its authors never saw the change, an equal passage is theirs.
-        if known == *after || *own == amendments::null() {
+        if known == *inherited_after || **own == amendments::null() {
             return None;
         }
+
         // The edit ends the field's open conflicts, so it must either settle them or keep one of their values as its rival.
         let has_conflict =
             self.outdated.contains(&path) || self.has_mark(Mark::Outdated(path.clone()));
-        let base = if has_conflict { &known } else { before };
-        let rebase =
-            |value: &Value| carry::variants(log.levels().active(), shape, base, after, value);
-        let [value, other] =
-            rebase(&own.to_json()).unwrap_or_else(|| [own.to_json(), after.clone()]);
-        let earlier = writers
+        let base = if has_conflict { &known } else { inherited_before };
+        let rebase = |leaf: &Leaf| {
+            let merged = carry::variants(
+                log.levels().active(),
+                *shape,
+                base,
+                inherited_after,
+                &leaf.to_json(),
+            );
+            // If the values clash whole, each side is one of them.
+            merged.unwrap_or_else(|| [leaf.to_json(), inherited_after.clone()])
+        };
+        let [value, other_side] = rebase(own);
+
+        // The rival is the first that differs among the concurrent values, the stored rival, and the merge's other side.
+        let stored_rival = writers
             .last()
             .and_then(|at| Annotation::read(log.graph(), *at).fields.remove(&path)?.rival);
         values.pop();
-        let losers = values.into_iter().rev().map(|value| value.leaf).chain(earlier);
-        let losers = losers
-            .map(|leaf| rebase(&leaf.to_json()).map_or_else(|| leaf.to_json(), |[own, _]| own));
-        let rival = losers.chain([other]).find(|rival| *rival != value);
-        let (value, rival) = (Leaf::of(&value)?, rival.as_ref().and_then(Leaf::of));
-        (value != *own || rival.is_some()).then_some((value, rival))
+        let losers = values.into_iter().rev().map(|value| value.leaf).chain(stored_rival);
+        let losers = losers.map(|leaf| {
+            let [rebased, _] = rebase(&leaf);
+            rebased
+        });
+        let rival = losers.chain([other_side]).find(|rival| *rival != value);
+
+        let value = Leaf::of(&value)?;
+        let rival = rival.as_ref().and_then(Leaf::of);
+        if value == **own && rival.is_none() { None } else { Some(Rebased { value, rival }) }
+    }
+
+    /// The value before an amendment, as the authors of these edits of it knew it.
+    fn preceding_known_to(&self, writers: &[Index], day: Date, name: &str) -> Option<Value> {
+        let log = self.tx.log();
+        let calendars = self.tx.calendars();
+        let path = path_in(day, name);
+        let origin =
+            |at: &Index| outdated::origin(Scope::now(log, calendars), self.uid, &path, *at);
+        let origins = Vec::from_iter(writers.iter().map(origin));
+
+        let is_known = |at: Index| log.graph().is_ancestor(at, &origins);
+        let known = history::fields_at(log, calendars, self.uid, is_known)?;
+        Some(carry::preceding(&carry::periods(&known, name), day))
     }
 
     fn has_mark(&self, mark: Mark) -> bool {
         self.tx.calendars().conflicts().has(self.uid, &mark)
     }
+}
+
+/// The warning for an adopted amendment that may have inherited the change to the period from `source`.
+fn adopted_warning(day: Date, label: &str, source: Date) -> String {
+    let source =
+        if source == ORIGINAL { "in the original terms".into() } else { format!("from {source}") };
+    format!(
+        "the amendment from {day} may still contain the change to {label:?} {source}; check it and any later ones"
+    )
 }

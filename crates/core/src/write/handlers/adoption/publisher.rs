@@ -1,12 +1,16 @@
 //! Publications by a publisher token, which edit a policy and approve that edit in one transaction.
+//!
+//! A policy's *working copy* has all edits, and its *adopted* content only those in force. If other authors' changes are pending,
+//! a publication must not approve them along with its own. It is then applied twice: to the working copy as an edit, and to the
+//! adopted content as a *prediction*, whose result is approved.
 
 use fasti_base::error::{CommandError, Who, Written, only};
 use fasti_base::level::Feature;
 use fasti_base::person::Person;
 use fasti_policy::fields::REVIEW;
 use fasti_policy::{PolicyEvent, TIMELINES};
+use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
-use serde_json::Value;
 
 use super::carry;
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
@@ -21,17 +25,21 @@ const BLOCKED: &str = "the cause is a pending change, so reject that or publish 
 
 /// Whether a publication is to be adopted. A publisher neither overrules a withdrawal nor releases another author's draft.
 pub(crate) fn adopts(tx: &Transaction<'_>, publication: &PolicyEvent) -> bool {
-    let (log, name) = (tx.log(), tx.actor().name());
-    if name.and_then(Person::publisher_name).is_none()
-        || !publication.terms.get(REVIEW.member).is_none_or(Value::is_null)
-    {
+    let name = tx.actor().name();
+    let is_publisher = name.and_then(Person::publisher_name).is_some();
+    let asks_for_review =
+        publication.terms.get(REVIEW.member).is_some_and(|review| !review.is_null());
+    if !is_publisher || asks_for_review {
         return false;
     }
+
     let record = tx.policy(&publication.uid());
+    if record.lifecycle.is_refused() {
+        return false;
+    }
+    let log = tx.log();
     let is_own = |at| log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == name;
-    !record.lifecycle.is_refused()
-        && (record.lifecycle.was_adopted()
-            || record.scope.edits(&record.uid).into_iter().all(is_own))
+    record.lifecycle.was_adopted() || record.scope.edits(&record.uid).into_iter().all(is_own)
 }
 
 /// Applies a change to the working copy, and approves the result of applying it to the adopted content.
@@ -40,18 +48,19 @@ pub(crate) fn adopt<'a>(
     publication: &PolicyEvent,
     change: impl Fn() -> Change<'a>,
 ) -> Result<Written, CommandError> {
-    let (log, calendars, uid) = (tx.log(), tx.calendars(), publication.uid());
-    check_admin(log, ACTION)?;
-    if !log.has_role(Role::Approver) {
-        return Err(only(Who::ApprovingOffices, ACTION));
-    }
-    log.levels().require(log.graph(), Feature { name: "publisher tokens", ..TIMELINES })?;
+    let log = tx.log();
+    let calendars = tx.calendars();
+    let uid = publication.uid();
+    check_may_adopt(log)?;
 
+    // `without_pending` is the adopted content, if the working copy differs from it.
     let record = tx.policy(&uid);
     let working = tx.event(&uid).ok().map(|copy| content(copy.event.object()));
     let without_pending = record.lifecycle.separate_content().filter(|previous| {
         working.as_ref().is_some_and(|working| !is_same(&content(previous), working))
     });
+
+    // Find both results before anything is written.
     let edit = match (change(), without_pending) {
         (Change::Publish(publication), Some(adopted)) => Change::Adopt { publication, adopted },
         (change, _) => change,
@@ -64,42 +73,32 @@ pub(crate) fn adopt<'a>(
         (interpretation, _) => interpretation?,
     };
     check_public(calendars, &uid)?;
-    let (edited, prediction) = (result(&uid, &interpretation)?, prediction.transpose()?);
+    let edited = result(&uid, &interpretation)?;
+    let prediction = prediction.transpose()?;
     let adopted = result(&uid, prediction.as_ref().unwrap_or(&interpretation))?;
+
     // The edit cannot be taken back, so the approval must be known to fit first.
-    let (size, max) = (adopted.len() + uid.len() + ENTRY_OVERHEAD, log.capacity().bytes);
+    let size = adopted.len() + uid.len() + ENTRY_OVERHEAD;
+    let max = log.capacity().bytes;
     if size > max {
         return Err(CommandError::TooLarge { size, max });
     }
+
     // Approving the same version again would end its supersession.
     let is_repeat = record.lifecycle.was_approved()
         && record.adopted().is_some_and(|previous| is_same(&content(previous.content()), &adopted));
     let supersedes = predecessor(tx, &uid, &object(&adopted))?.into_iter().collect();
     let before = effective::scheduled(log, calendars, &uid);
 
-    let (entry, mut warnings) = match interpretation {
+    let (entry, edit_warnings) = match interpretation {
         Interpretation::Edit(edit) => {
             let (entry, effect) = carry::commit(tx, *edit)?;
             (entry, effect.warnings)
         }
         _ => (history::last_entry(log, calendars, &uid), Vec::new()),
     };
-    if let Some(prediction) = prediction {
-        let certain = match prediction {
-            Interpretation::Edit(edit) => edit.effect().warnings.clone(),
-            _ => Vec::new(),
-        };
-        warnings.retain(|warning| !certain.contains(warning) && !is_same(&adopted, &edited));
-        let possible = warnings
-            .iter()
-            .map(|warning| format!("if the pending changes are approved, {warning}"));
-        warnings = certain.into_iter().chain(possible).collect();
-    }
-    if !is_same(&adopted, &edited) {
-        warnings.push(
-            "this publication is adopted; other changes to the policy still await approval".into(),
-        );
-    }
+    let warnings = warnings(edit_warnings, prediction, !is_same(&adopted, &edited));
+
     if !is_repeat {
         // A new policy takes the privacy of its calendar.
         check_public(tx.calendars(), &uid)?;
@@ -108,6 +107,41 @@ pub(crate) fn adopt<'a>(
         sign(tx, &uid, object(&adopted), supersedes, before)?;
     }
     Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, working.is_none()) })
+}
+
+fn check_may_adopt(log: &Replica) -> Result<(), CommandError> {
+    check_admin(log, ACTION)?;
+    if !log.has_role(Role::Approver) {
+        return Err(only(Who::ApprovingOffices, ACTION));
+    }
+    log.levels().require(log.graph(), Feature { name: "publisher tokens", ..TIMELINES })?;
+    Ok(())
+}
+
+/// The prediction's warnings are certain. Those of the working copy alone apply only if its pending changes are approved.
+fn warnings(
+    of_edit: Vec<String>,
+    prediction: Option<Interpretation>,
+    leaves_pending: bool,
+) -> Vec<String> {
+    let (mut warnings, mut possible) = match prediction {
+        None => (of_edit, Vec::new()),
+        Some(Interpretation::Edit(edit)) => (edit.effect().warnings.clone(), of_edit),
+        Some(_) => (Vec::new(), of_edit),
+    };
+
+    if leaves_pending {
+        possible.retain(|warning| !warnings.contains(warning));
+        warnings.extend(
+            possible
+                .iter()
+                .map(|warning| format!("if the pending changes are approved, {warning}")),
+        );
+        warnings.push(
+            "this publication is adopted; other changes to the policy still await approval".into(),
+        );
+    }
+    warnings
 }
 
 /// Whether the adopted version already has a change.

@@ -1,4 +1,7 @@
 //! The fields of a timed publication that only repeat the adopted value. They write no entry, so this node keeps their times.
+//!
+//! A *timed* publication states when its sender made it, and loses to newer values. For example, a limit is $50. A publication
+//! at 10:00 repeats $50, and one that was made at 9:00 with $60 arrives later. Only the kept time shows that $50 is newer.
 
 use fasti_calendar::three_way::normalized;
 use fasti_events::event::{Flat, Leaf, unflatten};
@@ -20,11 +23,13 @@ pub(crate) struct Adopted<'a, 't> {
     record: Value,
 }
 
+/// A field of a publication that has the adopted value.
 pub(crate) struct Repeat {
     /// The path in the publication.
     pub(crate) path: String,
     /// The path that it would write.
     pub(crate) target: String,
+    /// `None` if the field is absent.
     pub(crate) value: Option<Value>,
 }
 
@@ -40,22 +45,24 @@ impl<'a, 't> Adopted<'a, 't> {
         Self { tx, paths: fields.into_keys().collect(), record: record.into() }
     }
 
+    /// The fields of a publication that have the adopted value.
     pub(crate) fn repeats(&self, kind: PolicyKind, fields: &Flat) -> Vec<Repeat> {
         let from = paths::from_day(fields);
-        let repeat = |path: &str| {
+        let mut repeats = Vec::new();
+        for path in sender_time::set_by(kind, fields) {
             let target = paths::target(path, from);
             let sent = match fields.get(path) {
+                // The status is no field. It follows from the publication's type.
                 None => Some((kind == PolicyKind::Cancel).into()),
                 Some(leaf) => sent_value(self.tx, &target, leaf),
             };
+
             let adopted = self.get(&target);
-            (!self.record.is_null() && sent == adopted).then(|| Repeat {
-                path: path.to_owned(),
-                target,
-                value: adopted,
-            })
-        };
-        sender_time::set_by(kind, fields).filter_map(repeat).collect()
+            if !self.record.is_null() && sent == adopted {
+                repeats.push(Repeat { path: path.to_owned(), target, value: adopted });
+            }
+        }
+        repeats
     }
 
     /// Tells the sender which adopted values a later publication has repeated, including absent ones among its own fields.
@@ -68,15 +75,19 @@ impl<'a, 't> Adopted<'a, 't> {
     }
 
     fn get(&self, path: &str) -> Option<Value> {
-        let value = self.record.pointer(&format!("/{path}"));
-        value.filter(|day| path != END.name || *day != NO_END).map(normalized)
+        let value = self.record.pointer(&format!("/{path}"))?;
+        let is_open_end = path == END.name && *value == NO_END;
+        if is_open_end { None } else { Some(normalized(value)) }
     }
 }
 
 /// The value that a publication's field would store, normalized for comparing. `None` if it clears its path.
 pub(crate) fn sent_value(tx: &Transaction<'_>, path: &str, leaf: &Leaf) -> Option<Value> {
-    let (sent, (day, name)) = (value(path, leaf)?, paths::split(path));
+    let sent = value(path, leaf)?;
+    let (day, name) = paths::split(path);
     let stored = stored_form(tx.log(), tx.calendars(), &carry::path_of(name), leaf.clone());
+    let value = normalized(&stored.unwrap_or(sent));
+
     // Only an amendment stores null.
-    Some(normalized(&stored.unwrap_or(sent))).filter(|value| day.is_some() || !value.is_null())
+    if value.is_null() && day.is_none() { None } else { Some(value) }
 }

@@ -56,11 +56,16 @@ pub(crate) fn predecessor(
 ) -> Result<Option<String>, CommandError> {
     let Some(named) = REPLACES.value(content) else { return Ok(None) };
     let record = tx.policy(uid);
+    let approved = record.lifecycle.separate_content();
     let is_repeat = record.lifecycle.was_approved()
-        && record.lifecycle.separate_content().and_then(|approved| REPLACES.value(approved))
-            == Some(named);
-    let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
-    Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
+        && approved.and_then(|approved| REPLACES.value(approved)) == Some(named);
+    if is_repeat {
+        return Ok(None);
+    }
+
+    let Some(id) = named.as_str() else { return Ok(None) };
+    let predecessor = policies::find(tx.log(), tx.calendars(), id)?.uid;
+    Ok(if predecessor == uid { None } else { Some(predecessor) })
 }
 
 /// Writes an approval, which need not be of the working copy. `before` is the version that the bookings follow so far.
@@ -71,7 +76,8 @@ pub(crate) fn sign(
     supersedes: BTreeSet<String>,
     before: Option<Event>,
 ) -> Result<(), CommandError> {
-    let (content, supersedes) = (content(&approved), supersedes.into_iter().collect());
+    let content = content(&approved);
+    let supersedes = supersedes.into_iter().collect();
     tx.append(Approval::Approve(Approve { uid: uid.to_owned(), content, supersedes }))?;
     claims::follow_change(tx, uid, before.as_ref(), &Event::new(approved))
 }

@@ -2,6 +2,9 @@
 //!
 //! A rule is stored under a calendar's or an event's ID, and its `hold` joins the reasons of all its holds. A hold can also
 //! be stored under another name, such as a calendar's title. That is an [`Alias`], which an admin's node copies to the ID.
+//!
+//! A *retention period* erases a calendar's events some months after they end. A *legal hold* blocks any erasure. [`Kept`] names
+//! the calendar or event, and [`Keep`] is the statement in the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,6 +63,8 @@ pub(super) fn resolve(
 ) -> Result<Resolution, CommandError> {
     check_admin(tx.log(), "set retention periods")?;
     tx.actor().require(UserRole::Operator, "set retention periods")?;
+
+    // In `months` and `hold`, `None` leaves the rule as it is, and `Some(None)` removes it.
     let KeepEdit { what: name, months, hold } = edit;
     let requested =
         Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() };
@@ -88,12 +93,15 @@ pub(super) fn resolve(
     }
     let earlier = holds.clone();
     match (&hold, only) {
+        // The edit changes only the period.
         (None, _) => {}
+        // It places a hold.
         (Some(Some(reason)), _) => {
             for text in holds.values_mut() {
                 *text = join(&reasons(text.iter().chain([reason])));
             }
         }
+        // It releases one hold, or all.
         (Some(None), Some(reason)) => release_one(tx, &names, &aliases, reason, &mut holds)?,
         (Some(None), None) => {
             holds.values_mut().for_each(|text| *text = None);
@@ -129,8 +137,24 @@ pub(super) fn resolve(
         matched.is_empty() && hold.is_some_and(|hold| hold.is_some() || before.hold.is_none());
     let misses_period =
         !is_id && months.is_some_and(|months| months.is_some() || before.months.is_none());
+    let warning = unknown_name_warning(&name, &visible, misses_hold, misses_period);
+    Ok(Resolution {
+        statements,
+        matched,
+        released,
+        warnings: [notice, several, warning].into_iter().flatten().collect(),
+    })
+}
+
+/// The warning for a hold or a period whose name matches nothing at this office.
+fn unknown_name_warning(
+    name: &Kept,
+    visible: &CalendarNames,
+    misses_hold: bool,
+    misses_period: bool,
+) -> Option<String> {
     let choices = visible.choices();
-    let warning = match name {
+    match name {
         Kept::Calendar(name) if misses_hold => {
             Some(format!("no calendar at this office is named {name:?}; {choices}"))
         }
@@ -141,13 +165,7 @@ pub(super) fn resolve(
             "no event or policy at this office has the ID {name:?}; see fasti event list and fasti policy list"
         )),
         _ => None,
-    };
-    Ok(Resolution {
-        statements,
-        matched,
-        released,
-        warnings: [notice, several, warning].into_iter().flatten().collect(),
-    })
+    }
 }
 
 fn released_reasons(before: &Holds, after: &Holds) -> Vec<String> {

@@ -14,11 +14,13 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeIdentity;
 use fasti_events::event::{self, Flat, Leaf, LeafExt as _};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_policy::timeline::Timeline;
 use fasti_policy::{self as policy, TIMELINES, amendments, carry, marks};
+use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::ERASED_MAX;
 
@@ -29,6 +31,7 @@ use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{conflicts, history, holds};
 use crate::write::transaction::Transaction;
 
+/// The edits that write one event again. They are prepared before the erasure.
 #[derive(Default)]
 pub(super) struct Rewrite {
     /// Oldest first.
@@ -53,11 +56,15 @@ impl Rewrite {
 
     /// The rewrite of an erased event whose entries a legal hold has preserved.
     pub(super) fn after_erasure(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
-        let (all, precedes) =
-            (history::erasures(log, calendars, uid), |a, b| log.graph().is_ancestor(a, &[b]));
-        let earlier = all.iter().filter(|a| all.iter().any(|b| *a != b && precedes(**a, *b)));
+        // The entries that an earlier erasure had already removed stay out.
+        let precedes = |a, b| log.graph().is_ancestor(a, &[b]);
+        let erasures = history::erasures(log, calendars, uid);
+        let is_not_last =
+            |at: &&Index| erasures.iter().any(|other| *at != other && precedes(**at, *other));
+        let earlier = erasures.iter().filter(is_not_last);
         let mut outdated = history::entries(calendars, uid);
         outdated.retain(|at| earlier.clone().any(|erasure| !precedes(*erasure, *at)));
+
         let includes = |at| !outdated.contains(&at);
         let scope = Scope { includes: &includes, with_erased: true, ..Scope::now(log, calendars) };
         let record = PolicyRecord::at(scope, uid, calendars.today());
@@ -67,16 +74,23 @@ impl Rewrite {
     pub(super) fn write(self, tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
         let mut previous = Flat::new();
         for fields in self.versions {
-            let review = match self.is_draft {
-                true => Some(marks::DRAFT),
-                false => (!previous.is_empty()).then_some(marks::PROPOSAL),
+            let is_second_version = !previous.is_empty();
+            let review = match (self.is_draft, is_second_version) {
+                (true, _) => Some(marks::DRAFT),
+                (false, true) => Some(marks::PROPOSAL),
+                (false, false) => None,
             };
-            let blocked = self.blocked.iter().filter(|_| review.is_some());
-            let rivals =
-                blocked.filter_map(|path| Some((path.clone(), rival(&fields, path)?))).collect();
+
+            // A version that awaits approval keeps its conflicts.
+            let blocked = if review.is_some() { &self.blocked[..] } else { &[] };
+            let rivals = blocked
+                .iter()
+                .filter_map(|path| Some((path.clone(), rival(&fields, path)?)))
+                .collect();
             tx.rewrite(uid, event::replace(&previous, &fields), &rivals, review)?;
             previous = fields;
         }
+
         if self.is_proposed {
             let content = content(&event::unflatten(&previous));
             // An error must not keep the erasure's other events from being written.
@@ -89,46 +103,49 @@ impl Rewrite {
         Ok(())
     }
 
+    /// Applies the table at the top of this file. `stored` is the working copy.
     fn of(record: &PolicyRecord<'_>, stored: Flat) -> Self {
-        let (Scope { log, calendars, .. }, uid) = (record.scope, &record.uid);
+        let log = record.scope.log;
+        let uid = &record.uid;
         // Removed amendments are history.
         let mut working = marks::visible(stored);
         let is_policy = policy::is_policy(uid, &working);
         // An approved version would disclose an event that has become private.
         let is_private = Privacy::is_restricted(working.get(Privacy::FIELD));
-        if working.is_empty() || !is_policy && (record.statements.said.is_empty() || is_private) {
+        let keeps_approvals = !record.statements.said.is_empty() && !is_private;
+        let has_versions = is_policy || keeps_approvals;
+        if working.is_empty() || !has_versions {
             return Self { versions: vec![working], ..Self::default() };
         }
-        let (before, offices) = (record.timeline(), log.roster().identities());
+
+        let offices = log.roster().identities();
+        let before = record.timeline();
         let is_canceled = before.is_canceled(record.today);
         let mut after = after_rewrite(record, is_canceled);
-        let obstacle = if !record.stage().is_adopted() {
-            Some("the erasure voids its revocation")
-        } else if !is_policy {
-            None
-        } else if calendars.settings().requires_approval(log.graph(), &|_| true) {
-            Some("the network requires approval")
-        } else {
-            let reason = "the erasure removes the days on which it was canceled";
-            after.exceeds(before, &offices).then_some(reason)
-        };
-        after.is_draft = obstacle.is_some();
+        let draft_reason = reason_for_draft(record, is_policy, &after, &offices);
+        let is_draft = draft_reason.is_some();
+        after.is_draft = is_draft;
 
-        let (name, mut warnings) = (policy::candidate_id(uid).unwrap_or(uid), Vec::new());
+        let name = policy::candidate_id(uid).unwrap_or(uid);
+        let mut warnings = Vec::new();
         if is_policy && before.exceeds(&after, &offices) {
-            let reason = obstacle.unwrap_or("the erasure restores its supersession");
+            let reason = draft_reason.unwrap_or("the erasure restores its supersession");
             warnings.push(format!(
-                "policy {name:?} goes out of force, also on past days, until it is approved again: {reason}"
+                    "policy {name:?} goes out of force, also on past days, until it is approved again: {reason}"
             ));
         }
+
         let adopted = adopted_fields(record, &working);
         if is_policy && log.levels().active() >= TIMELINES.level {
             let was_running = record.lifecycle.was_adopted() && !is_canceled;
-            let is_proposed = adopted.is_some() || after.is_draft && was_running;
+            let needs_new_approval = is_draft && was_running;
+            let is_proposed = adopted.is_some() || needs_new_approval;
             let versions = adopted.into_iter().chain([working]).collect();
             let blocked = conflicts::outdated::paths(record.scope, uid);
-            return Self { versions, warnings, blocked, is_draft: after.is_draft, is_proposed };
+            return Self { versions, warnings, blocked, is_draft, is_proposed };
         }
+
+        // Only one version can be written, and it cannot be a draft.
         if let Some(adopted) = adopted {
             warnings.push(format!(
                 "the erasure discards the pending change to {name:?}; approve it first to keep it"
@@ -139,7 +156,8 @@ impl Rewrite {
             let kind = fasti_calendar::Kind::of(&event::unflatten(&working));
             working.extend(event::flatten(&Status::cancellation(kind)).unwrap_or_default());
         }
-        let is_proposed = after.is_draft && (is_policy || !is_canceled);
+        let is_canceled_event = is_canceled && !is_policy;
+        let is_proposed = is_draft && !is_canceled_event;
         Self { versions: vec![working], warnings, is_proposed, ..Self::default() }
     }
 }
@@ -152,6 +170,27 @@ pub(crate) fn warnings(
 ) -> Vec<String> {
     let uids = uids.iter().take(ERASED_MAX);
     uids.flat_map(|uid| Rewrite::before_erasure(log, calendars, uid).warnings).collect()
+}
+
+/// Why an event must not be in force once it is written again. `after` is the timeline that it would otherwise have.
+fn reason_for_draft(
+    record: &PolicyRecord<'_>,
+    is_policy: bool,
+    after: &Timeline,
+    offices: &[OfficeIdentity],
+) -> Option<&'static str> {
+    let Scope { log, calendars, .. } = record.scope;
+    if !record.stage().is_adopted() {
+        Some("the erasure voids its revocation")
+    } else if !is_policy {
+        None
+    } else if calendars.settings().requires_approval(log.graph(), &|_| true) {
+        Some("the network requires approval")
+    } else if after.exceeds(record.timeline(), offices) {
+        Some("the erasure removes the days on which it was canceled")
+    } else {
+        None
+    }
 }
 
 /// The other value of an amendment's conflict: the preceding period's, because any other could have erased text.
@@ -168,19 +207,24 @@ fn after_rewrite(record: &PolicyRecord<'_>, is_canceled: bool) -> Timeline {
     let includes = |at| !erased.contains(&at);
     let scope = Scope { includes: &includes, with_erased: false, ..record.scope };
     let rest = PolicyRecord::at(scope, &record.uid, record.today);
+
     let mut timeline = match record.adopted() {
         Some(adopted) => Timeline::of(adopted.content()),
         None => record.working_timeline().clone(),
     };
     timeline.successors.clone_from(&rest.timeline().successors);
-    timeline.cancellations.extend(is_canceled.then_some((record.today, true)));
+    if is_canceled {
+        timeline.cancellations.insert(record.today, true);
+    }
     timeline
 }
 
 /// The adopted version, if a change to it is pending.
 fn adopted_fields(record: &PolicyRecord<'_>, working: &Flat) -> Option<Flat> {
     let adopted = record.protected()?;
-    let [old, new] = [adopted, &event::unflatten(working)].map(content);
+    let old = content(adopted);
+    let new = content(&event::unflatten(working));
+
     let mut fields = event::flatten(adopted).ok()?;
     // Approvals omit the preserved iCalendar lines.
     let preserved = working.iter().filter(|(path, _)| event::is_kept(path));

@@ -1,10 +1,14 @@
 //! Links the two series that an app saves for "this and following", in either order.
 //!
 //! Most apps do not link them. Without the link, a concurrent edit would silently miss the continuation.
+//!
+//! The app *shortens* the first series and *creates* its continuation. Each save is remembered for some minutes as a [`Half`],
+//! until the other one arrives. The continuation then also takes over the first series' bookings.
 
 use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::ids::ResourceId;
 use fasti_calendar::ical::formatted;
 use fasti_events::event;
 use fasti_events::meeting::Meeting;
@@ -30,13 +34,17 @@ const DOUBLE: &str = "[Fasti] This series was meant to replace the rest of an ea
 /// Call after an upload. `before` is the event that it replaced.
 pub(crate) fn link_halves(tx: &mut Transaction<'_>, uid: &str, before: Option<&Object>) {
     let Some((half, other)) = halves(tx, uid, before) else { return };
-    let responses =
-        before.filter(|_| half == Half::Shortened).map(|old| Meeting::of(old).responses());
-    if let Some(responses) = responses.filter(|all| !all.is_empty()) {
-        tx.note_upload(uid, Half::Answered(responses));
+    if half == Half::Shortened
+        && let Some(old) = before
+    {
+        let responses = Meeting::of(old).responses();
+        if !responses.is_empty() {
+            tx.note_upload(uid, Half::Answered(responses));
+        }
     }
+
     if let Some(other) = tx.recent_upload(&other) {
-        let [first, next] = if half == Half::Created { [&*other, uid] } else { [uid, &*other] };
+        let (first, next) = in_order(uid, &half, &other);
         // The uploads stand, even if the actor may not link them.
         if is_continuation(tx, first, next) && link(tx, first, next).is_ok() {
             return;
@@ -57,18 +65,21 @@ pub(crate) fn with_import<T>(
     if !is_series || edit.owner.invitee().is_some() {
         return import(tx);
     }
+
     let uid = edit.uid.as_str();
     let before = tx.event(uid).ok().map(|copy| copy.event);
     let imported = import(tx)?;
+
     if let Some((half, other)) = halves(tx, uid, before.as_ref().map(Event::object)) {
         for other in tx.recent_uploads(&other, CANDIDATES_MAX) {
-            let [first, next] = if half == Half::Created { [&*other, uid] } else { [uid, &*other] };
+            let (first, next) = in_order(uid, &half, &other);
             if let Err(error) = pass_bookings(tx, first, next) {
                 tx.alarm(format!("event {next:?} did not get the bookings of {first:?}: {error}"));
             }
         }
         tx.note_upload(uid, half);
     }
+
     if let Err(error) = end_continued(tx, uid) {
         tx.alarm(format!("the split of series {uid:?} is incomplete: {error}"));
     }
@@ -81,8 +92,10 @@ pub(crate) fn note_shortening(
     edit: &ImportEdit,
     half: fn(Value) -> Half,
 ) {
-    if let (Some((before, _)), Some(after)) = (&edit.before, &edit.event)
-        && let Some(rules) = after.get(RULES).filter(|_| timing::is_shortened(before, after))
+    if let Some((before, _)) = &edit.before
+        && let Some(after) = &edit.event
+        && let Some(rules) = after.get(RULES)
+        && timing::is_shortened(before, after)
     {
         tx.note_upload(&edit.uid, half(rules.clone()));
     }
@@ -94,19 +107,25 @@ fn end_continued(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError
     for (first, half) in &recent {
         let (Half::Undone(rules) | Half::Refused(rules)) = half else { continue };
         let Some(whole) = series(tx, first).map(Event::into_object) else { continue };
+        // The series as the copy wanted it.
         let mut ended = whole.clone();
         ended.insert(RULES.into(), rules.clone());
         let ended = Event::new(ended);
-        let mut created = recent.iter().filter(|(next, half)| {
-            *half == Half::Created && [first.as_str(), next.as_str()].contains(&uid)
+
+        let continuation = recent.iter().find(|(next, half)| {
+            let involves_import = first == uid || next == uid;
+            *half == Half::Created
+                && involves_import
+                && series(tx, next).is_some_and(|new| continues(&ended, &new))
         });
-        let next =
-            created.find(|(next, _)| series(tx, next).is_some_and(|new| continues(&ended, &new)));
-        if let Some((next, _)) = next.filter(|_| timing::is_shortened(&whole, ended.object())) {
-            if matches!(half, Half::Refused(_)) {
-                mark_double(tx, first, next)?;
-                continue;
-            }
+        let Some((next, _)) = continuation else { continue };
+        if !timing::is_shortened(&whole, ended.object()) {
+            continue;
+        }
+
+        if matches!(half, Half::Refused(_)) {
+            mark_double(tx, first, next)?;
+        } else {
             let patch = Object::from_iter([(RULES.to_owned(), rules.clone())]);
             events::write(tx, first, Change::Patch(patch), &Condition::Always)?;
             tx.set_note(first, None);
@@ -123,6 +142,7 @@ fn mark_double(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), 
     }
     tx.note_upload(next, Half::Doubled);
     remove_booked_room(tx, first, next)?;
+
     let event = tx.event(next)?.event.into_object();
     let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
     if !own.contains(DOUBLE) {
@@ -131,33 +151,36 @@ fn mark_double(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), 
         let edits = event::replace(&event::flatten(&event)?, &event::flatten(&noted)?);
         events::write(tx, next, Change::Fields(edits), &Condition::Always)?;
     }
+
     tx.refresh_bookings();
     let booked = Vec::from_iter(tx.calendars().bookings().of_event(next));
     claims::release(tx, next, &booked)
 }
 
+/// Gives the first series' resources to the next one, if that continues it.
 fn pass_bookings(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
     let mut resources = claims::followed(tx, first);
     if resources.is_empty() || !is_continuation(tx, first, next) {
         return Ok(());
     }
-    let (old, new) = (tx.event(first)?.event, tx.event(next)?.event);
+
     // Many people can write to one calendar, so a similar rule alone does not identify the continuation.
-    if old.title() != new.title() {
-        resources.retain(|resource| {
-            tx.calendars().bookings().register(resource).is_some_and(|register| {
-                let held: Vec<_> =
-                    register.live(first, |_| true).map(|key| register.span(key)).collect();
-                register
-                    .live(next, |_| true)
-                    .any(|key| held.iter().any(|span| span.overlaps(register.span(key))))
-            })
-        });
+    if tx.event(first)?.event.title() != tx.event(next)?.event.title() {
+        resources.retain(|resource| claim_same_time(tx, resource, first, next));
     }
     if !resources.is_empty() {
         remove_booked_room(tx, first, next)?;
     }
     claims::continue_series(tx, [first, next], &resources)
+}
+
+/// Whether two events have overlapping claims on a resource.
+fn claim_same_time(tx: &Transaction<'_>, resource: &ResourceId, first: &str, next: &str) -> bool {
+    let Some(register) = tx.calendars().bookings().register(resource) else { return false };
+    let held: Vec<_> = register.live(first, |_| true).map(|key| register.span(key)).collect();
+    register
+        .live(next, |_| true)
+        .any(|key| held.iter().any(|span| span.overlaps(register.span(key))))
 }
 
 /// The app copied the room that the first series showed into the new one, where it would outlast the booking.
@@ -167,7 +190,8 @@ fn remove_booked_room(
     next: &str,
 ) -> Result<(), CommandError> {
     let saved = tx.event(next)?.event.into_object();
-    let (mut own, source) = (saved.clone(), booked_room::Source::App(tx.time()));
+    let mut own = saved.clone();
+    let source = booked_room::Source::App(tx.time());
     booked_room::remove(tx.log(), tx.calendars(), first, &mut own, source);
     if own != saved {
         let edits = event::replace(&event::flatten(&saved)?, &event::flatten(&own)?);
@@ -181,8 +205,14 @@ fn halves(tx: &Transaction<'_>, uid: &str, before: Option<&Object>) -> Option<(H
     let event = series(tx, uid)?;
     let Some(old) = before else { return Some((Half::Created, Half::Shortened)) };
     let end = |event: &Object| timing::last_second(event).unwrap_or(i64::MAX);
-    (old.get(RULES) != event.object().get(RULES) && end(event.object()) < end(old))
-        .then_some((Half::Shortened, Half::Created))
+    let is_shortened =
+        old.get(RULES) != event.object().get(RULES) && end(event.object()) < end(old);
+    is_shortened.then_some((Half::Shortened, Half::Created))
+}
+
+/// The UIDs of the first series and its continuation, given that `uid` is this half.
+fn in_order<'a>(uid: &'a str, half: &Half, other: &'a str) -> (&'a str, &'a str) {
+    if *half == Half::Created { (other, uid) } else { (uid, other) }
 }
 
 /// A series whose edits take effect at once.
@@ -203,15 +233,19 @@ fn is_continuation(tx: &Transaction<'_>, first: &str, next: &str) -> bool {
 
 /// Whether a series starts after another one ends, and resembles it.
 fn continues(first: &Event, next: &Event) -> bool {
-    let (old, new) = (first.object(), next.object());
-    timing::follows(old, new) && (first.title() == next.title() || timing::resumes(old, new))
+    if !timing::follows(first.object(), next.object()) {
+        return false;
+    }
+    first.title() == next.title() || timing::resumes(first.object(), next.object())
 }
 
+/// Passes on the bookings, and makes each series name the other in `relatedTo`.
 fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
     let mut resources = claims::followed(tx, first);
     resources.retain(|resource| claims::check_caught_up(tx, resource).is_ok());
     remove_booked_room(tx, first, next)?;
     claims::continue_series(tx, [first, next], &resources)?;
+
     // Private details have no concurrent edits.
     if [first, next].iter().any(|uid| tx.calendars().private().contains(uid)) {
         return Ok(());

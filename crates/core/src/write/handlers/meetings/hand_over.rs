@@ -95,7 +95,9 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
     // The history names the operator, who acts with the user's access.
     let actor = tx.actor().clone().with_account(request.from.clone());
     let tx = &mut tx.acting_as(actor);
-    let result = match is_private.then_some(request.private) {
+    // The request's choice for private events. `None` for a public one.
+    let private_choice = is_private.then_some(request.private);
+    let result = match private_choice {
         _ if is_external_meeting(event.object()) => {
             refusal("it is organized in another calendar system")
         }

@@ -1,5 +1,8 @@
 //! Turns edits of a policy's meeting into publications, for calendar apps, the API and synced calendars.
 //!
+//! A policy's meeting is derived from its terms, so it cannot be edited itself. A [`MeetingEdit`] is the change of the terms that
+//! an edit amounts to. What the terms cannot express is *dropped*, and the editor's calendar gets a note that says why.
+//!
 //! Calendars save "this and following" and "cut and paste" as a series with fewer meetings and a new event. Together, the
 //! halves are one change to the terms. A half by itself is undone.
 
@@ -58,8 +61,10 @@ pub(crate) fn write(
         }
         _ => Vec::new(),
     };
-    let mut written = try_write(tx, uid, &change, condition)?
-        .map_or_else(|| events::write(tx, uid, change, condition), Ok)?;
+    let mut written = match try_write(tx, uid, &change, condition)? {
+        Some(written) => written,
+        None => events::write(tx, uid, change, condition)?,
+    };
     tx.report(ignored, false, &mut written.warnings);
     Ok(written)
 }
@@ -84,6 +89,7 @@ pub(crate) fn upload(
         tx.list_as_deleted(uid, place);
         return Ok(Written { created: true, ..outcome.into_written(tx) });
     }
+
     let Some(claim) = Claim::of(tx, uid, event) else {
         return events::upload(tx, request, merges_responses);
     };
@@ -105,11 +111,13 @@ fn try_write(
     let Some(MeetingInput { before, after, personal }) = input else { return Ok(None) };
     let is_from_app = matches!(change, Change::Upload { .. });
     let outcome = edit(tx, uid, &before, &after, is_from_app)?;
+
     // An app that is refused the first half of a split may not send the second.
     let awaits_half = is_from_app && outcome.edit.cut.is_some();
     if outcome.written.is_none() && !outcome.edit.dropped.is_empty() && !awaits_half {
         return Err(outcome.refusal());
     }
+
     if let Some(personal) = personal {
         tx.set_personal(uid, &personal);
     }
@@ -140,6 +148,7 @@ pub(crate) fn split(
         return Ok(None);
     }
     outcome.publish(tx)?;
+
     let approval = effective::of(tx.log(), tx.calendars(), &tx.event(&outcome.policy)?).approval;
     let view = |series: Option<WorkingCopy>| {
         let shown = series.and_then(|copy| present(copy.into_versions(), Audience::Office));
@@ -147,7 +156,9 @@ pub(crate) fn split(
         Ok::<_, CommandError>(EventView { approval, ..view })
     };
     let [own, next] = outcome.series(tx);
-    Ok(Some([view(own.clone().or(next.clone()))?, view(next.or(own))?]))
+    let preceding = view(own.clone().or_else(|| next.clone()))?;
+    let following = view(next.or(own))?;
+    Ok(Some([preceding, following]))
 }
 
 /// Writes what the terms can hold of an edit. With `may_be_half`, a new event can take the place of removed meetings.
@@ -160,11 +171,14 @@ pub(crate) fn edit(
 ) -> Result<Outcome, CommandError> {
     let series = load(tx, uid)?;
     let edit = series.edit(before, after);
-    if !may_be_half || edit.cut.is_none() && edit.deleted.is_empty() {
+    let removes_meetings = edit.cut.is_some() || !edit.deleted.is_empty();
+    if !may_be_half || !removes_meetings {
         let mut outcome = Outcome::new(tx, uid, edit);
         outcome.publish(tx)?;
         return Ok(outcome);
     }
+
+    // The other half may have come first. If not, this one is remembered for it.
     let shown = as_in_calendars(tx.log(), tx.calendars(), &tx.event(uid)?);
     let created = halves::new_events(tx, uid, &shown, after);
     let outcome = paste(tx, &series, edit, &created)?;
@@ -189,12 +203,15 @@ pub(crate) fn absorb(
     event: &Object,
 ) -> Result<Option<Outcome>, CommandError> {
     let removals = halves::removals(tx, event);
-    if removals.is_empty() && pasted::claimed_ids(event).is_empty() || tx.event(uid).is_ok() {
+    let is_unrelated = removals.is_empty() && pasted::claimed_ids(event).is_empty();
+    if is_unrelated || tx.event(uid).is_ok() {
         return Ok(None);
     }
     let event = without_additions(event);
     let claim = Claim::of(tx, uid, &event);
     let mut new = NewEvent { uid: uid.to_owned(), event, is_copy: false, is_stored: false };
+
+    // Try it as the second half of each recent removal: first as a continuation, then as a pasted meeting.
     let mut reason = Dropped::Copy;
     for Removal { series: series_uid, shortened, cuts } in removals {
         new.is_copy = claim.as_ref().is_some_and(|claim| claim.is_about(&series_uid));
@@ -203,6 +220,7 @@ pub(crate) fn absorb(
         {
             return Ok(Some(outcome));
         }
+
         let Ok(series) = load(tx, &series_uid) else { continue };
         let mut edit = MeetingEdit::dropped(Dropped::Deletion);
         edit.deleted.extend(cuts);
@@ -210,10 +228,13 @@ pub(crate) fn absorb(
         if outcome.is_joined {
             return Ok(Some(outcome));
         }
+
         let refusals = [Dropped::Standing, Dropped::Level];
         reason =
             refusals.into_iter().find(|why| outcome.edit.dropped.contains(why)).unwrap_or(reason);
     }
+
+    // It replaces nothing. A plain copy of a meeting is dropped, but remembered as a possible first half.
     let Some(original) = claim.as_ref().and_then(|claim| claim.original(tx, &new.event)) else {
         return Ok(None);
     };
@@ -235,8 +256,13 @@ fn paste(
 ) -> Result<Outcome, CommandError> {
     let shown = as_in_calendars(tx.log(), tx.calendars(), &tx.event(&series.uid)?);
     let copies = created.iter().filter(|new| pasted::is_plain_copy(&new.event, &shown));
-    let moved = copies.filter_map(|new| Some((series.paste(&mut edit, &new.event)?, new)));
-    let moved = Vec::from_iter(moved);
+    let mut moved = Vec::new();
+    for new in copies {
+        if let Some(day) = series.paste(&mut edit, &new.event) {
+            moved.push((day, new));
+        }
+    }
+
     let mut outcome = Outcome::new(tx, &series.uid, edit);
     outcome.publish(tx)?;
     for (day, new) in moved {
@@ -255,9 +281,11 @@ fn continue_with(
     cut: Date,
     new: &NewEvent,
 ) -> Result<Option<Outcome>, CommandError> {
-    let (Ok(copy), Ok(series)) = (tx.event(uid), load(tx, uid)) else { return Ok(None) };
-    let (before, mut following) =
-        (as_in_calendars(tx.log(), tx.calendars(), &copy), without_additions(&new.event));
+    let Ok(copy) = tx.event(uid) else { return Ok(None) };
+    let Ok(series) = load(tx, uid) else { return Ok(None) };
+    let before = as_in_calendars(tx.log(), tx.calendars(), &copy);
+    let mut following = without_additions(&new.event);
+
     // Apps copy the old series, and only some of them link the two.
     let is_related = new.is_copy
         || following.get("relatedTo").is_some_and(|all| all.get(uid).is_some())
@@ -265,12 +293,14 @@ fn continue_with(
     // Such a series is a user's own, and deleting it would lose more than a time.
     let is_personal =
         Privacy::of(&following) != Privacy::Public || following.contains_key(PARTICIPANTS);
+    if !is_related || is_personal {
+        return Ok(None);
+    }
+
     following.retain(|name, _| !name.starts_with("fasti:"));
     use_defaults(&mut following, &before);
-    let edit = (is_related && !is_personal)
-        .then(|| series.continuation(cut, &before, &following))
-        .flatten();
-    let Some(mut outcome) = edit.map(|edit| Outcome::new(tx, uid, edit)) else { return Ok(None) };
+    let Some(edit) = series.continuation(cut, &before, &following) else { return Ok(None) };
+    let mut outcome = Outcome::new(tx, uid, edit);
     // A user's own event stays if it changes no meeting.
     if new.is_stored && outcome.edit.payload().is_empty() && !outcome.edit.dropped.is_empty() {
         return Ok(None);
@@ -281,6 +311,7 @@ fn continue_with(
     Ok(Some(Outcome { is_joined: true, ..outcome }))
 }
 
+/// One series of a meeting, with the versions of its policy.
 fn load(tx: &Transaction<'_>, uid: &str) -> Result<MeetingSeries, CommandError> {
     let event = tx.event(uid)?.event.into_object();
     let record = tx.policy(&effective::source(tx.calendars(), uid));
@@ -315,6 +346,7 @@ impl Outcome {
             tx.set_note(&self.uid, None);
             return self.uid.clone();
         };
+
         let is_submitted = self.written.as_ref().is_some_and(|written| written.pending);
         let is_pending = tx.await_changes(&series.uid, self.edit.keys()) || is_submitted;
         let text = match self.note() {
@@ -324,9 +356,11 @@ impl Outcome {
             }
             text => text,
         };
+
         let note = ended_conflicts::added_to(tx, &self.policy, text).map(|text| {
             let mut note = EditNote::new(&series.uid, series.event.object(), text, tx.time());
-            (note.is_undone, note.is_pending) = (!self.edit.dropped.is_empty(), is_pending);
+            note.is_undone = !self.edit.dropped.is_empty();
+            note.is_pending = is_pending;
             note
         });
         let uid = note.as_ref().map_or(&self.uid, |note| &note.uid).clone();
@@ -334,6 +368,7 @@ impl Outcome {
         uid
     }
 
+    /// The text of the note, which continues a sentence about the user's edit.
     fn note(&self) -> Option<String> {
         let applied = match (&self.written, &self.edit.amendment) {
             (Some(_), _) if self.edit.replaces_pending => Some(SUBMITTED_IN_PLACE.to_owned()),
@@ -372,6 +407,7 @@ impl Outcome {
         policy::candidate_id(&self.policy).unwrap_or(&self.policy)
     }
 
+    /// Why parts of the edit were dropped. `None` if none were.
     fn reasons(&self) -> Option<String> {
         let all = Vec::from_iter(self.edit.dropped.iter().map(ToString::to_string));
         let kind = if parts::is_meeting(&self.uid) { "meeting" } else { "date" };
@@ -388,15 +424,16 @@ impl Outcome {
     fn series(&self, tx: &Transaction<'_>) -> [Option<WorkingCopy>; 2] {
         let Ok(policy) = tx.event(&self.policy) else { return [None, None] };
         let all = effective::of(tx.log(), tx.calendars(), &policy).parts;
-        let is_next = |part: &&WorkingCopy| {
-            let start = Schedule::of(part.event.object()).local_span();
-            let days = self.edit.amendment.as_ref().zip(start);
-            parts::is_meeting(&part.uid)
-                && days.is_some_and(|((from, _), (start, _))| start.date() >= *from)
-        };
+        let own = all.iter().find(|part| part.uid == self.uid).cloned();
+
         let is_pending = self.written.as_ref().is_some_and(|written| written.pending);
-        let next = all.iter().find(is_next).filter(|_| !is_pending);
-        [all.iter().find(|part| part.uid == self.uid).cloned(), next.cloned()]
+        let next = match &self.edit.amendment {
+            Some((from, _)) if !is_pending => {
+                all.iter().find(|part| is_meeting_from(part, *from)).cloned()
+            }
+            _ => None,
+        };
+        [own, next]
     }
 
     /// An app has changed its own copy, and must fetch the true one.
@@ -414,10 +451,13 @@ impl Outcome {
             series.map_or((self.uid.clone(), String::new()), |one| (one.uid, one.etag));
         let entry = history::last_entry(tx.log(), tx.calendars(), &self.policy);
         let mut written = Written::new(&uid, entry, events::own_etag(tx, &uid, etag), false);
-        written
-            .warnings
-            .extend(self.reasons().map(|why| format!("a change was not applied: {why}")));
-        if let Some((from, _)) = self.edit.amendment.filter(|_| self.edit.reaches_back) {
+
+        if let Some(why) = self.reasons() {
+            written.warnings.push(format!("a change was not applied: {why}"));
+        }
+        if self.edit.reaches_back
+            && let Some((from, _)) = self.edit.amendment
+        {
             written.warnings.push(format!("meetings before {from} keep their time"));
         }
         if self.edit.replaces_pending {
@@ -429,4 +469,10 @@ impl Outcome {
         }
         written
     }
+}
+
+/// Whether an event that a policy derives is a series of its meeting that starts on or after a day.
+fn is_meeting_from(part: &WorkingCopy, from: Date) -> bool {
+    let span = Schedule::of(part.event.object()).local_span();
+    parts::is_meeting(&part.uid) && span.is_some_and(|(start, _)| start.date() >= from)
 }

@@ -40,25 +40,22 @@ pub(crate) fn split(
     meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let original = target.existing(&condition)?.event.object().clone();
     check_splittable(tx, &target, &new_uid)?;
+
     let (preceding, mut following) =
         fasti_calendar::split(&original, recurrence_id, &new_uid).map_err(refusal)?;
     let first_id = recurrence_id.to_string();
     detach(&mut following, &first_id);
     remove_derived(&mut patch);
+
+    // A policy's meeting is split by an amendment of the policy.
     if parts::is_meeting(&uid)
         && let Some(series) =
             meeting_edits::split(tx, &uid, recurrence_id, (&following, &patch), dry_run)?
     {
         return Ok(series);
     }
-    remove_room_labels(&mut patch);
-    events::resolve_calendar(tx, &mut patch)?;
-    let fields = event::flatten(&following)?;
-    let mut edits = event::merge_patch(&fields, &patch)?;
-    let editor = meetings::user(tx.log(), tx.actor());
-    series_edit::follow_move(&fields, &mut edits);
-    responses::reset(&fields, &mut edits, editor.as_ref(), true);
-    let fields = event::edited(fields, &edits);
+
+    let fields = patched(tx, &following, patch)?;
     let mut following = check_new(tx, &new_uid, &fields)?;
     ical::formatted::drop_outdated_twins(&original, &mut following);
     check_holds(tx, &uid, Event::new(following.clone()).calendar())?;
@@ -72,17 +69,6 @@ pub(crate) fn split(
         return Ok([preview(uid, preceding)?, preview(new_uid, following)?]);
     }
 
-    // Both parts keep the defaults for personal data, and each user keeps their own.
-    let replace = |tx: &mut Transaction<'_>, uid: &str, mut event: Object, condition| {
-        remove_derived(&mut event);
-        let target = Target::load(tx.log(), tx.calendars(), uid);
-        let edits = event::replace(target.fields(), &event::flatten(&event)?);
-        // The bookings of both parts change together, below.
-        match tx.interpret(uid, Change::Fields(edits), condition)? {
-            Interpretation::Edit(edit) => tx.commit(*edit).map(drop),
-            Interpretation::Unchanged(_) | Interpretation::Outdated(_) => Ok(()),
-        }
-    };
     replace(tx, &uid, preceding, &Condition::Always)?;
     if let Err(error) = replace(tx, &new_uid, following.clone(), &Condition::Absent) {
         // Entries cannot be rolled back, so compensate within the same transaction.
@@ -90,15 +76,71 @@ pub(crate) fn split(
         return Err(error);
     }
     tx.continue_series(&uid, &new_uid);
-    let mut resources = claims::followed(tx, &uid);
-    for (resource, of_others) in rooms {
-        claims::release_claims(tx, resource, &uid, of_others)?;
-        resources.extend((!resources.contains(&resource)).then_some(resource));
-    }
-    claims::continue_series(tx, [&uid, &new_uid], &resources)?;
+
+    pass_bookings(tx, &uid, &new_uid, rooms)?;
     claims::follow_edit(tx, &new_uid, Some(&Event::new(original)), &Event::new(following))?;
+
     let view = |uid: &str| views::event(tx.log(), tx.calendars(), tx.actor(), uid);
     Ok([view(&uid)?, view(&new_uid)?])
+}
+
+/// A resource that the series has booked from the split on.
+struct LaterBooking {
+    resource: ResourceId,
+    /// The claims among those that other offices made.
+    of_others: Vec<Key>,
+}
+
+/// The continuation's fields with the request's patch, and with the changes that follow from a move.
+fn patched(
+    tx: &mut Transaction<'_>,
+    following: &Object,
+    mut patch: Object,
+) -> Result<Flat, CommandError> {
+    remove_room_labels(&mut patch);
+    events::resolve_calendar(tx, &mut patch)?;
+    let fields = event::flatten(following)?;
+    let mut edits = event::merge_patch(&fields, &patch)?;
+
+    let editor = meetings::user(tx.log(), tx.actor());
+    series_edit::follow_move(&fields, &mut edits);
+    responses::reset(&fields, &mut edits, editor.as_ref(), true);
+    Ok(event::edited(fields, &edits))
+}
+
+/// Writes one of the two series, but not its bookings: those of both change together afterward.
+///
+/// Both keep the defaults for personal data, and each user keeps their own.
+fn replace(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    mut event: Object,
+    condition: &Condition,
+) -> Result<(), CommandError> {
+    remove_derived(&mut event);
+    let target = Target::load(tx.log(), tx.calendars(), uid);
+    let edits = event::replace(target.fields(), &event::flatten(&event)?);
+    match tx.interpret(uid, Change::Fields(edits), condition)? {
+        Interpretation::Edit(edit) => tx.commit(*edit).map(drop),
+        Interpretation::Unchanged(_) | Interpretation::Outdated(_) => Ok(()),
+    }
+}
+
+/// Moves the later bookings to the continuation. Other offices' claims are released, and this office books in their place.
+fn pass_bookings(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    new_uid: &str,
+    later: Vec<LaterBooking>,
+) -> Result<(), CommandError> {
+    let mut resources = claims::followed(tx, uid);
+    for LaterBooking { resource, of_others } in later {
+        claims::release_claims(tx, resource, uid, of_others)?;
+        if !resources.contains(&resource) {
+            resources.push(resource);
+        }
+    }
+    claims::continue_series(tx, [uid, new_uid], &resources)
 }
 
 /// An event that has not been written, as this office would see it.
@@ -117,7 +159,10 @@ fn check_splittable(
     if tx.event(new_uid).is_ok() || policy::id_of(new_uid).is_some() {
         return Err(invalid("uid", format!("{new_uid:?} is already in use or names a policy")));
     }
-    let (calendars, uid, fields) = (tx.calendars(), target.uid(), target.fields());
+
+    let calendars = tx.calendars();
+    let uid = target.uid();
+    let fields = target.fields();
     let problem = if policy::is_policy(uid, fields) {
         "a policy cannot be split; publish a new policy that supersedes it"
     } else if tx.policy(uid).protected().is_some() {
@@ -160,9 +205,10 @@ fn claims_from(
     tx: &mut Transaction<'_>,
     uid: &str,
     first_id: &str,
-) -> Result<Vec<(ResourceId, Vec<Key>)>, CommandError> {
+) -> Result<Vec<LaterBooking>, CommandError> {
     tx.refresh_bookings();
-    let (bookings, mut rooms) = (tx.calendars().bookings(), Vec::new());
+    let bookings = tx.calendars().bookings();
+    let mut rooms = Vec::new();
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
         let mut claims = Vec::new();
         for key in register.live(uid, |_| true) {
@@ -175,7 +221,7 @@ fn claims_from(
         if !claims.is_empty() {
             claims::check_caught_up(tx, &register.id)?;
             claims.retain(|key| register.author(*key) != tx.log().origin().first_key());
-            rooms.push((register.id, claims));
+            rooms.push(LaterBooking { resource: register.id, of_others: claims });
         }
     }
     Ok(rooms)
@@ -186,6 +232,7 @@ fn detach(following: &mut Object, first_id: &str) {
     remove_derived(following);
     following.retain(|name, _| name != NAME && name != KNOWN_AS);
     if let Some(Value::Object(lines)) = following.get_mut(ical::KEPT) {
+        // The lines of an occurrence are stored under its recurrence ID, which starts with a digit.
         lines.retain(|place, _| {
             !place.starts_with(|first: char| first.is_ascii_digit()) || place.as_str() >= first_id
         });

@@ -45,6 +45,7 @@ pub fn found_at_level(
     check_supported(level, Level::NEWEST)?;
 
     let found = Found { name: name.into(), nonce };
+    // The nonce also supplies the ID of the founder's log, and below, that of the change feed's numbering.
     let mut first = [0; 8];
     first.copy_from_slice(&nonce[..8]);
     let log =

@@ -1,6 +1,9 @@
 //! Commands that propose, approve and withdraw policies.
 //!
 //! An approval contains the content that it approves, so it can be shown and proved after any edit.
+//!
+//! A policy's *working copy* has all edits. Its *protected* version is the adopted one, and the differences are the *pending
+//! changes*. A [`Selection`] limits a decision to some of them, each of which has a *key*.
 
 use std::collections::BTreeSet;
 
@@ -124,6 +127,7 @@ pub(crate) fn sign_version(
     sign(tx, uid, approved, superseded, before)
 }
 
+/// Retracts the actor's proposal if they have one, and otherwise revokes the policy.
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
     let uid = policies::find(tx.log(), tx.calendars(), id)?.uid;
     check_withdrawal(tx.log(), tx.calendars(), tx.actor(), &uid)?;
@@ -136,7 +140,8 @@ pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), Command
 
 /// Ends this office's proposal, and nothing else.
 pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
+    let calendars = tx.calendars();
     let uid = policies::find(log, calendars, id)?.uid;
     log.levels().require(log.graph(), REJECTIONS)?;
     if !withdraws_as_proposer(log, calendars, tx.actor(), &uid) {
@@ -183,9 +188,10 @@ pub(crate) fn reject(
         let problem = format!("expected an explanation of 1 to {REASON_BYTES_MAX} bytes");
         return Err(invalid("reason", problem));
     }
+
     let WorkingCopy { uid, event, .. } = find_public(tx, id, condition)?;
     let record = tx.policy(&uid);
-    let keys = only.map(|only| only.resolve(&record)).transpose()?.as_deref().map(keys);
+    let selected = only.map(|only| only.resolve(&record)).transpose()?;
     let policy = record.view();
     if !policy.can_be_rejected() {
         return Err(CommandError::NotAllowed(format!(
@@ -193,20 +199,9 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
-    let working = event.object();
-    let partial = keys.filter(|keys| keys.len() < record.pending().changes.len());
-    let (content, restored) = match partial.zip(record.protected()) {
-        None => (content(working), record.protected().filter(|_| policy.changed).cloned()),
-        Some((keys, adopted)) => {
-            let mut rest = combine(working, adopted, &keys)?;
-            remove_derived(&mut rest);
-            // As a published edit, the revert could change the published terms of a partly rejected amendment.
-            if record.lifecycle.was_only_published() {
-                rest[Policy::FIELD][REVIEW.name] = marks::PROPOSAL.into();
-            }
-            (content(&combine(adopted, working, &keys)?), Some(rest))
-        }
-    };
+    let Rejection { content, restored } =
+        Rejection::of(&record, event.object(), selected.as_deref())?;
+
     // The revert cannot be taken back, so the rejection must be known to fit first.
     if content.len() + uid.len() + reason.len() + ENTRY_OVERHEAD > tx.log().capacity().bytes {
         return Err(CommandError::NotAllowed(format!(
@@ -214,6 +209,7 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
+
     // Unlike other edits, the revert does not propose the changes that remain.
     if let Some(restored) = restored
         && let Interpretation::Edit(edit) =
@@ -223,6 +219,37 @@ pub(crate) fn reject(
         claims::follow_edit(tx, &uid, effect.before.as_ref(), &effect.after)?;
     }
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)
+}
+
+/// The two versions that a rejection writes.
+struct Rejection {
+    /// The rejected version, encoded.
+    content: Vec<u8>,
+    /// The working copy without the rejected changes. `None` if it stays as it is.
+    restored: Option<Object>,
+}
+
+impl Rejection {
+    fn of(
+        record: &PolicyRecord<'_>,
+        working: &Object,
+        selected: Option<&[&pending::Change]>,
+    ) -> Result<Self, CommandError> {
+        let partial = selected.map(keys).filter(|keys| keys.len() < record.pending().changes.len());
+        let Some((keys, adopted)) = partial.zip(record.protected()) else {
+            let restored = if record.view().changed { record.protected().cloned() } else { None };
+            return Ok(Self { content: content(working), restored });
+        };
+
+        let mut rest = combine(working, adopted, &keys)?;
+        remove_derived(&mut rest);
+        // As a published edit, the revert could change the published terms of a partly rejected amendment.
+        if record.lifecycle.was_only_published() {
+            rest[Policy::FIELD][REVIEW.name] = marks::PROPOSAL.into();
+        }
+        let rejected = combine(adopted, working, &keys)?;
+        Ok(Self { content: content(&rejected), restored: Some(rest) })
+    }
 }
 
 pub(crate) fn set_four_eyes(
@@ -250,6 +277,7 @@ pub(crate) fn approve_again(
     sign(tx, uid, policy.event.into_object(), BTreeSet::new(), before)
 }
 
+/// The working copy of a policy that can be decided on, if it meets the request's condition.
 fn find_public(
     tx: &Transaction<'_>,
     id: &str,

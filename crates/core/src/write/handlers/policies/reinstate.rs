@@ -1,4 +1,6 @@
 //! The command that brings back a draft, a proposal or a pending change that another user ended.
+//!
+//! An [`Ending`] is a retraction or discard of such work. It has the lost content, and the edits that wrote each part of it.
 
 use std::collections::BTreeSet;
 
@@ -12,39 +14,28 @@ use super::approvals::propose;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::rules::permissions::check_public;
 use crate::state::rules::policies;
-use crate::state::rules::record::endings;
+use crate::state::rules::record::endings::{self, Ending};
 use crate::write::handlers::events::write;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
 /// Reinstates the actor's own work or, if none has ended, the work that ended last. It puts no terms in force.
 pub(crate) fn reinstate(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
-    let (log, calendars) = (tx.log(), tx.calendars());
-    let uid = policies::find(log, calendars, id)?.uid;
-    check_public(calendars, &uid)?;
-    let is_own = |at: &Index| {
-        log.origin_of(*at) == log.origin()
-            && tx.actor().wrote(&log.person_of(*at).unwrap_or_default())
-    };
+    let uid = policies::find(tx.log(), tx.calendars(), id)?.uid;
+    check_public(tx.calendars(), &uid)?;
+
     let record = tx.policy(&uid);
-    let (own, others): (Vec<_>, Vec<_>) =
-        endings::of(&record).into_iter().partition(|ending| ending.authors.iter().any(is_own));
+    let (own, others): (Vec<_>, Vec<_>) = endings::of(&record)
+        .into_iter()
+        .partition(|ending| ending.authors.iter().any(|at| is_own(tx, *at)));
     let chosen = if own.is_empty() { &others[..others.len().min(1)] } else { &own[..] };
     if chosen.is_empty() {
         return Err(CommandError::NotAllowed(format!(
             "policy {id:?} has no draft, proposal or change that another user has recently retracted or discarded"
         )));
     }
-    let mut restored: Option<Object> = None;
-    for ending in chosen.iter().filter(|ending| !ending.loss.parts.is_empty()) {
-        // Other authors decide about their own changes.
-        let parts = &ending.loss.parts;
-        let has_own = parts.values().flatten().any(is_own);
-        let wanted = parts.iter().filter(|(_, edits)| !has_own || edits.iter().any(is_own));
-        let keys = BTreeSet::from_iter(wanted.map(|(key, _)| key.clone()));
-        let base = restored.as_ref().unwrap_or_else(|| record.working().event.object());
-        restored = Some(selection::combine(base, &ending.content, &keys)?);
-    }
+
+    let restored = restore(tx, record.working().event.object(), chosen)?;
     let is_published = record.lifecycle.was_only_published();
     let was_proposed = chosen.iter().any(|ending| ending.was_proposed);
     if let Some(mut content) = restored {
@@ -55,8 +46,36 @@ pub(crate) fn reinstate(tx: &mut Transaction<'_>, id: &str) -> Result<(), Comman
         }
         write(tx, &uid, Change::Reinstate(content), &Condition::Always)?;
     }
+
     if was_proposed && !tx.policy(&uid).is_working_copy_proposed() {
         propose(tx, id, &Condition::Always)?;
     }
     Ok(())
+}
+
+/// The working copy with the parts that these endings discarded. `None` if they discarded none.
+fn restore(
+    tx: &Transaction<'_>,
+    working: &Object,
+    endings: &[Ending],
+) -> Result<Option<Object>, CommandError> {
+    let mut restored: Option<Object> = None;
+    for ending in endings.iter().filter(|ending| !ending.loss.parts.is_empty()) {
+        // Other authors decide about their own changes.
+        let parts = &ending.loss.parts;
+        let has_own = parts.values().flatten().any(|at| is_own(tx, *at));
+        let wanted =
+            parts.iter().filter(|(_, edits)| !has_own || edits.iter().any(|at| is_own(tx, *at)));
+        let keys = BTreeSet::from_iter(wanted.map(|(key, _)| key.clone()));
+
+        let base = restored.as_ref().unwrap_or(working);
+        restored = Some(selection::combine(base, &ending.content, &keys)?);
+    }
+    Ok(restored)
+}
+
+/// Whether the actor wrote an entry at this office.
+fn is_own(tx: &Transaction<'_>, at: Index) -> bool {
+    let log = tx.log();
+    log.origin_of(at) == log.origin() && tx.actor().wrote(&log.person_of(at).unwrap_or_default())
 }

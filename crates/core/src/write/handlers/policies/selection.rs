@@ -1,4 +1,7 @@
 //! The pending changes that a decision names.
+//!
+//! An approver can approve or reject only some of a policy's pending changes. Each [`Change`] has a `name` that users type, and
+//! a `key` for the part of the policy that it changes.
 
 use std::collections::BTreeSet;
 

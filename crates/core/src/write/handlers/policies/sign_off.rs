@@ -1,10 +1,14 @@
 //! The commands that record and retract an office's implementation of a policy.
+//!
+//! A *sign-off* is a signed entry that names one adopted version. A policy can *request* sign-offs by due dates, and a sign-off
+//! answers some of those requests. A *duty* is the state of one request at one office.
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;
 use fasti_policy::duties::{Request, may_sign};
 use fasti_policy::{DutyState, TIMELINES, documents};
 use fasti_replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
+use fasti_replication::replica::Replica;
 
 use crate::model::status_words::standing_words;
 use crate::model::{
@@ -17,79 +21,53 @@ use crate::state::rules::record::versions::{PolicyVersion, PolicyVersions};
 use crate::state::rules::{history, permissions, policies};
 use crate::write::transaction::{Record, Transaction};
 
+/// Signs off a version. If this office has already done so for the same requests, returns that sign-off and writes nothing.
 pub(crate) fn sign_off(
     tx: &mut Transaction<'_>,
     AnswerRequests { sign_off: input, requests: names }: AnswerRequests,
 ) -> Result<AnsweredRequests, CommandError> {
     let log = tx.log();
     log.levels().require(log.graph(), SIGN_OFFS)?;
-    let (note, record) = (check_note(&input.note)?, find(tx, &input.policy)?);
-    let (policy, versions, timeline) = (record.view(), record.versions(), record.timeline());
-    let (origin, today) = (log.origin(), record.today);
-    let current =
-        versions.adopted.filter(|_| may_sign(timeline, &origin, today)).ok_or_else(|| {
-            let problem = match timeline.covers(&origin, today) {
-                true => format!(
-                    "has no version in effect to sign off ({})",
-                    standing_words(Some(record.stage())).of(timeline.standing(&origin, today))
-                ),
-                false => "does not apply to this office".into(),
-            };
-            CommandError::NotAllowed(format!("policy {:?} {problem}", policy.policy))
-        })?;
-    let version = select(versions, &versions.listed[current], policy, input.version.as_deref())?;
-    let mut answered = Request::all(&version.content);
-    if let Some(name) =
-        names.iter().find(|name| answered.iter().all(|request| request.name() != **name))
-    {
-        let known = Vec::from_iter(answered.iter().map(Request::name));
-        return Err(invalid(
-            "requests",
-            format!("there is no sign-off request {name:?}; the requests are {known:?}"),
-        ));
-    }
-    answered.retain(|request| match names.is_empty() {
-        true => request.is_current(timeline, today),
-        false => names.contains(&request.name()),
-    });
+    let note = check_note(&input.note)?;
+    let record = find(tx, &input.policy)?;
+    let policy = record.view();
+
+    let current = version_in_effect(&record)?;
+    let version = select(record.versions(), current, policy, input.version.as_deref())?;
+    let requests = requests_to_answer(&record, version, &names)?;
     let earlier = own(&record).find(|signed| {
         version.sign_offs.contains(&signed.at)
-            && answered.iter().all(|request| record.answers(signed, request))
+            && requests.iter().all(|request| record.answers(signed, request))
     });
     let earlier = earlier.map(|signed| (signed.at, signed.note.clone()));
-    let ids = Vec::from_iter(answered.iter().map(|request| request.id.clone()));
-    let duty = |request: &Request| record.duty(origin, request, today);
-    let unnamed = Vec::from_iter(answered.iter().filter(|_| names.is_empty()).map(duty));
-    let view = |DutyView { request, due, .. }| RequestView { request, due };
-    let requests = record.adopted().into_iter().flat_map(|adopted| Request::all(adopted.content()));
-    let others = requests.filter(|other| !ids.contains(&other.id));
-    let open = others.map(|request| duty(&request));
-    let open = open.filter(|duty| matches!(duty.state, DutyState::Open | DutyState::Overdue));
-    let (open, answered) =
-        (open.map(view).collect(), answered.iter().map(duty).map(view).collect());
-    let (uid, id, digest) = (policy.uid.clone(), policy.policy.clone(), version.digest.clone());
+
+    // The response describes the state before the new entry.
+    let id = policy.policy.clone();
+    let uid = policy.uid.clone();
+    let digest = version.digest.clone();
     let documents = documents::in_event(&version.content);
+    let request_ids = Vec::from_iter(requests.iter().map(|request| request.id.clone()));
+    let duties = Vec::from_iter(requests.iter().map(|request| own_duty(&record, request)));
+    let warning = if names.is_empty() { missed_requests(&id, &duties) } else { None };
+    let answered = duties.into_iter().map(request_view).collect();
+    let open = other_open_requests(&record, &requests);
+
     let repeated = earlier.is_some();
     let (at, note) = if let Some(earlier) = earlier {
         earlier
     } else {
-        let source = version.sources.last().into_iter().flatten();
-        let mut entries: Vec<EntryHash> = source.map(|at| log.graph().node(*at).hash).collect();
-        entries.sort();
-        let sign_off = SignOff { uid: uid.clone(), entries, note: note.clone() };
-        if !sign_off.is_well_formed() {
-            let problem = "the version has too many concurrent edits; edit or approve it first";
-            return Err(invalid("version", problem));
-        }
+        let sign_off = statement(log, &uid, version, &note)?;
         let has_requests = log.levels().active() >= TIMELINES.level;
-        let entry =
-            tx.append(if has_requests { Record::answer(sign_off, ids) } else { sign_off.into() })?;
-        (
-            tx.log().graph().index(&entry).unwrap_or_default(),
-            Some(note).filter(|note| !note.is_empty()),
-        )
+        let entry = tx.append(if has_requests {
+            Record::answer(sign_off, request_ids)
+        } else {
+            sign_off.into()
+        })?;
+        let at = tx.log().graph().index(&entry).unwrap_or_default();
+        (at, Some(note).filter(|note| !note.is_empty()))
     };
-    if let Some(warning) = missed_requests(&id, &unnamed) {
+
+    if let Some(warning) = warning {
         tx.warn(warning);
     }
     let by = history::signature(tx.log(), at);
@@ -97,30 +75,115 @@ pub(crate) fn sign_off(
     Ok(AnsweredRequests { sign_off, answered, open, documents })
 }
 
-/// Returns the retracted sign-off.
+/// Retracts this office's last sign-off, and returns it.
 pub(crate) fn retract(
     tx: &mut Transaction<'_>,
     RetractSignOff { policy, note }: RetractSignOff,
 ) -> Result<SignOffView, CommandError> {
-    let (note, record) = (check_note(&note)?, find(tx, &policy)?);
-    let (policy, uid, versions) =
-        (record.view().policy.clone(), record.uid.clone(), record.versions());
+    let note = check_note(&note)?;
+    let record = find(tx, &policy)?;
+    let policy = record.view().policy.clone();
     let signed = own(&record).last().ok_or_else(|| {
         CommandError::NotAllowed(format!(
             "this office has no sign-off of policy {policy:?} to retract"
         ))
     })?;
+
+    let versions = record.versions();
     let version = versions.signed(signed).map(|position| versions.listed[position].digest.clone());
-    let (by, signed_note) = (history::signature(tx.log(), signed.at), signed.note.clone());
-    tx.append(Record::retraction(SignOff { uid: uid.clone(), entries: vec![by.entry], note }))?;
-    Ok(SignOffView {
+    let view = SignOffView {
         policy,
-        uid,
+        uid: record.uid.clone(),
         version: version.unwrap_or_default(),
-        by,
-        note: signed_note,
+        by: history::signature(tx.log(), signed.at),
+        note: signed.note.clone(),
         repeated: false,
-    })
+    };
+
+    let retraction = SignOff { uid: view.uid.clone(), entries: vec![view.by.entry], note };
+    tx.append(Record::retraction(retraction))?;
+    Ok(view)
+}
+
+/// The adopted version, if this office may sign it off today.
+fn version_in_effect<'a>(record: &'a PolicyRecord<'_>) -> Result<&'a PolicyVersion, CommandError> {
+    let versions = record.versions();
+    let timeline = record.timeline();
+    let office = record.scope.log.origin();
+    if let Some(position) = versions.adopted
+        && may_sign(timeline, &office, record.today)
+    {
+        return Ok(&versions.listed[position]);
+    }
+
+    let problem = match timeline.covers(&office, record.today) {
+        true => format!(
+            "has no version in effect to sign off ({})",
+            standing_words(Some(record.stage())).of(timeline.standing(&office, record.today))
+        ),
+        false => "does not apply to this office".into(),
+    };
+    Err(CommandError::NotAllowed(format!("policy {:?} {problem}", record.view().policy)))
+}
+
+/// A version's requests with these names. Without names, its current ones.
+fn requests_to_answer(
+    record: &PolicyRecord<'_>,
+    version: &PolicyVersion,
+    names: &[String],
+) -> Result<Vec<Request>, CommandError> {
+    let mut requests = Request::all(&version.content);
+    let is_unknown = |name: &&String| requests.iter().all(|request| request.name() != **name);
+    if let Some(name) = names.iter().find(is_unknown) {
+        let known = Vec::from_iter(requests.iter().map(Request::name));
+        return Err(invalid(
+            "requests",
+            format!("there is no sign-off request {name:?}; the requests are {known:?}"),
+        ));
+    }
+
+    requests.retain(|request| match names.is_empty() {
+        true => request.is_current(record.timeline(), record.today),
+        false => names.contains(&request.name()),
+    });
+    Ok(requests)
+}
+
+/// The adopted version's open and overdue requests, apart from the answered ones.
+fn other_open_requests(record: &PolicyRecord<'_>, answered: &[Request]) -> Vec<RequestView> {
+    let all = record.adopted().into_iter().flat_map(|adopted| Request::all(adopted.content()));
+    all.filter(|request| answered.iter().all(|other| other.id != request.id))
+        .map(|request| own_duty(record, &request))
+        .filter(|duty| matches!(duty.state, DutyState::Open | DutyState::Overdue))
+        .map(request_view)
+        .collect()
+}
+
+fn own_duty(record: &PolicyRecord<'_>, request: &Request) -> DutyView {
+    record.duty(record.scope.log.origin(), request, record.today)
+}
+
+fn request_view(DutyView { request, due, .. }: DutyView) -> RequestView {
+    RequestView { request, due }
+}
+
+/// A sign-off that names a version by the entries that last produced it.
+fn statement(
+    log: &Replica,
+    uid: &str,
+    version: &PolicyVersion,
+    note: &str,
+) -> Result<SignOff, CommandError> {
+    let source = version.sources.last().into_iter().flatten();
+    let mut entries: Vec<EntryHash> = source.map(|at| log.graph().node(*at).hash).collect();
+    entries.sort();
+
+    let sign_off = SignOff { uid: uid.to_owned(), entries, note: note.to_owned() };
+    if !sign_off.is_well_formed() {
+        let problem = "the version has too many concurrent edits; edit or approve it first";
+        return Err(invalid("version", problem));
+    }
+    Ok(sign_off)
 }
 
 /// The warning for a sign-off that names no request, and so answers missed ones together with the latest.
@@ -155,7 +218,8 @@ fn check_note(note: &str) -> Result<String, CommandError> {
 }
 
 fn find<'a>(tx: &'a Transaction<'_>, id: &str) -> Result<PolicyRecord<'a>, CommandError> {
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
+    let calendars = tx.calendars();
     let copy = policies::find(log, calendars, id)?;
     if copy.event.policy().is_none() && !policies::has_approvals(calendars, &copy.uid) {
         return Err(CommandError::UnknownPolicy(id.to_owned()));

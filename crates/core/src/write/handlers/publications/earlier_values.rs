@@ -1,4 +1,8 @@
 //! Finds the value that a write-back started from. A delivery's base has only a digest.
+//!
+//! A *write-back* is a policy's record that an external system edited and publishes here. Its *base* is the delivery that the
+//! system had. A three-way merge needs the base's value, so this file searches the history for one that passes a test of its
+//! digest.
 
 use std::cell::OnceCell;
 

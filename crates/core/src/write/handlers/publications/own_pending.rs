@@ -1,4 +1,7 @@
 //! The pending values that a system wrote itself. Its record lacks them once it gets the adopted version again.
+//!
+//! For example, a payroll system writes back a limit of $60, which awaits approval. It is then sent the adopted $50, and writes
+//! back $70. That replaces a value that is not in its base, but one that it wrote itself, so it counts as seen.
 
 use fasti_base::ids::EntryHash;
 use fasti_events::event::{self, Flat, Leaf};

@@ -1,4 +1,8 @@
 //! Loads and stores the times with which a publication's own is compared.
+//!
+//! A publication can state when its sender made it, in Unix microseconds. A field that has a newer value then keeps it. From
+//! feature level 4, entries carry their authors' times. Below that level, this node keeps the senders' times itself. A
+//! *write-back* is a publication that edits a record which this node delivered.
 
 use std::collections::BTreeSet;
 
@@ -23,23 +27,25 @@ pub(super) fn load(
     request: &PolicyEvent,
     version: Option<u64>,
 ) -> Option<Sender> {
-    let Sent { time, source, is_delivery } = Sent::of(request)?;
-    let lead = version.map(|version| version.cast_signed().saturating_sub(time));
-    if lead.map_or(is_delivery, |lead| lead >= 0 && (is_delivery || lead < VERSION_LEAD_MAX)) {
+    let sent = Sent::of(request)?;
+    if repeats_delivery_time(sent.time, sent.is_delivery, version) {
         return None;
     }
-    let (uid, now) = (request.uid(), tx.time().saturating_mul(1000));
-    let time = if is_too_far_ahead(tx, time) { now } else { time };
-    let source = Some(format!("{}\0{source}", tx.actor().name().unwrap_or_default()));
-    let times = tx.calendars().sent().get(&uid);
-    let graph = tx.log().graph();
-    let first = tx.calendars().documents().created(graph, &uid);
-    let salt = first
-        .and_then(|by| graph.body(graph.index_by_prefix(&by)?))
-        .map_or([0; 16], |body| body.salt);
-    let mut sender = Sender { time: Some(time), source, salt, times, ..Sender::default() };
+
+    let uid = request.uid();
+    let time =
+        if is_too_far_ahead(tx, sent.time) { tx.time().saturating_mul(1000) } else { sent.time };
+    let mut sender = Sender {
+        time: Some(time),
+        source: Some(format!("{}\0{}", tx.actor().name().unwrap_or_default(), sent.source)),
+        times: tx.calendars().sent().get(&uid),
+        salt: first_salt(tx, &uid).unwrap_or_default(),
+        ..Sender::default()
+    };
+
     let mut newer = newer_writes(tx, &uid, time);
-    if version.is_some() {
+    let is_write_back = version.is_some();
+    if is_write_back {
         newer.retain(|write| write.cause != Cause::Carried);
         sender.newer = newer_below_level_4(tx, &uid, &sender);
     } else {
@@ -59,10 +65,10 @@ pub(super) fn store(tx: &mut Transaction<'_>, uid: &str, sender: Sender, first_n
     let Sender { time: Some(time), mut times, .. } = sender else { return };
     let graph = tx.log().graph();
     // From level 4, the entries have the time.
-    for at in
-        (first_new..graph.len()).filter(|at| !tx.is_level_4() && edit_of(graph, *at).is_some())
-    {
-        times.entries.push_front((graph.node(at).hash, time));
+    if !tx.is_level_4() {
+        for at in (first_new..graph.len()).filter(|at| edit_of(graph, *at).is_some()) {
+            times.entries.push_front((graph.node(at).hash, time));
+        }
     }
     tx.sent_mut().set(uid, times);
 }
@@ -75,24 +81,42 @@ struct Write {
     cause: Cause,
 }
 
+/// Whether a publication only returns the time that a delivery had. A delivery's version follows the clock, so it shows
+/// when that was sent.
+fn repeats_delivery_time(time: i64, is_delivery: bool, version: Option<u64>) -> bool {
+    let Some(version) = version else { return is_delivery };
+    let lead = version.cast_signed().saturating_sub(time);
+    if is_delivery { lead >= 0 } else { (0..VERSION_LEAD_MAX).contains(&lead) }
+}
+
+/// The salt of the edit that created an event.
+fn first_salt(tx: &Transaction<'_>, uid: &str) -> Option<[u8; 16]> {
+    let graph = tx.log().graph();
+    let hash_prefix = tx.calendars().documents().created(graph, uid)?;
+    Some(graph.body(graph.index_by_prefix(&hash_prefix)?)?.salt)
+}
+
 fn is_too_far_ahead(tx: &Transaction<'_>, time: i64) -> bool {
     time > tx.time().saturating_mul(1000).saturating_add(LEAD_MAX)
 }
 
 /// The writes of level 4 with a later author's time. A time from a clock that is far ahead proves nothing.
 fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
-    let (graph, mut writes) = (tx.log().graph(), Vec::new());
+    let graph = tx.log().graph();
     let rules = tx.calendars().documents().rules(graph);
+    let mut writes = Vec::new();
     for at in history::edits(tx.log(), tx.calendars(), uid) {
         // The header spares reading old edits.
-        if graph.node(at).time.saturating_mul(1000).saturating_add(LEAD_MAX) <= time
-            || !rules.is_level_4(at)
-        {
+        let latest_possible = graph.node(at).time.saturating_mul(1000).saturating_add(LEAD_MAX);
+        if latest_possible <= time || !rules.is_level_4(at) {
             continue;
         }
         let authorship = rules.authorship(at);
-        let edit = (authorship.latest(|_| true) > time).then(|| edit_of(graph, at)).flatten();
-        for (path, leaf) in edit.into_iter().flat_map(|edit| edit.fields) {
+        if authorship.latest(|_| true) <= time {
+            continue;
+        }
+
+        for (path, leaf) in edit_of(graph, at).into_iter().flat_map(|edit| edit.fields) {
             let written = authorship.time_of(&path);
             if written > time && !is_too_far_ahead(tx, written) {
                 writes.push(Write { at, path, leaf, cause: authorship.cause });
@@ -110,7 +134,8 @@ fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
     if writes.is_empty() {
         return;
     }
-    let (record, graph) = (tx.policy(uid), tx.log().graph());
+    let record = tx.policy(uid);
+    let graph = tx.log().graph();
     let Some(adopted) = record.adopted() else {
         writes.clear();
         return;
@@ -119,15 +144,21 @@ fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
     let adopted = event::flatten(adopted.content()).unwrap_or_default();
     let working = event::flatten(record.working().event.object()).unwrap_or_default();
     let is_adopted = |Write { at, path, leaf, .. }: &Write| {
+        // The removal of an amendment is adopted once that version has none of its fields.
         if let Some(day) = marks::removal(path) {
             return leaf.is_some()
                 && marks::under(&adopted, &amendments::path_in(day, "")).next().is_none();
         }
+        if adopted.get(path) == leaf.as_ref() {
+            return true;
+        }
+
+        // The adopted value can also be a merge of this write with concurrent ones.
         let is_merged = || {
             let values = tx.calendars().documents().values(graph, uid, path);
             values.iter().any(|value| value.by == author(&graph.node(*at).hash))
         };
-        adopted.get(path) == leaf.as_ref() || adopted.get(path) == working.get(path) && is_merged()
+        adopted.get(path) == working.get(path) && is_merged()
     };
     writes.retain(is_adopted);
 }
@@ -135,13 +166,17 @@ fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
 /// The paths that edits below level 4 changed later. Such an edit counts from its sender's time if this node knows that,
 /// and otherwise from its entry's.
 fn newer_below_level_4(tx: &Transaction<'_>, uid: &str, sender: &Sender) -> BTreeSet<String> {
-    let (graph, now) = (tx.log().graph(), tx.time().saturating_mul(1000));
+    let graph = tx.log().graph();
+    let now = tx.time().saturating_mul(1000);
     let is_newer = |at: &Index| {
         let node = graph.node(*at);
-        let sent = sender.times.entries.iter().find(|(entry, _)| *entry == node.hash);
-        Some(sent.map_or(node.time.saturating_mul(1000).min(now), |(_, sent)| *sent)) > sender.time
-            && !tx.calendars().documents().rules(graph).is_level_4(*at)
+        let time = match sender.times.entries.iter().find(|(entry, _)| *entry == node.hash) {
+            Some((_, sent)) => *sent,
+            None => node.time.saturating_mul(1000).min(now),
+        };
+        Some(time) > sender.time && !tx.calendars().documents().rules(graph).is_level_4(*at)
     };
+
     let edits = history::edits(tx.log(), tx.calendars(), uid).into_iter().filter(is_newer);
     let fields = edits.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields);
     fields.filter_map(|(path, _)| paths::of_stored(&path)).collect()

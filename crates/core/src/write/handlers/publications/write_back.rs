@@ -1,4 +1,8 @@
 //! Applies a publication that returns a delivery's base.
+//!
+//! Such a *write-back* is a policy's record that an external system edited. A [`Base`] has salted digests of the record's fields,
+//! and shows which ones the system changed. There are two: the record as *delivered*, and the one that the system has *held*
+//! since its earlier write-backs. A request that changes nothing is an *echo*.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +13,7 @@ use fasti_events::overwrite;
 use fasti_policy::sender_time::{OUTDATED, Sender};
 use fasti_policy::write_back::{Base, Merged, MergedValue, Salt, merge};
 use fasti_policy::{FieldOutcome, OutcomeKind, PolicyEvent, paths};
+use fasti_replication::log::graph::Index;
 use serde_json::Value;
 
 use super::earlier_values::Earlier;
@@ -56,9 +61,12 @@ pub(crate) fn write_back(
 ) -> Result<(Written, Option<Base>, bool), CommandError> {
     let sender = sender::load(tx, request, Some(version)).unwrap_or_default();
     // A value that is newer than this edit still holds it back.
+    let [_, last_held] = &bases;
     let is_unseen = |path: &str, value: Option<&Value>| {
+        let (_, name) = paths::split(path);
         !sender.newer.contains(path)
-            && [path, paths::split(path).1].iter().all(|path| !bases[1].knows(salt, path, value))
+            && !last_held.knows(salt, path, value)
+            && !last_held.knows(salt, name, value)
     };
     let own = OwnPending::find(tx, &request.uid(), is_own, &is_unseen);
     for base in &mut bases {
@@ -95,14 +103,7 @@ pub(super) fn apply(
 
     let mut written = if let Some(changes) = &write {
         let written = events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?;
-        let pending = events::still_pending(tx, &changes.publication, &written).unwrap_or_default();
-        let pending = pending.iter().filter(|change| change.outcome == OutcomeKind::Pending);
-        let pending = BTreeSet::from_iter(pending.map(|change| &change.field));
-        for change in &mut outcomes {
-            if change.outcome == OutcomeKind::Applied && pending.contains(&change.field) {
-                change.outcome = OutcomeKind::Pending;
-            }
-        }
+        mark_still_pending(tx, &changes.publication, &written, &mut outcomes);
         written
     } else {
         let written =
@@ -127,12 +128,7 @@ pub(super) fn apply(
         }
     };
 
-    let graph = tx.log().graph();
-    let new = (first_new..graph.len()).filter_map(|at| edit_of(graph, at));
-    if new
-        .flat_map(|edit| edit.fields)
-        .any(|(path, _)| overwrite::is_mark(&path) && !tx.is_keeping_mark(&path))
-    {
+    if has_overwritten(tx, first_new) {
         written.warnings.push(OVERWROTE.into());
     }
 
@@ -141,4 +137,30 @@ pub(super) fn apply(
     written.warnings.extend(sender::warning(tx, request));
     let merges = write.map(|write| write.merges).unwrap_or_default();
     Ok(Applied { written, outcomes, merges, held: (!is_echo).then_some(after) })
+}
+
+/// Corrects the outcomes of the fields that only repeat a pending change.
+fn mark_still_pending(
+    tx: &Transaction<'_>,
+    publication: &PolicyEvent,
+    written: &Written,
+    outcomes: &mut [FieldOutcome],
+) {
+    let pending = events::still_pending(tx, publication, written).unwrap_or_default();
+    let pending = pending.iter().filter(|change| change.outcome == OutcomeKind::Pending);
+    let pending = BTreeSet::from_iter(pending.map(|change| &change.field));
+    for change in outcomes {
+        if change.outcome == OutcomeKind::Applied && pending.contains(&change.field) {
+            change.outcome = OutcomeKind::Pending;
+        }
+    }
+}
+
+/// Whether an edit from `first_new` on marks a value as overwritten unseen.
+fn has_overwritten(tx: &Transaction<'_>, first_new: Index) -> bool {
+    let graph = tx.log().graph();
+    let edits = (first_new..graph.len()).filter_map(|at| edit_of(graph, at));
+    edits
+        .flat_map(|edit| edit.fields)
+        .any(|(path, _)| overwrite::is_mark(&path) && !tx.is_keeping_mark(&path))
 }

@@ -36,7 +36,11 @@ impl<'a> BookerNote<'a> {
         if edit.before.is_some() {
             return Some(Self::prepare(tx, uid, editor));
         }
-        let mut note = (!observed.is_first_sync).then(|| Self::prepare(tx, uid, editor))?;
+        if observed.is_first_sync {
+            return None;
+        }
+
+        let mut note = Self::prepare(tx, uid, editor);
         // The room's invitation can arrive before the organizer's item.
         if edit.owner == CopyOwner::Organizer && observed.provenance != Some(Provenance::Copy) {
             note.known = TypedRooms::default();
@@ -53,8 +57,11 @@ impl<'a> BookerNote<'a> {
         if !is_new && !was_warned {
             return false;
         }
+
+        // The same edit may have left a note about something else.
         let stored = copies::note(tx.calendars().people().pages(), editor, uid);
-        let note = match stored.filter(|stored| Some(stored) != earlier.as_ref()) {
+        let other_note = stored.filter(|stored| Some(stored) != earlier.as_ref());
+        let note = match other_note {
             Some(mut other) if is_new => {
                 other.text = format!("{}. Also, {}", other.text, found.warning);
                 Some(other)

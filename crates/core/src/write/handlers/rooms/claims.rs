@@ -1,4 +1,8 @@
 //! Decides when an event's bookings are updated. `rules::wanted` derives the times, and `reconcile` claims them.
+//!
+//! A *claim* is a booking's hold on one occurrence's time. A booking *follows* its event if its office moves it along. Each
+//! resource has an *owner* office: another office's booking is a *request* until the owner *grants* it. An event *invites* a
+//! resource that is among its participants. Bookings follow the *effective version*, which has no changes that await approval.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;
@@ -34,7 +38,8 @@ pub(crate) fn has_requests(log: &Replica, calendars: &CalendarState) -> bool {
 
 /// Grants all requests. Their order in this office's log decides which are held.
 pub(crate) fn grant_requests(tx: &mut Transaction<'_>) {
-    let (office, mut previous) = (tx.log().origin().first_key(), None);
+    let office = tx.log().origin().first_key();
+    let mut previous = None;
     // A repeated grant would mean that the last one had no effect.
     while let Some(next) = tx.calendars().bookings().next_grant(&office)
         && previous.as_ref() != Some(&next)
@@ -56,10 +61,12 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
     if parts::is_part(uid) {
         return meeting_rooms::follow(tx, uid);
     }
+
     let resources = followed(tx, uid);
     if resources.is_empty() {
         return Ok(());
     }
+
     let event = match effective::scheduled(tx.log(), tx.calendars(), uid) {
         // The organizer's copy may overrule an invitee's cancellation, so the bookings free their time and keep following.
         Some(event) if !event.is_canceled() || is_external_meeting(event.object()) => event,
@@ -67,6 +74,7 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
         None if !history::was_erased(tx.log(), tx.calendars(), uid) => return Ok(()),
         _ => return release(tx, uid, &resources),
     };
+
     for resource in resources {
         let register = bookings::register(tx.calendars(), &resource)?;
         if let Some(old) = wanted::approved_when_booked(tx.log(), tx.calendars(), register, uid)
@@ -87,8 +95,8 @@ fn accept_move(
     resource: ResourceId,
     uid: &str,
 ) -> Result<(), CommandError> {
-    let (register, office) =
-        (bookings::register(tx.calendars(), &resource)?, tx.log().origin().first_key());
+    let register = bookings::register(tx.calendars(), &resource)?;
+    let office = tx.log().origin().first_key();
     if moved::by_third_party(tx.log(), tx.calendars(), register, uid, &office).is_some() {
         reconcile::release(tx, resource, uid, &[], Some(Flag::Unused))?;
     }
@@ -125,16 +133,22 @@ pub(crate) fn follow_change(
             release(tx, uid, &booked)
         };
     }
-    let [old, new] =
-        [before, Some(after)].map(|event| wanted::invited_by(tx.calendars(), uid, event));
+
+    let old = wanted::invited_by(tx.calendars(), uid, before);
+    let new = wanted::invited_by(tx.calendars(), uid, Some(after));
     for resource in old.ids() {
         uninvite(tx, resource, uid, &old, &new)?;
     }
+
     // A series is expensive to rebook, so it waits until the edits stop.
     if !booked.is_empty() && !after.schedule().has_rules() {
         follow(tx, uid)?;
     }
-    for resource in new.ids().into_iter().filter(|_| after.kind() == Kind::Event) {
+
+    if after.kind() != Kind::Event {
+        return Ok(());
+    }
+    for resource in new.ids() {
         if check_caught_up(tx, &resource).is_ok()
             && let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid)
         {
@@ -157,12 +171,14 @@ pub(crate) fn continue_series(
     {
         record_zone(tx, new, zone)?;
     }
+
     let next = tx.event(new)?.event;
-    let [was_invited, is_invited] =
-        [&first, &next].map(|event| Invited::of(tx.calendars(), old, event).ids());
+    let was_invited = Invited::of(tx.calendars(), old, &first).ids();
+    let is_invited = Invited::of(tx.calendars(), old, &next).ids();
     for resource in resources {
         let mut wanted = Vec::from_iter(times(tx, *resource, (old, &first), Demand::Follow));
-        if is_invited.contains(resource) || !was_invited.contains(resource) {
+        let is_uninvited = was_invited.contains(resource) && !is_invited.contains(resource);
+        if !is_uninvited {
             wanted.extend(times(tx, *resource, (new, &next), Demand::Inherit(old)));
         }
         reconcile(tx, *resource, wanted, true)?;
@@ -236,6 +252,7 @@ fn update(
     reconcile(tx, resource, wanted, !matches!(demand, Demand::Follow))
 }
 
+/// Releases the claims of the occurrences that no longer invite a resource.
 fn uninvite(
     tx: &mut Transaction<'_>,
     resource: ResourceId,
@@ -288,15 +305,18 @@ pub(crate) fn check_invitations(
     after: &Event,
 ) -> Result<(), CommandError> {
     tx.refresh_bookings();
-    let (log, calendars) = (tx.log(), tx.calendars());
-    let (old, new) =
-        (wanted::invited_by(calendars, uid, before), Invited::of(calendars, uid, after));
+    let log = tx.log();
+    let calendars = tx.calendars();
+    let old = wanted::invited_by(calendars, uid, before);
+    let new = Invited::of(calendars, uid, after);
     if new.is_truncated() && !old.is_truncated() {
         return Err(invalid(
             "participants",
             format!("an event can invite at most {INVITED_MAX} resources"),
         ));
     }
+
+    // An edit of an approved event changes no booking yet.
     if PolicyRecord::now(log, calendars, uid).protected().is_some() {
         return Ok(());
     }
@@ -309,7 +329,7 @@ pub(crate) fn check_invitations(
     Ok(())
 }
 
-/// An owner's booking is settled at once, so it must know all its earlier grants.
+/// Refuses a restored owner's booking until it has caught up. It is settled at once, so the owner must know all its earlier grants.
 pub(crate) fn check_caught_up(
     tx: &Transaction<'_>,
     resource: &ResourceId,

@@ -1,10 +1,13 @@
 //! Books the rooms of a policy's meetings. The owner books the policy's room, and each office books its own choice.
+//!
+//! Amendments can divide a meeting into several *series*, each an event with its own claims on the room. Their UIDs share a
+//! *base*, under which an office's choice is recorded. A resource's *register* has all its bookings.
 
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_booking::{Flag, Key};
+use fasti_booking::{Flag, Key, ResourceBookings};
 use fasti_events::parsed::Event;
 use fasti_policy::parts;
 
@@ -49,9 +52,9 @@ pub(crate) fn abandon(
     let mut resources = chosen(tx.calendars(), base, &office);
     if let Some(only) = only {
         let register = bookings::register(tx.calendars(), &only)?;
-        let may_end = resources.contains(&only)
-            || register.owner() == office && register.is_adopted_by_any(base);
-        resources = Vec::from_iter(may_end.then_some(only));
+        let owns_chosen_room = register.owner() == office && register.is_adopted_by_any(base);
+        let may_end = resources.contains(&only) || owns_chosen_room;
+        resources = if may_end { vec![only] } else { Vec::new() };
     }
     for resource in &resources {
         reconcile::release(tx, *resource, base, &[], Some(Flag::Abandon))?;
@@ -65,63 +68,123 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
     update(tx, uid, None)
 }
 
-/// A policy's predecessors and successors are booked with it, so that the time which they share is never released.
+/// One series of a meeting.
+struct MeetingSeries<'a> {
+    uid: &'a str,
+    base: String,
+    /// `None` if the series has disappeared.
+    event: Option<Event>,
+}
+
+impl MeetingSeries<'_> {
+    /// Whether it takes place, and its policy names this room.
+    fn names(&self, room: ResourceId) -> bool {
+        self.event
+            .as_ref()
+            .is_some_and(|event| !event.is_canceled() && parts::room(event.object()) == Some(room))
+    }
+}
+
+/// Updates all rooms of a meeting. `uid` is its base or a series. `requested` is a room that a user has just asked for.
 fn update(
     tx: &mut Transaction<'_>,
     uid: &str,
     requested: Option<ResourceId>,
 ) -> Result<(), CommandError> {
-    let (own_base, office) = (base_uid(uid), tx.log().origin().first_key());
-    let mut uids = BTreeSet::from_iter(series(tx.calendars(), &own_base));
+    let office = tx.log().origin().first_key();
+    let own_base = base_uid(uid);
+    let uids = related_series(tx, uid, &own_base);
+    let all = Vec::from_iter(uids.iter().map(|uid| MeetingSeries {
+        uid,
+        base: base_uid(uid),
+        event: tx.event(uid).ok().map(|copy| copy.event),
+    }));
+
+    let mut resources = BTreeSet::new();
+    for series in &all {
+        resources.extend(chosen(tx.calendars(), &series.base, &office));
+        resources.extend(tx.calendars().bookings().of_event(series.uid));
+        resources.extend(series.event.as_ref().and_then(|event| parts::room(event.object())));
+    }
+
+    for resource in resources {
+        let Some(register) = tx.calendars().bookings().register(&resource) else { continue };
+        let is_requested = requested == Some(resource);
+        let mut wanted = Vec::new();
+        let mut leftovers = Vec::new();
+        for series in &all {
+            wanted.extend(wanted_times(
+                tx,
+                register,
+                series,
+                is_requested && series.base == own_base,
+            ));
+            if register.owner() == office && !series.names(resource) {
+                leftovers.push((series.uid, leftover_claims(tx, register, series)));
+            }
+        }
+
+        for (uid, keys) in leftovers.into_iter().filter(|(_, keys)| !keys.is_empty()) {
+            reconcile::release(tx, resource, uid, &keys, Some(Flag::Unused))?;
+        }
+        reconcile(tx, resource, wanted, is_requested)?;
+    }
+    Ok(())
+}
+
+/// `uid`, and all series of its meeting and of the policy's predecessors and successors. They are booked together, so that the
+/// time which they share is never released.
+fn related_series(tx: &Transaction<'_>, uid: &str, base: &str) -> BTreeSet<String> {
+    let mut uids = BTreeSet::from_iter(series(tx.calendars(), base));
     if let Some(first) = uids.first() {
         let bases = succession(tx.log(), tx.calendars(), &effective::source(tx.calendars(), first));
         uids.extend(bases.iter().flat_map(|base| series(tx.calendars(), base)));
     }
     uids.insert(uid.to_owned());
-    let events: Vec<(&str, Option<Event>)> =
-        uids.iter().map(|uid| (uid.as_str(), tx.event(uid).ok().map(|copy| copy.event))).collect();
-    let mut resources = BTreeSet::new();
-    for (uid, event) in &events {
-        resources.extend(chosen(tx.calendars(), &base_uid(uid), &office));
-        resources.extend(tx.calendars().bookings().of_event(uid));
-        resources.extend(event.as_ref().and_then(|event| parts::room(event.object())));
+    uids
+}
+
+/// The times for which this office books a room for a series. `None` leaves its claims as they are.
+fn wanted_times<'a>(
+    tx: &Transaction<'_>,
+    register: ResourceBookings<'_>,
+    series: &MeetingSeries<'a>,
+    is_requested: bool,
+) -> Option<(&'a str, Times)> {
+    let uid = series.uid;
+    let Some(event) = &series.event else { return Some((uid, Times::none())) };
+    let office = tx.log().origin().first_key();
+    let is_named = series.names(register.id);
+
+    // A former owner goes on booking, so that only one office extends a series.
+    let last_booker = register.live(uid, |_| true).last().map(|key| register.author(key));
+    let has_booker = last_booker.is_some_and(|booker| tx.log().roster().has_member(&booker));
+    let has_claims = register.live(uid, |author| *author == office).next().is_some();
+    let takes_over = register.owner() == office && !has_booker;
+    let is_booker = has_claims || takes_over;
+
+    let books_named_room = is_named && is_booker;
+    let books_own_choice =
+        register.is_adopted(&series.base, &office) && !tx.calendars().projection().is_hidden(uid);
+    if !books_named_room && !books_own_choice {
+        return Some((uid, Times::none_after(tx.time())));
     }
-    for resource in resources {
-        let Some(register) = tx.calendars().bookings().register(&resource) else { continue };
-        let (is_owner, mut wanted, mut leftovers) =
-            (register.owner() == office, Vec::new(), Vec::new());
-        for (uid, event) in &events {
-            let base = base_uid(uid);
-            let is_named = event.as_ref().is_some_and(|event| {
-                !event.is_canceled() && parts::room(event.object()) == Some(resource)
-            });
-            // A former owner goes on booking, so that only one office extends a series.
-            let last = register.live(uid, |_| true).last().map(|key| register.author(key));
-            let booker = last.filter(|booker| tx.log().roster().has_member(booker));
-            let has_claims = register.live(uid, |author| *author == office).next().is_some();
-            let is_wanted = is_named && (has_claims || is_owner && booker.is_none())
-                || register.is_adopted(&base, &office)
-                    && !tx.calendars().projection().is_hidden(uid);
-            let is_request =
-                requested == Some(resource) && base == own_base || is_named && last.is_none();
-            let demand = if is_request { Demand::Request } else { Demand::Inherit(uid) };
-            wanted.extend(match event {
-                Some(event) if is_wanted => reconcile::times(tx, resource, (uid, event), demand),
-                Some(_) => Some((*uid, Times::none_after(tx.time()))),
-                None => Some((*uid, Times::none())),
-            });
-            if is_owner && !is_named {
-                let has_left =
-                    |author: &OfficeId| *author != office && !register.is_adopted(&base, author);
-                let is_upcoming = |key: &Key| register.span(*key).end > tx.time().div_euclid(1000);
-                leftovers
-                    .push((uid, Vec::from_iter(register.live(uid, has_left).filter(is_upcoming))));
-            }
-        }
-        for (uid, keys) in leftovers.into_iter().filter(|(_, keys)| !keys.is_empty()) {
-            reconcile::release(tx, resource, uid, &keys, Some(Flag::Unused))?;
-        }
-        reconcile(tx, resource, wanted, requested == Some(resource))?;
-    }
-    Ok(())
+
+    let is_first_booking = is_named && last_booker.is_none();
+    let demand =
+        if is_requested || is_first_booking { Demand::Request } else { Demand::Inherit(uid) };
+    reconcile::times(tx, register.id, (uid, event), demand)
+}
+
+/// The upcoming claims of other offices that have not chosen a room. Its owner releases them once the policy no longer names it.
+fn leftover_claims(
+    tx: &Transaction<'_>,
+    register: ResourceBookings<'_>,
+    series: &MeetingSeries<'_>,
+) -> Vec<Key> {
+    let office = tx.log().origin().first_key();
+    let has_left =
+        |author: &OfficeId| *author != office && !register.is_adopted(&series.base, author);
+    let is_upcoming = |key: &Key| register.span(*key).end > tx.time().div_euclid(1000);
+    register.live(series.uid, has_left).filter(is_upcoming).collect()
 }

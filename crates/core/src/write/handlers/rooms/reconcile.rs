@@ -1,6 +1,10 @@
 //! Makes this office's claims on a resource equal to the times that it wants.
 //!
-//! Time that a change keeps is never offered to the waiting list, even if it passes to another event of the same call.
+//! A *claim* asks for one time [`Slot`], and a [`Key`] names it. It is *held* if the resource has capacity, and otherwise waits
+//! for a release. One [`Book`] entry makes claims, releases earlier ones, or does both.
+//!
+//! Time that a change keeps is never offered to the waiting list, even if it passes to another event of the same call. For
+//! example, a meeting moves from 9:00–10:00 to 9:30–10:30. Its old claim is *exchanged* for the new one in a single entry.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +29,8 @@ struct Plan<'a> {
     releases: BTreeSet<Key>,
 }
 
-/// With `is_request`, claims that were refused permanently are made again.
+/// Writes the entries that give each event its wanted times. With `is_request`, claims that were refused permanently are made
+/// again.
 pub(crate) fn reconcile(
     tx: &mut Transaction<'_>,
     resource: ResourceId,
@@ -33,28 +38,18 @@ pub(crate) fn reconcile(
     is_request: bool,
 ) -> Result<(), CommandError> {
     tx.refresh_bookings();
-    let (office, register) =
-        (tx.log().origin().first_key(), bookings::register(tx.calendars(), &resource)?);
+    let office = tx.log().origin().first_key();
+    let register = bookings::register(tx.calendars(), &resource)?;
     let plan = |(uid, times)| Plan::new(register, &office, uid, times, is_request);
     let mut plans: Vec<Plan<'_>> = wanted.into_iter().map(plan).collect();
+
     let can_exchange = tx.log().levels().active() >= EXCHANGE_LEVEL;
     let exchanged =
         if can_exchange { keep_time(register, &office, &mut plans) } else { BTreeSet::new() };
-    let mut books = Vec::new();
-    for Plan { uid, missing, releases } in plans {
-        let unclaimed = missing.into_iter().filter(|(_, claim)| claim.is_none());
-        let claims: BTreeSet<Slot> = unclaimed.map(|(slot, _)| slot).take(CLAIMS_MAX).collect();
-        let flag = (!releases.is_disjoint(&exchanged)).then_some(Flag::Exchange);
-        let mut releases = Vec::from_iter(releases);
-        releases.sort_by_key(|key| !exchanged.contains(key));
-        let releases: Vec<ClaimId> = releases.into_iter().map(|key| register.id(key)).collect();
-        let mut chunks = releases.chunks(RELEASES_MAX);
-        if !claims.is_empty() {
-            let book = entry(resource, uid, chunks.next().unwrap_or_default(), flag);
-            books.push(Book { claims: claims.into_iter().collect(), ..book });
-        }
-        books.extend(chunks.map(|chunk| entry(resource, uid, chunk, Some(Flag::Unused))));
-    }
+
+    let mut books: Vec<Book> =
+        plans.into_iter().flat_map(|plan| plan.into_books(register, &exchanged)).collect();
+    // The entries that only release come first.
     books.sort_by_key(|book| !book.claims.is_empty());
     append(tx, books)
 }
@@ -83,18 +78,54 @@ impl<'a> Plan<'a> {
         is_request: bool,
     ) -> Self {
         let (mut slots, from) = times.into_parts();
-        let (mut missing, mut releases) = (Vec::new(), BTreeSet::new());
+        let mut missing = Vec::new();
+        let mut releases = BTreeSet::new();
         for key in register.live(uid, |author| author == office) {
             let slot = register.slot(key);
-            match (slots.binary_search(&slot), register.state(key)) {
-                (Ok(_), Some(State::Out(_))) if is_request => releases.extend([key]),
-                (Ok(position), Some(State::Held)) => drop(slots.remove(position)),
-                (Ok(position), _) => missing.push((slots.remove(position), Some(key))),
-                (Err(_), _) => releases.extend((slot.end > from).then_some(key)),
+            let Ok(position) = slots.binary_search(&slot) else {
+                // The time is no longer wanted. A claim that has ended stays.
+                if slot.end > from {
+                    releases.insert(key);
+                }
+                continue;
+            };
+
+            match register.state(key) {
+                // The refused claim is released, and its time stays in `slots` to be claimed again.
+                Some(State::Out(_)) if is_request => {
+                    releases.insert(key);
+                }
+                Some(State::Held) => {
+                    slots.remove(position);
+                }
+                _ => missing.push((slots.remove(position), Some(key))),
             }
         }
+
         missing.extend(slots.into_iter().map(|slot| (slot, None)));
         Self { uid, missing, releases }
+    }
+
+    /// One entry with the new claims and as many releases as fit, and further entries for the other releases.
+    fn into_books(self, register: ResourceBookings<'_>, exchanged: &BTreeSet<Key>) -> Vec<Book> {
+        let Self { uid, missing, releases } = self;
+        let unclaimed = missing.into_iter().filter(|(_, claim)| claim.is_none());
+        let claims: BTreeSet<Slot> = unclaimed.map(|(slot, _)| slot).take(CLAIMS_MAX).collect();
+        let flag = (!releases.is_disjoint(exchanged)).then_some(Flag::Exchange);
+
+        // Exchanged claims come first, so that they share the entry with the new ones.
+        let mut releases = Vec::from_iter(releases);
+        releases.sort_by_key(|key| !exchanged.contains(key));
+        let releases: Vec<ClaimId> = releases.into_iter().map(|key| register.id(key)).collect();
+        let mut chunks = releases.chunks(RELEASES_MAX);
+
+        let mut books = Vec::new();
+        if !claims.is_empty() {
+            let book = entry(register.id, uid, chunks.next().unwrap_or_default(), flag);
+            books.push(Book { claims: claims.into_iter().collect(), ..book });
+        }
+        books.extend(chunks.map(|chunk| entry(register.id, uid, chunk, Some(Flag::Unused))));
+        books
     }
 }
 
@@ -108,15 +139,19 @@ fn keep_time(
     let released: BTreeSet<Key> = plans.iter().flat_map(|plan| &plan.releases).copied().collect();
     let fits = |slot: &Slot| {
         register.fits(Span::of(slot), |key| {
-            released.contains(&key) || register.is_given_up(key) && register.author(key) == *office
+            let is_own_release = register.is_given_up(key) && register.author(key) == *office;
+            released.contains(&key) || is_own_release
         })
     };
+    // A claim without a state awaits its grant.
     let may_hold =
         released.iter().filter(|key| matches!(register.state(**key), None | Some(State::Held)));
     let mut unpaired: Vec<(Key, Span)> = may_hold.map(|key| (*key, register.span(*key))).collect();
+
     let mut exchanged = BTreeSet::new();
     for index in 0..plans.len() {
-        let (mut missing, mut overlaps) = (std::mem::take(&mut plans[index].missing), Vec::new());
+        let mut missing = std::mem::take(&mut plans[index].missing);
+        let mut overlaps = Vec::new();
         for (slot, claim) in &mut missing {
             let wanted = Span::of(slot);
             for (key, old) in unpaired.extract_if(.., |(_, old)| old.overlaps(wanted)) {
@@ -126,14 +161,19 @@ fn keep_time(
                     ..slot.clone()
                 };
                 if fits(slot) {
+                    // The whole time is free. A claim that waits for it is made again, as part of the exchange.
                     plans[index].releases.extend(claim.take());
-                } else if !fits(&overlap)
-                    || register.slot(key) == overlap && plans[index].releases.remove(&key)
-                {
+                } else if !fits(&overlap) {
+                    continue;
+                } else if register.slot(key) == overlap && plans[index].releases.contains(&key) {
+                    // The event's own claim is exactly the overlap, so it stays.
+                    plans[index].releases.remove(&key);
                     continue;
                 } else {
                     overlaps.push((overlap, None));
                 }
+
+                // The event that gets the time releases the old claim, even if that was another event's.
                 for plan in plans.iter_mut() {
                     plan.releases.remove(&key);
                 }
@@ -146,6 +186,7 @@ fn keep_time(
     exchanged
 }
 
+/// An entry without claims. A flag is stored as a reserved ID among the releases.
 fn entry(resource: ResourceId, uid: &str, releases: &[ClaimId], flag: Option<Flag>) -> Book {
     let mut releases: Vec<ClaimId> = releases.iter().copied().chain(flag.map(Flag::id)).collect();
     releases.sort();
@@ -164,9 +205,10 @@ fn append(tx: &mut Transaction<'_>, books: Vec<Book>) -> Result<(), CommandError
 pub(crate) fn times<'a>(
     tx: &Transaction<'_>,
     resource: ResourceId,
-    event: (&'a str, &Event),
+    (uid, event): (&'a str, &Event),
     demand: Demand<'_>,
 ) -> Option<(&'a str, Times)> {
     let register = tx.calendars().bookings().register(&resource)?;
-    Some((event.0, wanted::times(tx.log(), tx.calendars(), register, event, demand, tx.time())?))
+    let times = wanted::times(tx.log(), tx.calendars(), register, (uid, event), demand, tx.time())?;
+    Some((uid, times))
 }

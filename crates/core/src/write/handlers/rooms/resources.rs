@@ -1,4 +1,6 @@
 //! Commands that define resources, change them and reassign them.
+//!
+//! A *resource* is a room, vehicle or person that can be booked. One office *owns* it, and grants its bookings.
 
 use fasti_base::error::{CommandError, Who, invalid, only};
 use fasti_base::ids::{OfficeId, ResourceId, is_name};
@@ -20,6 +22,7 @@ pub(crate) fn add(tx: &mut Transaction<'_>, new: NewResource) -> Result<Resource
     check_owner(tx.log(), &owner)?;
     tx.refresh_bookings();
     check_unused(tx, &description.name)?;
+
     let id = ResourceId(tx.append(Reservation::Define(Define { description, owner }))?.0);
     if tx.calendars().bookings().register(&id).is_none() {
         let problem = "this office has reached its resource limit";
@@ -34,8 +37,10 @@ pub(crate) fn edit(
     edit: ResourceEdit,
 ) -> Result<ResourceId, CommandError> {
     tx.refresh_bookings();
-    let (log, resource) = (tx.log(), bookings::find(tx.calendars(), name)?);
+    let log = tx.log();
+    let resource = bookings::find(tx.calendars(), name)?;
     let register = bookings::register(tx.calendars(), &resource)?;
+
     let old = register.description();
     let description = Description {
         name: edit.name.unwrap_or_else(|| old.name.clone()),
@@ -50,7 +55,9 @@ pub(crate) fn edit(
     if description.name != old.name {
         check_unused(tx, &description.name)?;
     }
-    let (office, owner) = (log.origin().first_key(), register.owner());
+
+    let office = log.origin().first_key();
+    let owner = register.owner();
     if let Some(new_owner) = &edit.owner {
         tx.actor().require(UserRole::Operator, "change a resource's owner")?;
         check_owner(log, new_owner)?;
@@ -61,6 +68,7 @@ pub(crate) fn edit(
             return Err(only(Who::Admins, &action));
         }
     }
+
     let new_owner = edit.owner.filter(|key| !log.roster().is_same_office(&owner, key));
     let takes_over = new_owner.is_some_and(|key| log.is_own_key(&key));
     let describe = (description != *old).then_some(Describe { resource, description });
@@ -68,7 +76,9 @@ pub(crate) fn edit(
         return Err(not_the_owner(log, &owner));
     }
     let assign = new_owner.map(|owner| Assign { resource, owner, after: register.owned_since() });
-    let (describe, assign) = (describe.map(Reservation::Describe), assign.map(Reservation::Assign));
+    let describe = describe.map(Reservation::Describe);
+    let assign = assign.map(Reservation::Assign);
+
     // Only the owner can describe a resource: before handing it over, or after taking it over.
     let statements = if owner == office { [describe, assign] } else { [assign, describe] };
     for statement in statements.into_iter().flatten() {

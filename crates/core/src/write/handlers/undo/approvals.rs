@@ -1,6 +1,9 @@
 //! Undoes one user's proposals, retractions and approvals, and leaves other users' decisions in force.
 //!
 //! The log cannot retract an approval, so the version that it replaced is approved again.
+//!
+//! A policy's *statements* (`said`) are all its proposals and decisions, and its `decisions` are those still in force. There
+//! are several in a dispute.
 
 use std::collections::BTreeSet;
 
@@ -36,15 +39,20 @@ pub(super) fn plan(
         check_approver(tx.log(), tx.actor(), "undo approvals")?;
         return Ok(Some(reversal));
     }
+
     let Some(proposal) = policy.proposals.iter().find(|at| is_selected(**at)) else {
         return Ok(None);
     };
-    let (log, withdraw) = (tx.log(), Withdraw { uid: uid.to_owned() });
+
+    let log = tx.log();
+    let withdraw = Withdraw { uid: uid.to_owned() };
     if !log.acts_for(&policy.said[proposal].by) {
         return Err(refusal(
             "the proposal has this office's former key; an approver can reject it",
         ));
     }
+
+    // An approving office's withdrawal would also revoke the policy.
     let statement = if !log.has_role(Role::Approver) {
         Approval::Withdraw(withdraw)
     } else if log.levels().active() >= REJECTIONS.level {
@@ -78,6 +86,7 @@ pub(super) fn reopening(
     if now.statements.said.is_empty() && now.lifecycle.held_back().is_empty() {
         return Reopening::default();
     }
+
     let is_undone = |what: &What| matches!(what, What::Proposed(_) | What::TakenBack);
     let statements = matching(&now.statements, is_undone).filter(|at| is_selected(*at));
     let undone = Vec::from_iter(statements.chain(edits.iter().copied()));
@@ -88,62 +97,83 @@ pub(super) fn reopening(
     })
 }
 
+/// The statement that puts the decisions back as they would be without the selected approvals.
 fn reverse_decisions(
     tx: &Transaction<'_>,
     uid: &str,
     policy: &Policy,
     is_selected: &dyn Fn(Index) -> bool,
 ) -> Result<Option<Reversal>, CommandError> {
-    let is_approved_by_others = |successor: &str| {
-        let mut all =
-            tx.calendars().approvals().policy(successor).into_iter().flat_map(|all| &all.said);
-        all.any(|(at, said)| matches!(said.what, What::Approved(_)) && !is_selected(*at))
-    };
     let is_undone = |at: Index| match &policy.said[&at].what {
         What::Approved(_) => is_selected(at),
-        What::Superseded(successor) => is_selected(at) && !is_approved_by_others(successor),
+        What::Superseded(successor) => {
+            is_selected(at) && !has_other_approval(tx, successor, is_selected)
+        }
         _ => false,
     };
     if !policy.decisions.iter().any(|at| is_undone(*at)) {
         return Ok(None);
     }
+
     let mut without = Policy::default();
-    for (at, said) in policy.said.iter().filter(|(at, _)| !is_undone(**at)) {
-        without.add(tx.log().graph(), said.clone(), *at);
+    for (at, statement) in policy.said.iter().filter(|(at, _)| !is_undone(**at)) {
+        without.add(tx.log().graph(), statement.clone(), *at);
     }
-    let (current, earlier, uid) = (approved(tx, policy), approved(tx, &without), uid.to_owned());
-    let replaced_publication = || {
-        let first = approvals_in(policy).min().filter(|_| !current.is_empty())?;
-        if approvals_in(&without).next().is_some() {
-            return None;
+    let current = approved(tx, policy);
+    let earlier = approved(tx, &without);
+
+    if let Some(content) = earlier.first() {
+        if current == earlier {
+            return Ok(None);
         }
-        published_before(tx, &uid, first, is_selected).filter(|content| !current.contains(content))
-    };
-    match earlier.first().cloned().or_else(replaced_publication) {
-        None if current.is_empty() => {
-            Err(refusal("the policy stays superseded until it is approved"))
-        }
-        None => Ok(Some(Reversal {
-            statement: Approval::Withdraw(Withdraw { uid }),
-            effect: "no other approval stands, so calendars show the policy as canceled".into(),
-        })),
-        Some(_) if current == earlier => Ok(None),
-        Some(_)
-            if earlier.len() > 1
-                || !earlier.is_empty() && without.approvals().count() < without.decisions.len() =>
-        {
-            Err(refusal(
+        let has_other_decision = without.approvals().count() < without.decisions.len();
+        if earlier.len() > 1 || has_other_decision {
+            return Err(refusal(
                 "the approval settled a dispute; approve another version or revoke the policy",
-            ))
+            ));
         }
-        Some(content) => Ok(Some(Reversal {
-            effect: format!(
-                "the earlier {} version {} is in force again",
-                if earlier.is_empty() { "published" } else { "approved" },
-                version(&content)
-            ),
-            statement: Approval::Approve(Approve { uid, content, supersedes: Vec::new() }),
-        })),
+        return Ok(Some(approve_again(uid, content.clone(), "approved")));
+    }
+
+    if current.is_empty() {
+        return Err(refusal("the policy stays superseded until it is approved"));
+    }
+    // If every approval is undone, the first may have replaced a published version.
+    if approvals_in(&without).next().is_none()
+        && let Some(first) = approvals_in(policy).min()
+        && let Some(content) = published_before(tx, uid, first, is_selected)
+        && !current.contains(&content)
+    {
+        return Ok(Some(approve_again(uid, content, "published")));
+    }
+    Ok(Some(Reversal {
+        statement: Approval::Withdraw(Withdraw { uid: uid.to_owned() }),
+        effect: "no other approval stands, so calendars show the policy as canceled".into(),
+    }))
+}
+
+/// Whether a policy has an approval that the undo does not select.
+fn has_other_approval(
+    tx: &Transaction<'_>,
+    uid: &str,
+    is_selected: &dyn Fn(Index) -> bool,
+) -> bool {
+    let Some(policy) = tx.calendars().approvals().policy(uid) else { return false };
+    policy
+        .said
+        .iter()
+        .any(|(at, statement)| matches!(statement.what, What::Approved(_)) && !is_selected(*at))
+}
+
+/// `stage` says how the content was first adopted.
+fn approve_again(uid: &str, content: Vec<u8>, stage: &str) -> Reversal {
+    Reversal {
+        effect: format!("the earlier {stage} version {} is in force again", version(&content)),
+        statement: Approval::Approve(Approve {
+            uid: uid.to_owned(),
+            content,
+            supersedes: Vec::new(),
+        }),
     }
 }
 
@@ -159,7 +189,7 @@ fn published_before(
     let before = PolicyRecord::at(Scope { includes: &includes, ..now.scope }, uid, now.today);
     let is_intact = before.lifecycle.was_only_published()
         && !before.published_edits().into_iter().any(is_selected);
-    before.protected().filter(|_| is_intact).map(content)
+    if is_intact { before.protected().map(content) } else { None }
 }
 
 /// The contents of the current approvals.

@@ -1,4 +1,8 @@
 //! Carries out an admin's request to erase a person in this office's private events.
+//!
+//! The request is a log entry with the person's names as hashes, and each office answers it with a [`Completion`]. A private
+//! *appointment* is an event of that user alone, and is destroyed. Other private events only lose the person. Users are matched
+//! by [`Tag`]s, the hashes of their names and addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
