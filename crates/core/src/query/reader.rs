@@ -1,4 +1,8 @@
 //! Reads events from the disk, on any thread and without the core. With a snapshot, each response shows one consistent state.
+//!
+//! After each step, the core stores every changed event's *working copy*, which has all edits. A policy can also have an
+//! *effective version*, the one that calendars show. A [`Version`] chooses between them. Every change has a *number*, which
+//! rises on this node.
 
 mod agenda;
 mod collections;
@@ -291,6 +295,7 @@ impl Reader<'_> {
     pub fn undated(&self) -> Result<Vec<String>, DiskError> {
         let mut found = Vec::new();
         self.disk.range(Table::Times, &[UNDATED], &mut |key, _| {
+            // The UID follows the class (1 byte) and the time (8).
             found.push(key_text(&key[9..]));
             true
         })?;

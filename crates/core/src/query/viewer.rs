@@ -103,7 +103,7 @@ impl Context<'_> {
         let people = self.calendars.people();
         let is_per_user =
             people.visibility() == PrivateVisibility::User || self.actor.is_named_token();
-        let user = meetings::viewer(self.log, self.actor).filter(|_| is_per_user);
+        let user = if is_per_user { meetings::viewer(self.log, self.actor) } else { None };
         move |uid| {
             !meetings::hides_draft(self.calendars, self.actor, uid)
                 && user.as_ref().is_none_or(|user| !people.of(uid).is_hidden_from(user))

@@ -1,5 +1,8 @@
-//! The responses to queries. They are functions of the log, the calendar state and the connected
-//! peers, so equal frontiers give equal responses.
+//! The responses to queries. They are functions of the log, the calendar state and the connected peers, so nodes with the same
+//! entries give the same responses.
+//!
+//! This file has single events, their history, the members and the node's status. An office's *acknowledgment* is the notice in
+//! which it names the latest entries (*heads*) that it holds.
 
 pub(crate) mod bookings;
 pub(crate) mod cards;
@@ -45,7 +48,7 @@ use crate::state::rules::effective;
 use crate::state::rules::names::HoldNames;
 use crate::state::rules::{history, meetings, permissions};
 
-/// Most events on one page.
+/// The maximum number of items on one page.
 pub(crate) const PAGE_MAX: usize = 1000;
 
 /// The number of conflicts or erasures that one step describes. Each takes up to about 0.5 ms.
@@ -85,27 +88,32 @@ pub(crate) fn history(
     before: Option<u64>,
     limit: usize,
 ) -> Option<Page<WrittenView, u64>> {
-    let said = calendars.approvals().policy(uid).into_iter().flat_map(|it| &it.said);
-    let decisions = said.map(|(at, said)| (*at, Some(decision(&said.what))));
+    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.said);
+    let decisions = statements.map(|(at, statement)| (*at, Some(decision(&statement.what))));
     let edits = history::edits(log, calendars, uid).into_iter().map(|at| (at, None));
     let mut all: BTreeMap<Index, Option<Decision>> = edits.chain(decisions).collect();
-    all.first_key_value()
-        .filter(|_| meetings::access(log, calendars, actor, uid) != Access::None)?;
+    if all.is_empty() || meetings::access(log, calendars, actor, uid) == Access::None {
+        return None;
+    }
+
+    // Pages go backward in the order of arrival.
     all.retain(|at, _| before.is_none_or(|before| u64::from(*at) < before));
-    let first = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
-    let next = all.keys().nth(first).filter(|_| first > 0).map(|at| u64::from(*at));
-    let page = chronological(log.graph(), all.keys().copied().skip(first));
-    let edits = page.into_iter().map(|at| {
-        let decision = all.remove(&at).flatten();
-        let set = match log.statement(at) {
-            Some(Statement::Edit(edit)) => edit.fields,
-            _ => Vec::new(),
-        };
-        let set = set.into_iter().filter(|it| it.1.is_some());
-        let fields = set.map(|it| it.0).collect();
-        WrittenView { by: history::signature(log, at), fields, decision }
+    let earlier = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
+    let next = if earlier > 0 { all.keys().nth(earlier).map(|at| u64::from(*at)) } else { None };
+
+    let page = chronological(log.graph(), all.keys().copied().skip(earlier));
+    let items = page.into_iter().map(|at| WrittenView {
+        by: history::signature(log, at),
+        fields: paths_set_by(log, at),
+        decision: all.remove(&at).flatten(),
     });
-    Some(Page { items: edits.collect(), next })
+    Some(Page { items: items.collect(), next })
+}
+
+/// The paths to which an edit gives a value. Empty for any other entry.
+fn paths_set_by(log: &Replica, at: Index) -> Vec<String> {
+    let Some(Statement::Edit(edit)) = log.statement(at) else { return Vec::new() };
+    edit.fields.into_iter().filter(|(_, leaf)| leaf.is_some()).map(|(path, _)| path).collect()
 }
 
 /// Sorts entries by time, but none before its ancestors, in the same order on every node. They must come ancestors first.
@@ -129,7 +137,8 @@ pub(crate) fn author_times(
     calendars: &CalendarState,
     entries: &[EntryHash],
 ) -> BTreeMap<EntryHash, i64> {
-    let (graph, rules) = (log.graph(), calendars.documents().rules(log.graph()));
+    let graph = log.graph();
+    let rules = calendars.documents().rules(graph);
     let stated = |entry: &EntryHash| {
         let at = graph.index(entry)?;
         let time = rules.authorship(at).time.div_euclid(1000);
@@ -161,7 +170,7 @@ pub(crate) fn links(log: &Replica, gossip: &Gossip) -> Vec<OfficeLinks> {
     known.map(|(office, peers)| OfficeLinks { office, peers }).collect()
 }
 
-/// Those who were members, by their keys.
+/// The removed offices, ordered by key.
 pub(crate) fn former_members(log: &Replica) -> Vec<FormerMemberView> {
     let former = log.roster().removed().iter().filter_map(|(office, member)| {
         member.admissions().next()?;
@@ -192,12 +201,13 @@ pub(crate) fn own_removal(log: &Replica) -> Option<String> {
     Some(was_removed(log, log.roster().removed().get(&log.office())?))
 }
 
-/// How an office came to be no member, in a sentence for people.
+/// A sentence for users that says how an office's membership ended.
 pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
     let Some(removal) = member.removal() else { return String::new() };
     let when = utc(removal.time);
     let when = when.as_str().unwrap_or_default();
-    let (who, by) = (&member.name, log.name_of(&removal.by));
+    let who = &member.name;
+    let by = log.name_of(&removal.by);
     if let Some(new) = log.roster().replacements().get(&removal.at) {
         let who = log.name_of(new);
         return format!(
@@ -209,6 +219,7 @@ pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
     )
 }
 
+/// The status of each member key. `wall` is a Unix time in milliseconds.
 pub(crate) fn members(
     log: &Replica,
     gossip: &Gossip,
@@ -217,92 +228,93 @@ pub(crate) fn members(
 ) -> Vec<MemberStatus> {
     let digest = log.graph().digest();
     let heads: BTreeSet<_> = log.graph().heads().into_iter().collect();
-    let own = log.office();
-    let behind = |acked: BTreeSet<Index>| {
-        let held: u32 = log.graph().clock(acked).into_values().sum();
-        u64::from(log.graph().len() - held)
+    let has_all = |ack: &Acknowledgement| {
+        ack.digest == digest || heads.iter().all(|head| ack.heads.contains(head))
     };
-    log.roster()
-        .members()
-        .iter()
-        .map(|(office, member)| {
-            let this = *office == own;
-            let ack = gossip.acknowledgment(office);
-            let behind = match &ack {
-                _ if this => 0,
-                Some(ack)
-                    if ack.digest == digest
-                        || heads.iter().all(|head| ack.heads.contains(head)) =>
-                {
-                    0
-                }
-                Some(ack) => {
-                    behind(ack.heads.iter().filter_map(|head| log.graph().index(head)).collect())
-                }
-                None => u64::from(log.graph().len()),
-            };
-            let presence =
-                gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
-            let version = presence.as_ref().map(|presence| presence.program_version().to_owned());
-            let tzdb = presence.as_ref().and_then(Presence::tzdb).map(str::to_owned);
-            let addresses = presence.map(|presence| presence.addresses).unwrap_or_default();
-            let is_admin = log.has_role(Role::Admin);
-            let may = permissions::actions(
-                log,
-                actor,
-                [
-                    (Act::Remove, UserRole::Operator, is_admin != this),
-                    (
-                        Act::Edit,
-                        UserRole::Operator,
-                        is_admin && log.levels().active() >= MEMBER_EDITS.level,
-                    ),
-                ],
-            );
-            let connected = this
-                || gossip.is_in_touch(office)
-                || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall));
-            MemberStatus {
-                may,
-                office: *office,
-                name: member.name.clone(),
-                roles: member.roles.clone(),
-                this,
-                connected,
-                up_to_date: connected && behind == 0,
-                acknowledged: behind == 0,
-                behind,
-                last_seen: if this { Some(wall) } else { gossip.contacts.last(office) },
-                duplicate: gossip.contacts.is_duplicate(office, wall)
-                    || this && log.writer().elsewhere > 0,
-                unused_key: log.is_unused_key(office),
-                addresses,
-                version,
-                tzdb,
-                clock_ahead: gossip.clocks.difference(office),
-                shared_ticket: member.shared_ticket,
-            }
-        })
-        .collect()
+
+    let mut members = Vec::new();
+    for (office, member) in log.roster().members() {
+        let is_this = *office == log.office();
+        let ack = gossip.acknowledgment(office);
+        let behind = match &ack {
+            _ if is_this => 0,
+            Some(ack) if has_all(ack) => 0,
+            Some(ack) => count_missing(log.graph(), ack),
+            None => u64::from(log.graph().len()),
+        };
+        let connected = is_this
+            || gossip.is_in_touch(office)
+            || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall));
+        let writes_elsewhere = is_this && log.writer().elsewhere > 0;
+
+        let presence =
+            gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
+        let version = presence.as_ref().map(|presence| presence.program_version().to_owned());
+        let tzdb = presence.as_ref().and_then(Presence::tzdb).map(str::to_owned);
+        let addresses = presence.map(|presence| presence.addresses).unwrap_or_default();
+
+        members.push(MemberStatus {
+            may: member_actions(log, actor, is_this),
+            office: *office,
+            name: member.name.clone(),
+            roles: member.roles.clone(),
+            this: is_this,
+            connected,
+            up_to_date: connected && behind == 0,
+            acknowledged: behind == 0,
+            behind,
+            last_seen: if is_this { Some(wall) } else { gossip.contacts.last(office) },
+            duplicate: gossip.contacts.is_duplicate(office, wall) || writes_elsewhere,
+            unused_key: log.is_unused_key(office),
+            addresses,
+            version,
+            tzdb,
+            clock_ahead: gossip.clocks.difference(office),
+            shared_ticket: member.shared_ticket,
+        });
+    }
+    members
+}
+
+fn member_actions(log: &Replica, actor: &Actor, is_this_office: bool) -> Option<Vec<Act>> {
+    let is_admin = log.has_role(Role::Admin);
+    // An admin can remove any office but its own, and any other office only itself.
+    let may_remove = is_admin != is_this_office;
+    let may_edit = is_admin && log.levels().active() >= MEMBER_EDITS.level;
+    permissions::actions(
+        log,
+        actor,
+        [(Act::Remove, UserRole::Operator, may_remove), (Act::Edit, UserRole::Operator, may_edit)],
+    )
+}
+
+/// The number of this node's entries that an acknowledgment does not cover.
+fn count_missing(graph: &Graph, ack: &Acknowledgement) -> u64 {
+    let heads: BTreeSet<Index> = ack.heads.iter().filter_map(|head| graph.index(head)).collect();
+    let held: u32 = graph.clock(heads).into_values().sum();
+    u64::from(graph.len() - held)
 }
 
 /// The age in milliseconds of the oldest entry that an acknowledgment lacks.
 fn lag(log: &Replica, ack: Option<&Acknowledgement>, wall: i64) -> i64 {
-    let (graph, Some(ack)) = (log.graph(), ack) else { return i64::MAX };
+    let Some(ack) = ack else { return i64::MAX };
+    let graph = log.graph();
     let held = graph.clock(ack.heads.iter().filter_map(|head| graph.index(head)));
     // Heads that this node lacks may cover everything.
     if ack.heads.iter().any(|head| graph.index(head).is_none()) {
         return 0;
     }
+
+    // A clock has the number of entries on each branch of the log.
     let first_missing = |(branch, count): (u32, u32)| {
         let acknowledged = held.get(&branch).copied().unwrap_or(0);
-        (acknowledged < count).then(|| graph.nth(branch, acknowledged)).flatten()
+        if acknowledged < count { graph.nth(branch, acknowledged) } else { None }
     };
     let missing = graph.now().into_iter().filter_map(first_missing);
     missing.map(|at| wall.saturating_sub(graph.node(at).time)).max().unwrap_or(0)
 }
 
-/// The caller adds the numbers of conflicts, and the disputes.
+/// The node's status. The caller adds the numbers of conflicts, and the disputes.
 pub(crate) fn status(
     log: &Replica,
     calendars: &CalendarState,
@@ -346,7 +358,7 @@ pub(crate) fn status(
         to_decide: 0,
         deferred: log.graph().deferred.len() as u64,
         rejected: log.graph().rejected,
-        forks: log.graph().forks().map(|it| it.0).collect::<BTreeSet<_>>().len() as u64,
+        forks: log.graph().forks().map(|fork| fork.0).collect::<BTreeSet<_>>().len() as u64,
         elsewhere: log.writer().elsewhere,
         systems: systems::systems(log, gossip),
         deliveries,

@@ -1,4 +1,7 @@
 //! Calendars as calendar apps see them: their events by name, and their changes since a change number.
+//!
+//! Every change on this node has a rising *number*, from which apps' sync tokens are made. An event's *place* is its calendar
+//! and its name there, and a *departure* records that it left one. A *stand-in* is the "Busy" version of a private event.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

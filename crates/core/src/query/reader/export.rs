@@ -20,12 +20,18 @@ impl Reader<'_> {
     /// [`DiskError`]
     pub fn has_private_text(&self, view: &EventView<EventText>) -> Result<bool, DiskError> {
         let event = view.event.object();
+        if self.has_private_details(&view.uid)? {
+            return Ok(true);
+        }
+        if is_redacted(&event) {
+            return Ok(false);
+        }
+
         // Release 0.1 replicated private occurrences.
-        let is_marked = || {
-            Privacy::of(&event) != Privacy::Public
-                || event::flatten(&event)
-                    .is_ok_and(|fields| Privacy::of_occurrences(&fields) != Privacy::Public)
+        let has_private_occurrence = || {
+            event::flatten(&event)
+                .is_ok_and(|fields| Privacy::of_occurrences(&fields) != Privacy::Public)
         };
-        Ok(self.has_private_details(&view.uid)? || !is_redacted(&event) && is_marked())
+        Ok(Privacy::of(&event) != Privacy::Public || has_private_occurrence())
     }
 }

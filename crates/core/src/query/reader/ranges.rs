@@ -1,4 +1,6 @@
 //! Finds events by the local time of their first occurrence, without reading the others.
+//!
+//! The index in [`Table::Times`] is sorted by a *class* of length, and then by start. Each class therefore needs one short scan.
 
 use std::collections::BTreeSet;
 
@@ -49,6 +51,7 @@ pub(super) fn candidates(
     Ok((seen <= CANDIDATES_MAX).then_some(found))
 }
 
+/// Each finite class of length, with the offset of its part of the index.
 fn lengths(base: u8) -> impl Iterator<Item = (u8, u8)> {
     (0..Span::ENDLESS).map(move |length| (base, length))
 }

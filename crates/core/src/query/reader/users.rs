@@ -1,4 +1,7 @@
 //! Reading as one user: with their personal data, and without other users' private events.
+//!
+//! A user's *personal data* is their own reminders and settings for an event. [`EventPeople`] records who created, owns and
+//! attends an event, each as a [`Tag`]: the hash of a name or an address.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -1,4 +1,7 @@
-//! What a node answers about resources and bookings. All of it follows from the entries that are held.
+//! The responses about resources and bookings. They follow from the entries that this node holds.
+//!
+//! A resource's *register* ([`ResourceBookings`]) has all its bookings. A booking entry makes one *claim* for each occurrence's
+//! time, and a [`Key`] names a claim. A [`BookingView`] describes one claim. It is *displaced* if other claims hold its time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +33,7 @@ use crate::state::rules::collisions::warnings;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{meeting_rooms, meetings, permissions, staff};
 
-/// Most bookings on one page.
+/// The maximum number of bookings on one page.
 const BOOKINGS_MAX: usize = 1000;
 /// The number of resources and bookings after which a slice ends. Each takes about 10 µs.
 const SLICE_SIZE: usize = 20;
@@ -54,11 +57,9 @@ pub(crate) fn resources(cx: Context<'_>) -> Vec<ResourceView> {
 /// Addresses that follow from the names of several resources.
 fn shared_addresses(calendars: &CalendarState) -> BTreeSet<String> {
     let mut seen = BTreeSet::new();
-    let all = calendars
-        .bookings()
-        .registers()
-        .map(|it| address::of_resource(&it.description().name, None));
-    all.filter(|it| !seen.insert(it.clone())).collect()
+    let registers = calendars.bookings().registers();
+    let all = registers.map(|register| address::of_resource(&register.description().name, None));
+    all.filter(|address| !seen.insert(address.clone())).collect()
 }
 
 fn resource_view(
@@ -66,7 +67,8 @@ fn resource_view(
     register: ResourceBookings<'_>,
     shared: &BTreeSet<String>,
 ) -> ResourceView {
-    let (id, description) = (register.id, register.description().clone());
+    let id = register.id;
+    let description = register.description().clone();
     let is_own = register.owner() == log.origin().first_key();
     let may = permissions::actions(
         log,
@@ -77,12 +79,13 @@ fn resource_view(
             (Act::Book, UserRole::Staff, true),
         ],
     );
+
     let is_shared = shared.contains(&address::of_resource(&description.name, None));
     let address = address::of_resource(&description.name, is_shared.then_some(&id));
     ResourceView { id, description, address, owner: owner(log, &register.owner()), may }
 }
 
-/// An office that owns something.
+/// The office that owns a resource.
 fn owner(log: &Replica, office: &OfficeId) -> OwnerView {
     let member = log.roster().has_member(office);
     OwnerView { office: *office, name: log.current_name(office), member }
@@ -95,25 +98,33 @@ pub(crate) fn list(
 ) -> Result<Batch<ListBookings, BookingView>, CommandError> {
     let Context { log, calendars, .. } = cx;
     let only = query.resource.as_ref().map(|name| bookings::find(calendars, name)).transpose()?;
-    // Later steps start at a resource, and keep the cursor only in case the page ends there.
-    let after = query.after.as_ref().filter(|_| from.is_none());
-    let after = after.map(|cursor| position(log, calendars, cursor)).transpose()?;
+    let uids = query.uid.as_ref().map(|uid| meeting_rooms::booked_uids(log, calendars, uid));
+
+    // Later steps start at the resource `from`, and keep the cursor only in case the page ends there.
+    let after = match (&query.after, from) {
+        (Some(cursor), None) => Some(position(log, calendars, cursor)?),
+        _ => None,
+    };
     let first = after.map(|(resource, _)| resource).or(from);
-    let (limit, mut items, mut titles) = (query.limit.min(BOOKINGS_MAX), Vec::new(), Titles::new());
+    let registers = calendars.bookings().registers().filter(|register| {
+        only.is_none_or(|only| only == register.id)
+            && first.is_none_or(|first| first <= register.id)
+    });
+
+    let limit = query.limit.min(BOOKINGS_MAX);
     let cursor = |items: &[BookingView]| {
         items.last().map(BookingView::cursor).or_else(|| query.after.clone())
     };
-    let registers = calendars.bookings().registers().filter(|register| {
-        only.is_none_or(|only| only == register.id) && first <= Some(register.id)
-    });
-    let uids = query.uid.as_ref().map(|uid| meeting_rooms::booked_uids(log, calendars, uid));
-    for (resources, register) in registers.enumerate() {
+    let mut items = Vec::new();
+    let mut titles = Titles::new();
+    for (resources_read, register) in registers.enumerate() {
         // One event's bookings are few, and must be consistent across resources.
-        if query.uid.is_none() && resources + items.len() >= SLICE_SIZE {
+        if query.uid.is_none() && resources_read + items.len() >= SLICE_SIZE {
             let query =
                 BookingsQuery { limit: limit - items.len(), after: cursor(&items), ..query };
             return Ok(Batch::Partial(items, ListBookings { query, from: Some(register.id) }));
         }
+
         let last = after.filter(|(resource, _)| *resource == register.id).map(|(_, key)| key);
         for key in matching(register, &query, uids.as_deref(), last) {
             if items.len() == limit {
@@ -136,6 +147,7 @@ fn matching(
     let wanted = Span { start: query.from.unwrap_or(i64::MIN), end: query.to.unwrap_or(i64::MAX) };
     // All later claims end after the start of the last one.
     let start = last.map_or(wanted.start, |last| register.span(last).start.max(wanted.start));
+
     let with_span = |key| (key, register.span(key));
     let claims: Vec<(Key, Span)> = match uids {
         Some(uids) => {
@@ -147,10 +159,13 @@ fn matching(
         }
         None => register.overlapping(Span { start, ..wanted }),
     };
+
     let mut by_span: BTreeMap<Span, Vec<Key>> = BTreeMap::new();
     for (key, span) in claims.into_iter().filter(|(_, span)| span.overlaps(wanted)) {
         by_span.entry(span).or_default().push(key);
     }
+
+    // Claims with the same time are ordered by their occurrence and then their ID.
     let order = move |key: &Key| (register.slot(*key), register.id(*key));
     let last = last.as_ref().map(order);
     by_span.into_values().flat_map(move |mut keys| {
@@ -200,7 +215,9 @@ pub(crate) fn free(
     calendars: &CalendarState,
     query: &Free,
 ) -> Result<(ResourceId, Vec<FreeView>), CommandError> {
-    let (id, start, end) = (bookings::find(calendars, &query.resource)?, query.from, query.to);
+    let id = bookings::find(calendars, &query.resource)?;
+    let start = query.from;
+    let end = query.to;
     // The limit on a slot's length also bounds the response.
     if !(Slot { start, end, occurrence: String::new() }).is_sound() {
         return Err(invalid("to", "to must be after from, by at most 367 days"));
@@ -209,7 +226,7 @@ pub(crate) fn free(
     Ok((id, spans.iter().map(free_view).collect()))
 }
 
-/// What an event has or wants of a resource, without what was given up.
+/// An event's bookings of one resource, except canceled ones.
 pub(crate) fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<BookingView> {
     let Some(register) = cx.calendars.bookings().register(&resource) else { return Vec::new() };
     let uids = meeting_rooms::booked_uids(cx.log, cx.calendars, uid);
@@ -221,7 +238,7 @@ pub(crate) fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<
     keys.into_iter().map(|key| booking(cx, register, key, &mut titles)).collect()
 }
 
-/// What an event wants of a resource after a moment (seconds since 1970), and doesn't have.
+/// An event's displaced claims on a resource that end after a Unix time in seconds. `None` if there are none.
 pub(crate) fn taken(
     calendars: &CalendarState,
     uid: &str,
@@ -234,11 +251,11 @@ pub(crate) fn taken(
     };
     let lost: Vec<Key> = register.live(uid, |_| true).filter(is_lost).collect();
     let first = *lost.iter().min_by_key(|key| register.slot(**key))?;
-    let next_free = register.next_free(first, 1).pop().map(|it| it.start);
+    let next_free = register.next_free(first, 1).pop().map(|free| free.start);
     Some(RoomTaken { count: lost.len(), start: register.slot(first).start, next_free })
 }
 
-/// The states of the bookings of events; those that were given up are left out.
+/// The states of each event's bookings, except canceled ones. An event without any is omitted.
 pub(crate) fn states<'a>(
     calendars: &CalendarState,
     uids: impl Iterator<Item = &'a String>,
@@ -249,7 +266,7 @@ pub(crate) fn states<'a>(
         for register in resources.filter_map(|id| calendars.bookings().register(&id)) {
             let keys = register.books(uid).flat_map(|book| register.keys(book));
             let of_event = keys.map(|key| state(register, key));
-            for state in of_event.filter(|it| *it != BookingState::Cancelled) {
+            for state in of_event.filter(|state| *state != BookingState::Cancelled) {
                 states.entry(uid).or_default().insert(state);
             }
         }
@@ -272,17 +289,14 @@ fn booking(
         let may_change = staff::check_target(log, calendars, actor, &booked.uid).is_ok();
         (title(log, calendars, actor, &booked.uid), may_change)
     });
+
     let slot = register.slot(key);
     let state = state(register, key);
-    let waits = state != BookingState::Cancelled && register.state(key).is_none();
-    let (mut displaced_by, mut reason, mut next_free) = (Vec::new(), String::new(), Vec::new());
-    if state == BookingState::Displaced {
-        displaced_by = winners(log, register, key);
-        reason = why(log, register, key);
-        next_free = fits(register, key);
-    }
-    let is_ours = [booked.author, register.owner()].contains(&log.origin().first_key());
     let is_live = state != BookingState::Cancelled;
+    let is_displaced = state == BookingState::Displaced;
+    let awaits_grant = is_live && register.state(key).is_none();
+
+    let is_ours = [booked.author, register.owner()].contains(&log.origin().first_key());
     let may = permissions::actions(
         log,
         actor,
@@ -302,19 +316,20 @@ fn booking(
         name: log.current_name(&booked.author),
         entry: booked.hash,
         state,
-        waits_for: waits.then(|| owner(log, &register.owner())),
-        displaced_by,
-        reason,
-        next_free,
+        waits_for: awaits_grant.then(|| owner(log, &register.owner())),
+        displaced_by: if is_displaced { winners(log, register, key) } else { Vec::new() },
+        reason: if is_displaced { displacement_reason(log, register, key) } else { String::new() },
+        next_free: if is_displaced { free_times(register, key) } else { Vec::new() },
     }
 }
 
+/// A claim's ID, which is also that of its conflict if it is displaced.
 pub(crate) fn id(register: ResourceBookings<'_>, key: Key) -> String {
     let claim = register.id(key);
     conflict_id(&claim.entry.to_string(), &claim.slot.to_string())
 }
 
-/// Who holds a time that a claim wants, first those who came first.
+/// The other claims that hold a claim's time, earliest first.
 fn holders(register: ResourceBookings<'_>, key: Key) -> Vec<(Key, Span)> {
     let mut holders = register.holders(key);
     holders.retain(|(holder, _)| !register.is_part_of(*holder, key));
@@ -337,7 +352,7 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
     holders(register, key).into_iter().map(winner).collect()
 }
 
-fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
+fn displacement_reason(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
         Some(State::Waits) => {
             "an earlier booking has this time; this one is on the waiting list".into()
@@ -356,7 +371,7 @@ fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     }
 }
 
-fn fits(register: ResourceBookings<'_>, key: Key) -> Vec<FreeView> {
+fn free_times(register: ResourceBookings<'_>, key: Key) -> Vec<FreeView> {
     register.next_free(key, NAMED_MAX).iter().map(free_view).collect()
 }
 
@@ -364,7 +379,7 @@ fn free_view(span: &Span) -> FreeView {
     FreeView { start: utc(span.start), end: utc(span.end) }
 }
 
-/// A displaced booking as a conflict: who holds the time comes first, who wants it last.
+/// A displaced claim as a conflict. Its values are the claims that hold the time, and then the displaced one.
 pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Key) -> ConflictView {
     let Context { log, calendars, actor, .. } = cx;
     let resource = &register.description().name;
@@ -375,20 +390,21 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
             "title": title(log, calendars, actor, &booked.uid), "uid": booked.uid,
             "start": utc(span.start), "end": utc(span.end),
         });
-        let what = if of == key { "displaced" } else { "has the booking" };
-        let mut side = conflict_value(log, booked.at, value, what);
+        let label = if of == key { "displaced" } else { "has the booking" };
+        let mut side = conflict_value(log, booked.at, value, label);
         // Colleagues may know whose private event it is.
         if actor.name() == Some(PUBLIC) && meetings::restricted(calendars, &booked.uid).is_some() {
             side.person = None;
         }
         side
     };
-    let sides = holders(register, key).into_iter().map(|it| it.0).chain([key]);
+    let sides = holders(register, key).into_iter().map(|(holder, _)| holder).chain([key]);
+
     let booked = register.book(key.book);
     let name = log.current_name(&booked.author);
     let mut choices = Vec::new();
     if can_move(cx, &booked.uid) {
-        choices.extend(fits(register, key).into_iter().map(|free| ChoiceView {
+        choices.extend(free_times(register, key).into_iter().map(|free| ChoiceView {
             does: format!("move the event to this time and book {resource} ({name} only)"),
             keep: json!(free.start),
             may: true,
@@ -404,7 +420,7 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
     ConflictView {
         id: id(register, key),
         kind: ConflictKind::Booking,
-        problem: format!("{resource}: {}", why(log, register, key)),
+        problem: format!("{resource}: {}", displacement_reason(log, register, key)),
         title: title(log, calendars, actor, &booked.uid),
         uid: booked.uid.clone(),
         path: String::new(),

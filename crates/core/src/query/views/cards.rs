@@ -1,4 +1,7 @@
-//! Adds the author and the result of each choice to a listed conflict.
+//! Builds a conflict's *card*: the form in which a user compares its choices, each with its author and its result.
+//!
+//! A card extends the [`ConflictView`] that lists return. A choice is `shown` if calendars have its result until the conflict is
+//! resolved.
 
 mod of_approvals;
 mod of_fields;
@@ -54,12 +57,14 @@ pub(crate) fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictC
         }
     }
 
+    // Several choices can have the shown result. Only the first is marked.
     for repeated in card.choices.iter_mut().filter(|choice| choice.shown).skip(1) {
         repeated.shown = false;
     }
     Some(card)
 }
 
+/// Completes the card of a conflict between edits of one event.
 fn within_event(
     scope: Scope<'_>,
     conflict: &Conflict,

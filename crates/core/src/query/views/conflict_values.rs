@@ -1,4 +1,7 @@
 //! The values in a policy's conflicts that anyone who may read its adopted terms may also see.
+//!
+//! A conflict's *sides* are the concurrent edits that clash. A *published* edit took effect without an approval, so its value is
+//! no secret. Any other may be a draft or a pending change.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +10,7 @@ use fasti_policy::paths;
 use fasti_replication::log::graph::Index;
 use serde_json::Value;
 
+use crate::model::ConflictView;
 use crate::query::viewer::Context;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::conflicts::{self, Conflict, schedules};
@@ -16,47 +20,67 @@ use crate::state::rules::record::PolicyRecord;
 /// The values that the policy does not show, by their paths in the terms. A merged value has passages of all sides, so
 /// a conflict is left out if any side, or any edit that it has outlasted, has needed an approval.
 pub(crate) fn of_policy(cx: Context<'_>, uid: &str) -> BTreeMap<String, Vec<Value>> {
-    let (Context { log, calendars, .. }, mut all) = (cx, BTreeMap::<_, Vec<_>>::new());
+    let Context { log, calendars, .. } = cx;
+    let mut hidden = BTreeMap::new();
     for conflict in conflicts::of_event(log, calendars, uid) {
         let Some(view) = super::conflicts::view(cx, &conflict) else { continue };
         let record = PolicyRecord::now(log, calendars, uid);
         let published = record.published_edits();
-        let writers = view.values.iter().map(|side| log.graph().index(&side.entry));
-        let Some(mut writers) = writers.collect::<Option<Vec<_>>>() else { continue };
-        if let Conflict::Field { path, .. } = &conflict {
-            let later = edits_since(cx, uid, path, &writers);
-            writers.extend(later);
-        }
+        let Some(writers) = writers(cx, uid, &conflict, &view) else { continue };
         if !writers.iter().all(|at| published.contains(at)) {
             continue;
         }
-        let mut add = |path: &str, value: &Value, shown: &Value| {
-            if value != shown && all.get(path).is_none_or(|known| !known.contains(value)) {
-                all.entry(path.to_owned()).or_default().push(value.clone());
-            }
-        };
+
         match &conflict {
             Conflict::Field { path, .. } => {
                 let path = paths::of_stored(path).unwrap_or_default();
-                let name = paths::split(&path).1;
-                for side in view.values.iter().filter(|_| !name.is_empty()) {
-                    add(name, &side.value, &view.values[0].value);
+                let (_, name) = paths::split(&path);
+                if name.is_empty() {
+                    continue;
+                }
+                // The first side is the one that shows.
+                for side in &view.values {
+                    add(&mut hidden, name, &side.value, &view.values[0].value);
                 }
             }
             Conflict::Time { id, .. } => {
-                for (time, term) in schedules::choices(log, calendars, uid, id)
-                    .iter()
-                    .flat_map(|time| [(time, &START), (time, &END)])
-                {
-                    let [day, shown] = [&time.schedule, super::terms::stated(&record)]
-                        .map(|version| term.value(version).unwrap_or(&Value::Null));
-                    add(term.name, day, shown);
+                for time in schedules::choices(log, calendars, uid, id) {
+                    for term in [&START, &END] {
+                        let day = term.value(&time.schedule).unwrap_or(&Value::Null);
+                        let shown =
+                            term.value(super::terms::stated(&record)).unwrap_or(&Value::Null);
+                        add(&mut hidden, term.name, day, shown);
+                    }
                 }
             }
             _ => {}
         }
     }
-    all
+    hidden
+}
+
+/// Adds a value, unless it is the shown one or already listed.
+fn add(hidden: &mut BTreeMap<String, Vec<Value>>, path: &str, value: &Value, shown: &Value) {
+    let is_listed = hidden.get(path).is_some_and(|values| values.contains(value));
+    if value != shown && !is_listed {
+        hidden.entry(path.to_owned()).or_default().push(value.clone());
+    }
+}
+
+/// The edits whose content a conflict's values can have. `None` if this node lacks one.
+fn writers(
+    cx: Context<'_>,
+    uid: &str,
+    conflict: &Conflict,
+    view: &ConflictView,
+) -> Option<Vec<Index>> {
+    let sides = view.values.iter().map(|side| cx.log.graph().index(&side.entry));
+    let mut writers = sides.collect::<Option<Vec<_>>>()?;
+    if let Conflict::Field { path, .. } = conflict {
+        let later = edits_since(cx, uid, path, &writers);
+        writers.extend(later);
+    }
+    Some(writers)
 }
 
 /// The edits of a field that do not precede all sides. A side keeps its original entry when it gets their passages.

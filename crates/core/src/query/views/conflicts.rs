@@ -1,4 +1,7 @@
 //! The list of open conflicts, each with its values, their authors, and the choices.
+//!
+//! A page is built in short steps, so that writes can run in between. The first steps each scan a *slice* of all conflicts, and
+//! keep those with the lowest IDs. The last steps describe them.
 
 mod of_events;
 mod of_policies;
@@ -36,13 +39,16 @@ const PLAIN_COUNT_BUDGET: usize = 10 * SLICE_BUDGET;
 
 /// One step of a page: scans a slice or, after the last slice, describes a few conflicts.
 pub(crate) fn list(cx: Context<'_>, mut list: ListConflicts) -> Batch<ListConflicts, ConflictView> {
-    let (selected, mut items) = (&mut list.selected.items, Vec::new());
+    let selected = &mut list.selected.items;
+    let mut items = Vec::new();
     if let Some(from) = list.from.take() {
+        // One conflict beyond the page is kept, to show that another page follows.
         let before = selected.get(list.limit).map(|last| last.id.as_str());
         let mut slice = scan(cx, &list.query, before, from);
         if let Some(uid) = &list.uid {
             slice.items.retain(|found| is_about(cx.calendars, &found.conflict, uid));
         }
+
         selected.extend(slice.items.into_iter().map(Arc::new));
         selected.sort_by(|a, b| a.id.cmp(&b.id));
         selected.truncate(list.limit.saturating_add(1));
@@ -54,6 +60,7 @@ pub(crate) fn list(cx: Context<'_>, mut list: ListConflicts) -> Batch<ListConfli
         let batch = selected.drain(selected.len().saturating_sub(ITEMS_PER_STEP)..);
         items.extend(batch.filter_map(|found| describe(cx, &found.conflict)));
     }
+
     if list.from.is_some() || !list.selected.items.is_empty() {
         return Batch::Partial(items, list);
     }
@@ -91,7 +98,7 @@ pub(crate) fn scan(
 /// `None` if the conflict was resolved or hidden since it was selected.
 pub(crate) fn describe(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
     let is_open = conflicts::is_open(cx.log, cx.calendars, conflict, cx.now);
-    (is_open && is_visible(cx, conflict)).then(|| view(cx, conflict))?
+    if is_open && is_visible(cx, conflict) { view(cx, conflict) } else { None }
 }
 
 fn is_about(calendars: &CalendarState, conflict: &Conflict, uid: &str) -> bool {
@@ -112,6 +119,7 @@ pub(super) fn is_visible(
     conflict.event().is_none_or(|uid| meetings::check_visible(log, calendars, actor, uid).is_ok())
 }
 
+/// A conflict's ID, which is the same at every office.
 pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
     let of_mark = |uid: &str, mark: Mark| conflict_id(uid, &mark.to_string());
     match conflict {
@@ -158,6 +166,7 @@ fn policy_id(uid: &str, version: &str) -> String {
     conflict_id(uid, &format!("/approval/{version}"))
 }
 
+/// Describes a conflict, without checking that it is open or that the actor may see it.
 pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
     let Context { log, calendars, actor, .. } = cx;
     let mut view = match conflict {
@@ -179,6 +188,7 @@ pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView>
         }
         Conflict::Fork { log: forked, seq } => fork(log, forked, *seq),
     };
+
     if view.id.is_empty() {
         view.id = id(log, calendars, conflict);
     }
@@ -208,6 +218,7 @@ fn can_decide(Context { log, calendars, actor, .. }: Context<'_>, conflict: &Con
     log.may_write() && check_decision(log, calendars, actor, conflict, &json!(choice)).is_ok()
 }
 
+/// An office that signed different entries with the same sequence number.
 fn fork(log: &Replica, forked: &LogId, seq: u64) -> ConflictView {
     let name = log.name_of(&forked.author);
     let mut histories = log.graph().histories_at(forked, seq);

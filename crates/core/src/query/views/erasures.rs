@@ -1,4 +1,7 @@
 //! The progress of erasures across the network.
+//!
+//! An *erasure* is an entry that removes events. It is *open* until every office is known to have it, and only then is their
+//! content destroyed. A *person erasure* asks each office to remove a person from its private events, and to report the result.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +20,7 @@ use crate::query::viewer::Context;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::{count_erased, signature};
 
-/// Each may need a block of the log from the disk.
+/// The number of erasures that one step sorts. Each may need a block of the log from the disk.
 const SCANNED_PER_STEP: usize = 16;
 
 pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
@@ -45,26 +48,29 @@ pub(crate) fn details(cx: Context<'_>, entry: &EntryHash) -> ErasureDetails {
 /// The number of events that an erasure's own transaction wrote again.
 fn count_rewritten(cx: Context<'_>, erasure: Index) -> u64 {
     let Context { log, calendars, .. } = cx;
-    let is_manual = log.person_of(erasure).as_deref() != Some(RETENTION);
-    let Some(Statement::Erase(erase)) = log.statement(erasure).filter(|_| is_manual) else {
+    if log.person_of(erasure).as_deref() == Some(RETENTION) {
         return 0;
-    };
+    }
+    let Some(Statement::Erase(erase)) = log.statement(erasure) else { return 0 };
+
     let graph = log.graph();
     let is_rewrite = |at: &Index| *at > erasure && graph.is_same_transaction(*at, erasure);
     let histories = erase.events.iter().map(|subject| calendars.documents().past(subject));
     histories.filter(|entries| entries.iter().any(is_rewrite)).count() as u64
 }
 
+/// The offices that open erasures wait for, each with the number that it lacks.
 pub(crate) fn backlog(cx: Context<'_>, gossip: &Gossip) -> Vec<AwaitedOffice> {
     let Context { log, now, .. } = cx;
     let open = log.erasures().open().iter().copied().filter(|at| log.is_accepted(*at)).collect();
+
     let mut by_name: BTreeMap<(String, bool), u64> = BTreeMap::new();
     for (office, unknown) in gossip.objectors(log, &open, now) {
-        let count = by_name
-            .entry((awaited_name(cx, office), log.roster().member(office).is_none()))
-            .or_default();
+        let is_revoked = log.roster().member(office).is_none();
+        let count = by_name.entry((awaited_name(cx, office), is_revoked)).or_default();
         *count = (*count).max(unknown.len() as u64);
     }
+
     by_name.retain(|_, count| *count > 0);
     by_name
         .into_iter()
@@ -89,14 +95,11 @@ pub(crate) fn list(
     gossip: &Gossip,
     mut list: ListErasures,
 ) -> Batch<ListErasures, ErasureView> {
-    let (selected, mut items) = (&mut list.selected.items, Vec::new());
+    let selected = &mut list.selected.items;
+    let mut items = Vec::new();
     if let Some(from) = list.from {
         let mut rest = cx.log.erasures().all().range(from..).copied();
-        let keyed = rest.by_ref().take(SCANNED_PER_STEP).map(|at| {
-            let node = cx.log.graph().node(at);
-            (Arc::<str>::from(format!("{:016x}{}", node.time.abs_diff(i64::MIN), node.hash)), at)
-        });
-        selected.extend(keyed);
+        selected.extend(rest.by_ref().take(SCANNED_PER_STEP).map(|at| (sort_key(cx, at), at)));
         list.from = rest.next();
         if list.from.is_none() {
             list.selected = list.range.select(list.selected.items, |(key, _)| key.to_string());
@@ -111,12 +114,19 @@ pub(crate) fn list(
     Batch::Last(Page { items, next: list.selected.next })
 }
 
+/// An entry's time and hash, as text that sorts by time even before 1970.
+fn sort_key(cx: Context<'_>, at: Index) -> Arc<str> {
+    let node = cx.log.graph().node(at);
+    format!("{:016x}{}", node.time.abs_diff(i64::MIN), node.hash).into()
+}
+
 pub(crate) fn of_people(cx: Context<'_>) -> Vec<PersonErasureView> {
     let requests =
         cx.calendars.retention().person_requests().filter(|(at, _)| cx.log.is_accepted(*at));
     requests.map(|(at, _)| of_person(cx, at)).collect()
 }
 
+/// The offices that have not answered a person erasure, and those whose events still mention the person.
 pub(crate) fn of_person(cx: Context<'_>, request: Index) -> PersonErasureView {
     let Context { log, calendars, .. } = cx;
     let by = signature(log, request);
@@ -124,12 +134,16 @@ pub(crate) fn of_person(cx: Context<'_>, request: Index) -> PersonErasureView {
         calendars.retention().completions(&by.entry).filter(|(at, _)| log.is_accepted(*at));
     let results: BTreeMap<_, u64> = results.map(|(at, count)| (log.origin_of(at), count)).collect();
     let tips: Vec<Index> = log.graph().tips().collect();
-    let (mut pending, mut remaining) = (Vec::new(), BTreeMap::new());
+
+    let mut pending = Vec::new();
+    let mut remaining = BTreeMap::new();
     for (office, member) in log.roster().members_in_use() {
         match results.get(&log.roster().origin(log.graph(), *office, &tips)) {
             None if member.roles != [Role::Auditor] => pending.push(member.name.clone()),
             None | Some(0) => {}
-            Some(count) => drop(remaining.insert(member.name.clone(), *count)),
+            Some(count) => {
+                remaining.insert(member.name.clone(), *count);
+            }
         }
     }
     pending.sort();

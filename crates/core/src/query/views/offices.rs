@@ -1,4 +1,6 @@
 //! Offices and the history of their keys.
+//!
+//! An office can rotate or replace its key. Its [`OfficeIdentity`] stays the same, and is named by its first key.
 
 use std::collections::BTreeSet;
 
@@ -18,14 +20,21 @@ pub(crate) fn all(log: &Replica) -> Vec<OfficeView> {
 /// The office that has or had a key.
 pub(crate) fn one(log: &Replica, key: &OfficeId) -> OfficeView {
     let roster = log.roster();
-    let (id, key) = (roster.identity(key), roster.current_key(key));
-    let (keys, id) = (keys(log, &id), id.first_key());
-    OfficeView { id, name: log.name_of(&key), key, member: roster.member(&key).is_some(), keys }
+    let identity = roster.identity(key);
+    let key = roster.current_key(key);
+    OfficeView {
+        id: identity.first_key(),
+        name: log.name_of(&key),
+        key,
+        member: roster.member(&key).is_some(),
+        keys: keys(log, &identity),
+    }
 }
 
 /// An office's keys, oldest first.
 fn keys(log: &Replica, id: &OfficeIdentity) -> Vec<KeyView> {
-    let (roster, mut keys) = (log.roster(), Vec::new());
+    let roster = log.roster();
+    let mut keys = Vec::new();
     for key in roster.keys(id) {
         let Some(member) = roster.known(&key) else { continue };
         let Some(at) = member.admissions().next() else { continue };

@@ -1,4 +1,4 @@
-//! External systems, as their offices say.
+//! The external systems of all offices, as their status notices describe them.
 
 use fasti_base::ids::OfficeId;
 use fasti_replication::gossip::Gossip;
@@ -8,25 +8,26 @@ use fasti_replication::replica::Replica;
 use crate::model::SystemView;
 use crate::model::systems::Systems;
 
-/// All external systems, by office, as their offices say.
+/// All external systems, ordered by office.
 pub(crate) fn systems(log: &Replica, gossip: &Gossip) -> Vec<SystemView> {
     let mut all = Vec::new();
     for (office, member) in log.roster().members() {
-        let said = said(gossip, office).map_or_else(Vec::new, |it| it.systems);
-        all.extend(said.into_iter().map(|it| SystemView {
+        let systems = said(gossip, office).map_or_else(Vec::new, |notice| notice.systems);
+        all.extend(systems.into_iter().map(|system| SystemView {
             office: *office,
             office_name: member.name.clone(),
-            unconfirmed_since: it.unconfirmed.iter().map(|it| it.1).min(),
-            kind: it.scheme().to_owned(),
-            name: it.name,
-            state: it.state,
-            pending: it.pending,
-            dead: it.dead,
+            unconfirmed_since: system.unconfirmed.iter().map(|(_, since)| *since).min(),
+            kind: system.scheme().to_owned(),
+            name: system.name,
+            state: system.state,
+            pending: system.pending,
+            dead: system.dead,
         }));
     }
     all
 }
 
+/// An office's latest notice about its systems.
 pub(crate) fn said(gossip: &Gossip, office: &OfficeId) -> Option<Systems> {
     gossip.latest.about(office, Topic::Systems).and_then(SignedNotice::systems)
 }

@@ -1,4 +1,8 @@
 //! A policy's terms and timeline for one office, and the network's settings for policies.
+//!
+//! The *terms* are a policy's fields on one day, with the amendments that have begun by then. The *timeline* divides its days
+//! into periods, each with one *standing*, such as in force or suspended. The *working copy* has all edits, and the *adopted*
+//! version only those that were published or approved.
 
 use std::borrow::Cow;
 
@@ -42,46 +46,33 @@ pub(crate) fn dated(
 ) -> DatedPolicy {
     let PolicyRecord { scope, today, .. } = record;
     let policy = record.view();
-    let terms =
-        (record.timeline().first > Date::MIN).then(|| view(&record, &policy.policy, office, day));
+    let has_first_day = record.timeline().first > Date::MIN;
+    let terms = has_first_day.then(|| view(&record, &policy.policy, office, day));
     let discarded = approval::discarded(&record);
+
+    // Compare the working copy with the adopted version, and with the closest proposal.
     let base =
         policy.approved.first().map(|first| &first.content).or(record.lifecycle.separate_content());
-    let base = base.filter(|_| policy.changed || record.lifecycle.is_refused());
+    let base = if policy.changed || record.lifecycle.is_refused() { base } else { None };
     let changed_terms = base.map(|base| changes(scope, base, &policy.content)).unwrap_or_default();
     let proposals = policy.proposed.iter().map(|old| changes(scope, &old.content, &policy.content));
     let changed_since_proposal = proposals.min_by_key(Vec::len).unwrap_or_default();
+
+    // An approved version is already part of the policy's view.
     let is_edited = policy.changed
         || !changed_terms.is_empty()
         || base.is_some_and(|base| policy::effects::differs(base, &policy.content));
-    let adopted = record
-        .lifecycle
-        .separate_content()
-        .filter(|_| policy.approved.is_empty() && is_edited)
-        .map(|content| ApprovalView {
-            version: approvals::version(&approvals::content(content)),
-            content: content.clone(),
-            by: Vec::new(),
-        });
+    let adopted =
+        if is_edited && policy.approved.is_empty() { published_version(&record) } else { None };
+
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
-    let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);
-    let rejected =
-        || rejected::find(scope, &policy.uid).into_iter().find_map(|found| found.amendment);
-    let outdated_amendment =
-        conflicts.first().map(|found| found.day).or_else(rejected).map(|day| day.to_string());
-    let separate = policy.changed.then(|| &record.pending().changes).filter(|_| !policy.disputed);
-    let pending_changes =
-        Vec::from_iter(separate.into_iter().flatten().map(|change| PendingChange {
-            name: change.name.clone(),
-            label: change.label.clone(),
-            after: change.after.clone(),
-            by: approval::authors(scope.log, change.edits.iter().copied()),
-        }));
+    let outdated_amendment = blocking_amendment(&record).map(|day| day.to_string());
+    let pending_changes = separate_changes(&record);
     let status = record.stage_view();
-    let policy = super::policies::view(record, actor);
+
     DatedPolicy {
-        policy,
+        policy: super::policies::view(record, actor),
         stage: Some(status.stage),
         change_pending: status.pending,
         terms,
@@ -98,6 +89,42 @@ pub(crate) fn dated(
     }
 }
 
+/// The adopted content, in the form of an approval without signatures.
+fn published_version(record: &PolicyRecord<'_>) -> Option<ApprovalView> {
+    let content = record.lifecycle.separate_content()?;
+    Some(ApprovalView {
+        version: approvals::version(&approvals::content(content)),
+        content: content.clone(),
+        by: Vec::new(),
+    })
+}
+
+/// The day of an amendment that lacks a concurrent change, or else of one that may have rejected passages.
+fn blocking_amendment(record: &PolicyRecord<'_>) -> Option<Date> {
+    let policy = record.view();
+    match outdated::in_content(record.scope, &policy.uid, &policy.content).first() {
+        Some(found) => Some(found.day),
+        None => {
+            rejected::find(record.scope, &policy.uid).into_iter().find_map(|found| found.amendment)
+        }
+    }
+}
+
+/// The pending changes that can be decided one by one. There are none in a dispute.
+fn separate_changes(record: &PolicyRecord<'_>) -> Vec<PendingChange> {
+    if !record.view().changed || record.view().disputed {
+        return Vec::new();
+    }
+    let changes = record.pending().changes.iter().map(|change| PendingChange {
+        name: change.name.clone(),
+        label: change.label.clone(),
+        after: change.after.clone(),
+        by: approval::authors(record.scope.log, change.edits.iter().copied()),
+    });
+    changes.collect()
+}
+
+/// The terms that differ between two versions, in words.
 pub(crate) fn changes(scope: Scope<'_>, old: &Object, new: &Object) -> Vec<ChangedTerm> {
     let mut all = policy::differences(&scope.displayed(old), &scope.displayed(new));
     // A change that only stores an office's new name also needs approval.
@@ -107,13 +134,15 @@ pub(crate) fn changes(scope: Scope<'_>, old: &Object, new: &Object) -> Vec<Chang
     all.into_iter().map(|(label, before, after)| ChangedTerm { label, before, after }).collect()
 }
 
+/// The terms and the standing for an office on a day. `id` is the policy's ID.
 pub(crate) fn view(
     record: &PolicyRecord<'_>,
     id: &str,
     office: &OfficeIdentity,
     day: Date,
 ) -> TermsView {
-    let (scope, payload) = (record.scope, payload(record, day));
+    let scope = record.scope;
+    let payload = payload(record, day);
     let adopted_later = adoption_after(record, day);
     let mut notes = Vec::from_iter(deadline_note(record, day));
     if let Some(adopted) = adopted_later {
@@ -159,18 +188,24 @@ fn adoption_after(record: &PolicyRecord<'_>, day: Date) -> Option<Date> {
 
 /// Deadlines have one value for all days, so a past day shows later ones, and lacks those that were removed since.
 fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
-    let calendars = record.scope.calendars;
     let had_deadlines = || {
         let is_deadline = |path: &str| DEADLINES.rest_of(path).is_some();
         !record.scope.edits_after(&record.uid, &[], |edit| edit.paths().any(is_deadline)).is_empty()
     };
-    (day < record.today && (DEADLINES.value(stated(record)).is_some() || had_deadlines())).then(|| {
-        let known = match record.today == calendars.today() {
-            true => "today's".to_owned(),
-            false => format!("those of {}", record.today),
-        };
-        format!("deadlines are never dated, so these terms have {known}; ask as of {day} for the deadlines known then")
-    })
+    if day >= record.today {
+        return None;
+    }
+    if DEADLINES.value(stated(record)).is_none() && !had_deadlines() {
+        return None;
+    }
+
+    let known = match record.today == record.scope.calendars.today() {
+        true => "today's".to_owned(),
+        false => format!("those of {}", record.today),
+    };
+    Some(format!(
+        "deadlines are never dated, so these terms have {known}; ask as of {day} for the deadlines known then"
+    ))
 }
 
 /// The content that a policy's terms, report and duties describe.
@@ -184,6 +219,7 @@ pub(crate) fn stated<'r>(record: &'r PolicyRecord<'_>) -> &'r Object {
     }
 }
 
+/// The terms on a day, as the publisher's fields.
 pub(crate) fn payload(record: &PolicyRecord<'_>, day: Date) -> Object {
     let content = stated(record);
     let amended = (!amendments::all(content).is_empty()).then(|| amendments::on(content, day));
@@ -223,36 +259,42 @@ fn fields(payload: &Object) -> Vec<FieldView> {
 pub(crate) fn timeline(record: &PolicyRecord<'_>, offices: &[OfficeIdentity]) -> Vec<PeriodView> {
     let content = record.scope.displayed(stated(record));
     let mut amendments = amendments::all(&content).into_iter().peekable();
+    // The policy's text in the preceding period.
     let mut wording = text::of(stated(record)).unwrap_or_default();
-    let view = |Period { from, until, standing }| {
+
+    let mut periods = Vec::new();
+    for Period { from, until, standing } in record.timeline().periods_among(offices) {
+        if from == Date::MIN {
+            continue;
+        }
+
+        // The amendments that have begun since the preceding period.
         let begun =
             Vec::from_iter(std::iter::from_fn(|| amendments.next_if(|(day, _)| *day <= from)));
-        let successor = offices
-            .iter()
-            .find_map(|office| record.timeline().successor(office, from))
-            .filter(|_| standing == Standing::Superseded);
-        let amended = begun.iter().rev().find_map(|&(_, fields)| fields.get(text::FIELD));
-        let paragraphs = amended.map_or_else(Vec::new, |new| {
-            let old = std::mem::replace(&mut wording, new.as_str().unwrap_or_default());
-            new.as_str().map(|new| paragraphs::changed(old, new)).unwrap_or_default()
-        });
-        PeriodView {
+        let changes = begun.iter().flat_map(|(_, fields)| policy::amended_fields(fields)).collect();
+        let mut paragraphs = Vec::new();
+        if let Some(new) = begun.iter().rev().find_map(|&(_, fields)| fields.get(text::FIELD)) {
+            if let Some(new) = new.as_str() {
+                paragraphs = paragraphs::changed(wording, new);
+            }
+            wording = new.as_str().unwrap_or_default();
+        }
+
+        let successor = match standing {
+            Standing::Superseded => {
+                offices.iter().find_map(|office| record.timeline().successor(office, from))
+            }
+            _ => None,
+        };
+        periods.push(PeriodView {
             paragraphs,
             from: from.to_string(),
             until: until.map(|day| day.to_string()),
             standing,
             superseded_by: successor.map(|successor| successor.id.clone()),
             amendments: begun.iter().map(|(day, _)| day.to_string()).collect(),
-            changes: fields(
-                &begun.iter().flat_map(|(_, fields)| policy::amended_fields(fields)).collect(),
-            ),
-        }
-    };
-    record
-        .timeline()
-        .periods_among(offices)
-        .into_iter()
-        .filter(|period| period.from > Date::MIN)
-        .map(view)
-        .collect()
+            changes: fields(&changes),
+        });
+    }
+    periods
 }

@@ -1,4 +1,7 @@
 //! An index in memory of each event's start and word signature. It follows the change numbers, so writes do not pay for it.
+//!
+//! A [`Signature`] is a small Bloom filter of an event's words. Every change on this node has a rising *number*, and the
+//! *numbering* identifies that sequence: when it changes, earlier numbers are invalid.
 
 use std::collections::BTreeSet;
 
@@ -78,8 +81,11 @@ impl SearchIndex {
 
         recurring.chain(later).chain(past).filter_map(move |entry| {
             let Entry { uid, signature, .. } = entry;
-            (entry.version.is_none_or(|own| own == version) && signature.may_have(&wanted))
-                .then(|| Candidate { uid, may_be_in_title: signature.may_have_in_title(&wanted) })
+            let is_in_version = entry.version.is_none_or(|own| own == version);
+            if !is_in_version || !signature.may_have(&wanted) {
+                return None;
+            }
+            Some(Candidate { uid, may_be_in_title: signature.may_have_in_title(&wanted) })
         })
     }
 
@@ -124,7 +130,7 @@ impl SearchIndex {
             if let Some(text) = effective {
                 self.add(&uid, Some(Version::Effective), text);
             }
-            self.add_row(&uid, effective.map(|_| Version::Working), &row);
+            self.add_row(&uid, effective.is_some().then_some(Version::Working), &row);
         }
         self.sort();
         Ok(())

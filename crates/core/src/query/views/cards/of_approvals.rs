@@ -1,4 +1,7 @@
 //! The parts of a card that relate a policy's conflicts to its approval.
+//!
+//! A *card* shows a conflict's choices to a user. The conflict's [`Subject`] is the part of the policy that it is about, and its
+//! *sides* are the edits that clash. The first side is shown until the conflict is resolved.
 
 use fasti_base::error::Object;
 use fasti_events::event;
@@ -74,8 +77,8 @@ pub(super) fn pending_change(scope: Scope<'_>, uid: &str, card: &mut ConflictCar
 
         let shown_side = subject.and_then(|subject| subject.sides.first());
         let is_hidden = |at: &Index| {
-            let is_other_side =
-                subject.is_some_and(|subject| subject.sides.contains(at)) && Some(at) != shown_side;
+            let is_side = subject.is_some_and(|subject| subject.sides.contains(at));
+            let is_other_side = is_side && Some(at) != shown_side;
             is_other_side || shown_side.is_some_and(|shown| log.is_concurrent(*at, &[*shown]))
         };
         shown_edits.extend(change.edits.iter().copied().filter(|at| !is_hidden(at)));

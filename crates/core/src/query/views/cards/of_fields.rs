@@ -1,4 +1,8 @@
-//! The results of choices between values.
+//! Completes the card of a conflict between values: for each choice, its author and its result.
+//!
+//! A *card* shows a conflict's choices to a user, and a choice is `shown` if calendars have its result for now. An *amendment*
+//! changes a policy's terms from a day on. It is [`Outdated`] if it lacks a concurrent change to an earlier period. Its choices
+//! are then words, such as [`AS_WRITTEN`] and [`EARLIER`], instead of values.
 
 use fasti_events::event::{self, AMENDMENTS, Flat};
 use fasti_events::time_fields::{EXCLUDED_RULES, OF_OCCURRENCE, RULES};
@@ -63,7 +67,8 @@ pub(super) fn field(scope: Scope<'_>, view: &ConflictView, card: &mut ConflictCa
 
 /// A guest, an event or an occurrence that one office removed and another edited. The removal shows.
 pub(super) fn removed_or_edited(scope: Scope<'_>, view: &ConflictView, choices: &mut [CardChoice]) {
-    let ([removed, edited], [removal, .., edit]) = (choices, &view.values[..]) else { return };
+    let [removed, edited] = choices else { return };
+    let [removal, .., edit] = &view.values[..] else { return };
     removed.by = author(Some(removal));
     removed.shown = true;
     edited.by = author(Some(edit));
@@ -154,7 +159,9 @@ fn listed<'a>(uid: &str, fields: impl Iterator<Item = (&'a String, Value)>) -> S
         format!("{}: {text:.VALUE_CHARS_MAX$}{rest}", labels::of_field(uid, path))
     });
     let mut first = Vec::from_iter(all.by_ref().take(FIELDS_MAX));
-    first.extend(all.next().map(|_| "…".to_owned()));
+    if all.next().is_some() {
+        first.push("…".to_owned());
+    }
     if first.is_empty() { String::new() } else { format!(" ({})", first.join("; ")) }
 }
 

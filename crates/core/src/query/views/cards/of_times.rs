@@ -1,4 +1,7 @@
-//! The results of choices between times, in a form that a reader's program can convert to its own zone.
+//! Completes the card of a conflict about times. Each choice gets its result in a form that a client can convert to its own zone.
+//!
+//! A *card* shows a conflict's choices to a user, and a choice is `shown` if calendars have its result for now. An *override* is
+//! a change to one occurrence, stored under its recurrence ID. An empty ID stands for the event itself.
 
 use fasti_base::error::Object;
 use fasti_calendar::Zone;
@@ -22,9 +25,11 @@ use crate::state::rules::history::signature;
 
 /// Adds the time that results from one field's value, if the field is part of one.
 pub(super) fn field(fields: impl Fn() -> Flat, path: &str, value: &Value, choice: &mut CardChoice) {
-    let edits =
-        || FieldEdits::from([(path.to_owned(), Leaf::of(value).filter(|_| !value.is_null()))]);
-    let after = || event::edited(fields(), &edits());
+    let after = || {
+        let leaf = if value.is_null() { None } else { Leaf::of(value) };
+        event::edited(fields(), &FieldEdits::from([(path.to_owned(), leaf)]))
+    };
+
     let name = overrides::field_of(path).unwrap_or(path);
     if [FIRST_DAY, LAST_DAY].contains(&path) {
         choice.days = days(&event::unflatten(&after()));
@@ -67,6 +72,7 @@ pub(super) fn schedules(
     }
 }
 
+/// A series that was split while another office edited or split it.
 pub(super) fn splits(
     Scope { log, calendars, .. }: Scope<'_>,
     uid: &str,
@@ -81,6 +87,7 @@ pub(super) fn splits(
         let Some(at) = outcome.time.writer else { continue };
         choice.by = Some(signature(log, at));
         choice.shown = outcome.removed.is_empty() && changes_nothing(&current, &outcome.time.edits);
+
         let (schedule, form) = match outcome.kept.first() {
             Some((part, _)) => {
                 (calendars.event(log, part).map(|copy| copy.event.into_object()), "after a split")
@@ -90,7 +97,9 @@ pub(super) fn splits(
         choice.time = schedule.and_then(|schedule| {
             let mut notes = recurrence(&schedule);
             notes.push(form.into());
-            notes.extend(outcome.removed.first().map(|_| "without the other continuation".into()));
+            if !outcome.removed.is_empty() {
+                notes.push("without the other continuation".into());
+            }
             time(&schedule, notes)
         });
     }
@@ -102,7 +111,8 @@ pub(super) fn orphan(scope: Scope<'_>, view: &ConflictView, id: &str, choices: &
     for choice in choices {
         let (start, note) = match choice.keep.as_str().unwrap_or_default() {
             DROP => {
-                (choice.by, choice.shown) = (author(view.values.last()), true);
+                choice.by = author(view.values.last());
+                choice.shown = true;
                 continue;
             }
             ADD => (id, "in addition to the series"),
@@ -118,7 +128,11 @@ pub(super) fn reinstated(fields: &Flat, path: &str, edited: &Object) -> Option<C
     let id = path.split_once('/').map_or("", |(_, id)| id);
     let mut changes = edited.clone();
     changes.retain(|name, _| OF_OCCURRENCE.contains(&name.as_str()));
-    let mut schedule = (!changes.is_empty()).then(|| occurrence(fields, id, id))?;
+    if changes.is_empty() {
+        return None;
+    }
+
+    let mut schedule = occurrence(fields, id, id);
     schedule.extend(changes);
     time(&schedule, vec!["not canceled".into()])
 }
@@ -154,18 +168,19 @@ pub(super) fn free_times(view: &ConflictView, choices: &mut [CardChoice]) {
 
 /// The time of the override with this ID, if it applied to the occurrence at `start`. Both are empty for the event itself.
 fn occurrence(fields: &Flat, id: &str, start: &str) -> Object {
-    let member = |name: &str| {
+    let mut schedule = Object::new();
+    for name in OF_OCCURRENCE {
+        let own = fields.get(&time_fields::path(id, name)).map(Leaf::to_json);
         let inherited = match name {
-            START => (!start.is_empty()).then(|| start.into()),
-            DUE => None,
+            START if !start.is_empty() => Some(start.into()),
+            START | DUE => None,
             _ => fields.get(name).map(Leaf::to_json),
         };
-        Some((
-            name.to_owned(),
-            fields.get(&time_fields::path(id, name)).map(Leaf::to_json).or(inherited)?,
-        ))
-    };
-    OF_OCCURRENCE.into_iter().filter_map(member).collect()
+        if let Some(value) = own.or(inherited) {
+            schedule.insert(name.to_owned(), value);
+        }
+    }
+    schedule
 }
 
 fn changes_nothing(fields: &Flat, edits: &FieldEdits) -> bool {
@@ -177,7 +192,9 @@ fn changes_nothing(fields: &Flat, edits: &FieldEdits) -> bool {
 fn time(event: &Object, mut notes: Vec<String>) -> Option<CardTime> {
     let schedule = Schedule::of(event);
     let (start, end) = schedule.local_span()?;
-    let named = schedule.time_zone().filter(|_| !schedule.is_all_day());
+
+    // A client cannot convert a custom zone, so a note names it.
+    let named = if schedule.is_all_day() { None } else { schedule.time_zone() };
     let zone = named.filter(|name| Zone::iana(name).is_some());
     if let (Some(custom), None) = (named, zone) {
         notes.insert(0, format!("{custom} time"));
@@ -191,6 +208,7 @@ fn time(event: &Object, mut notes: Vec<String>) -> Option<CardTime> {
     })
 }
 
+/// A policy's first and last day. `None` for any other event.
 pub(super) fn days(event: &Object) -> Option<CardDays> {
     let policy = Policy::of(event)?;
     Some(CardDays {

@@ -1,4 +1,7 @@
-//! The choices of a pending change or a dispute. The policy itself has the terms of each version.
+//! Completes the card of a pending change or a dispute: the form in which a user compares its choices.
+//!
+//! A choice is `approve` for the working copy, `restore` for the adopted version, `withdraw`, or an approved version's digest.
+//! The card only names each one's author, because the policy itself has the terms of each version.
 
 use fasti_replication::log::graph::Index;
 
@@ -14,17 +17,21 @@ pub(super) fn describe(scope: Scope<'_>, view: &ConflictView, card: &mut Conflic
     card.label = labels::of(&Conflict::Policy { uid: view.uid.clone() });
     let statements = scope.statements(&view.uid);
     let adopted = last_approval(scope.log, &statements);
+
     for choice in &mut card.choices {
         let keep = choice.keep.as_str().unwrap_or_default();
         let is_source = |side: &&ConflictValue| {
-            let said = scope.log.graph().index(&side.entry).and_then(|at| statements.said.get(&at));
-            match said.map(|said| &said.what) {
+            let statement =
+                scope.log.graph().index(&side.entry).and_then(|at| statements.said.get(&at));
+            match statement.map(|statement| &statement.what) {
+                // The entry is an edit.
                 None => keep == "approve",
                 Some(What::Approved(content)) => keep == "restore" || content.version() == keep,
                 Some(What::Withdrawn) => keep == "withdraw",
                 Some(_) => false,
             }
         };
+
         choice.shown =
             keep == "restore" || adopted.is_some_and(|(_, content)| content.version() == keep);
         choice.by = match (keep, adopted) {

@@ -1,4 +1,7 @@
 //! Describes conflicts within one event. The caller adds their IDs.
+//!
+//! Each view has the `values` that clash, with their entries, and the `choices` that a user has. A choice's `keep` is what the
+//! request to resolve it sends.
 
 use std::collections::BTreeMap;
 
@@ -25,6 +28,7 @@ use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved, nested, sides};
 use crate::state::rules::history;
 
+/// Concurrent values of one field. The first one shows until the conflict is resolved.
 pub(super) fn field(
     log: &Replica,
     calendars: &CalendarState,
@@ -77,6 +81,7 @@ fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]
     }
 }
 
+/// A participant whom one office removed while another changed them.
 pub(super) fn guest(
     log: &Replica,
     calendars: &CalendarState,
@@ -104,14 +109,18 @@ pub(super) fn guest(
     })
 }
 
+/// An event that one office canceled while another edited it.
 pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> ConflictView {
     let cancellations = conflicts::cancellations(log, calendars, uid);
     let mut concurrent = history::edits(log, calendars, uid);
     concurrent.retain(|at| log.is_concurrent(*at, &cancellations));
-    let (mut fields, mut values) = (fields_by_entry(log, calendars, uid), Vec::new());
+
+    let mut fields = fields_by_entry(log, calendars, uid);
+    let mut values = Vec::new();
     for (entries, label) in [(cancellations, "cancelled"), (concurrent, "edited concurrently")] {
         let value = |at| {
             let mut written = fields.remove(&at).unwrap_or_default();
+            // A policy's text is also copied into its payload.
             if written.get(text::FIELD) == written.get(text::COPY_PATH) {
                 written.shift_remove(text::COPY_PATH);
             }
@@ -121,6 +130,7 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
         side.sort_by_key(|value| (value.time, value.entry));
         values.extend(side);
     }
+
     let kind = calendars.event(log, uid).map_or(Kind::Event, |copy| copy.event.kind());
     let choices = vec![
         choice(Status::CANCELED, "it stays canceled at every office"),
@@ -133,6 +143,7 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
     ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Cancelled, problem) }
 }
 
+/// A changed occurrence that its series no longer has.
 pub(super) fn orphan(
     log: &Replica,
     calendars: &CalendarState,
@@ -144,6 +155,7 @@ pub(super) fn orphan(
     let fields: Flat = fields.map(|(path, leaf)| (path[prefix.len()..].to_owned(), leaf)).collect();
     let mut patch = event::unflatten(&fields);
     patch.insert("recurrenceId".into(), id.into());
+
     let mover = history::last_writer(log, calendars, uid, |path| {
         says_when(path) && !path.starts_with(OVERRIDES)
     });
@@ -159,6 +171,7 @@ pub(super) fn orphan(
         editor.map(|at| conflict_value(log, at, Value::Object(patch), "changed this occurrence")),
         mover.map(|at| conflict_value(log, at, start, "changed the schedule of the series")),
     ];
+
     let nearest = fasti_calendar::nearest(&event, id).map(|start| {
         choice(start.to_string(), format!("apply the change to the occurrence at {start}"))
     });
@@ -175,6 +188,7 @@ pub(super) fn orphan(
     }
 }
 
+/// An office's booking that did not follow its event, because another office moved or canceled that.
 pub(super) fn moved(
     log: &Replica,
     calendars: &CalendarState,
@@ -184,13 +198,16 @@ pub(super) fn moved(
 ) -> Option<ConflictView> {
     let register = calendars.bookings().register(resource)?;
     let at = moved::by_third_party(log, calendars, register, uid, office)?;
-    let (room, booker) = (&register.description().name, log.current_name(office));
+    let room = &register.description().name;
+    let booker = log.current_name(office);
+
     let (path, value) = moved::moved_field(log, calendars, uid);
     let (action, effect) = if Status::FIELDS.contains(&path) {
         ("canceled", format!("{room} is released"))
     } else {
         ("moved", format!("{room} is booked for the event's current time"))
     };
+
     let deciders = format!("{booker} or the owner of {room}");
     let mover = log.name_of(&log.graph().author(at));
     let problem =

@@ -1,4 +1,7 @@
-//! Describes a policy that approvers dispute, or that was edited after its approval.
+//! Describes the conflicts of policies: a dispute between approvers, a change that awaits approval, and clashes of amendments.
+//!
+//! The *working copy* has all edits. An *amendment* changes the terms from a given day. Each view has the `values` that clash,
+//! with their entries, and the `choices` that a user has.
 
 use std::collections::BTreeSet;
 
@@ -21,6 +24,7 @@ use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, BOTH, EARLIER, 
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, policies};
 
+/// A policy that approvers dispute, or that was edited after its adoption.
 pub(super) fn contested(
     log: &Replica,
     calendars: &CalendarState,
@@ -35,14 +39,17 @@ pub(super) fn contested(
         let problem = "a change is pending; calendars and reports show the approved version";
         (ConflictKind::Approval, problem, "pending")
     };
-    let adopted = record.protected().filter(|_| policy.approved.is_empty());
-    let paths = differing_paths(policy, adopted);
+
+    // Each version is shown only in the fields that differ. A published version has no approval that would list it.
+    let published = if policy.approved.is_empty() { record.protected() } else { None };
+    let paths = differing_paths(policy, published);
     let excerpt = |content: &Object| {
         let fields = event::flatten(&comparable(content)).unwrap_or_default();
         let value =
             |path: &String| (path.clone(), fields.get(path).map_or(Value::Null, Leaf::to_json));
         Value::Object(paths.iter().map(value).collect())
     };
+
     let pending = policy.changed_by.last().and_then(|by| log.graph().index(&by.entry));
     let edit = pending.or_else(|| last_unapproved_edit(log, calendars, policy));
     let mut values =
@@ -80,6 +87,7 @@ pub(super) fn removal(
         let at = history::last_writer(log, calendars, uid, |path| path == path_in(day, mark))?;
         Some(conflict_value(log, at, value.into(), label))
     });
+
     let problem = format!("the amendment from {day} was removed while another office edited it");
     Some(ConflictView {
         path: path.to_owned(),
@@ -127,7 +135,10 @@ pub(super) fn outdated_amendment(
             ],
         ),
         Kind::Concurrent(_) | Kind::LostMove => {
-            let mut choices = Vec::from_iter(found.merged().map(|_| choice(BOTH, both)));
+            let mut choices = Vec::new();
+            if found.merged().is_some() {
+                choices.push(choice(BOTH, both));
+            }
             choices.push(own);
             if found.offers_earlier() {
                 let effect = "let the earlier change continue, in place of the amendment's passages that clash with it";
@@ -206,7 +217,8 @@ fn last_unapproved_edit(
 
 /// The live decisions that are not approvals, with their labels.
 fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
-    let (Scope { log, calendars, .. }, policy) = (record.scope, &record.statements);
+    let Scope { log, calendars, .. } = record.scope;
+    let policy = &record.statements;
     let labeled = |at: &Index| match &policy.said[at].what {
         What::Withdrawn => Some((*at, "withdrawn".to_owned())),
         What::Superseded(successor) => {
@@ -215,9 +227,11 @@ fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
         What::Rejected { reason, .. } => Some((*at, format!("rejected: {reason}"))),
         What::Proposed(_) | What::Approved(_) | What::TakenBack => None,
     };
-    let rejections = policy.rejections.iter().filter(|_| record.view().disputed);
-    let mut decisions: Vec<_> =
-        policy.decisions.iter().chain(rejections).filter_map(labeled).collect();
+
+    let mut decisions: Vec<_> = policy.decisions.iter().filter_map(labeled).collect();
+    if record.view().disputed {
+        decisions.extend(policy.rejections.iter().filter_map(labeled));
+    }
     decisions.sort_by_key(|(at, _)| log.graph().node(*at).hash);
     decisions
 }

@@ -1,4 +1,7 @@
 //! Describes conflicts about an event's schedule. The caller adds their IDs.
+//!
+//! Each view has the `values` that clash, with their entries, and the `choices` that a user has. A series is *split* by "this and
+//! following": it ends early, and a new event *continues* it.
 
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat};
@@ -9,7 +12,6 @@ use fasti_events::status::Status;
 use fasti_events::time_fields::{EXCLUDED, RULES};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
-use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use super::of_events::base;
@@ -21,8 +23,11 @@ use crate::state::rules::conflicts::{TAKES_PLACE, schedules, splits};
 /// The limit on the rules, exceptions or fields that a sentence lists.
 const LISTED_MAX: usize = 4;
 
+/// Concurrent edits that merged to a time which neither office wrote. `id` is an occurrence's, or empty for the event itself.
 pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str) -> ConflictView {
-    let (mut values, mut choices, mut is_policy) = (Vec::new(), Vec::new(), false);
+    let mut values = Vec::new();
+    let mut choices = Vec::new();
+    let mut is_policy = false;
     for time in schedules::choices(log, calendars, uid, id) {
         is_policy |= Policy::of(&time.schedule).is_some();
         let summary = summary(&time.schedule);
@@ -33,6 +38,7 @@ pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str
         choices.push(choice(time.name, format!("it is {summary}, {source}")));
         values.extend(time.writer.map(|at| side(log, at, &time.schedule, &summary)));
     }
+
     let problem = if is_policy {
         "the policy has conflicting dates: choose the ones for both calendars and reports".into()
     } else if id.is_empty() {
@@ -43,9 +49,12 @@ pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str
     ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
 }
 
+/// A series that was split while another office edited or split it.
 pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> ConflictView {
-    let (mut values, mut choices) = (Vec::new(), Vec::new());
+    let mut values = Vec::new();
+    let mut choices = Vec::new();
     for outcome in splits::choices(log, calendars, uid) {
+        // The choice that combines both sides has no writer.
         let Some(at) = outcome.time.writer else {
             let fields = listed(outcome.missed.into_iter());
             let effect =
@@ -53,6 +62,7 @@ pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> Conf
             choices.push(choice(outcome.time.name, effect));
             continue;
         };
+
         let following = outcome.kept.first().and_then(|(uid, _)| calendars.event(log, uid));
         let following = following.map(|copy| copy.event.into_object());
         let summary = match &following {
@@ -69,10 +79,12 @@ pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> Conf
         }
         choices.push(choice(outcome.time.name, effect));
     }
+
     let problem = "the series was split while another office edited or split it".into();
     ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
 }
 
+/// An occurrence that one office canceled while another edited it.
 pub(super) fn dropped(
     log: &Replica,
     calendars: &CalendarState,
@@ -101,21 +113,25 @@ pub(super) fn dropped(
 }
 
 fn side(log: &Replica, at: Index, schedule: &Object, summary: &str) -> ConflictValue {
-    let span = Schedule::of(schedule).local_span();
-    let [start, end] = span.map_or([None; 2], |(start, end)| [Some(start), Some(end)]);
-    let text = |time: Option<DateTime>| time.map(|time| time.to_string()).unwrap_or_default();
-    let value = json!({ "start": text(start), "end": text(end), "summary": summary });
+    let (start, end) = match Schedule::of(schedule).local_span() {
+        Some((start, end)) => (start.to_string(), end.to_string()),
+        None => Default::default(),
+    };
+    let value = json!({ "start": start, "end": end, "summary": summary });
     conflict_value(log, at, value, "set this time")
 }
 
 /// A schedule in words.
 pub(crate) fn summary(event: &Object) -> String {
-    let (schedule, mut parts) = (Schedule::of(event), Vec::new());
+    let schedule = Schedule::of(event);
+    let mut parts = Vec::new();
     let days = Policy::of(event).and_then(|policy| Some((policy.start()?, policy.end())));
     parts.extend(days.map(|(first, last)| match last {
         Some(last) => format!("in effect from {first} through {last}"),
         None => format!("in effect from {first}"),
     }));
+
+    // An all-day policy needs no more than its days.
     if days.is_none() || !schedule.is_all_day() || schedule.has_rules() {
         parts.push(match schedule.local_span() {
             Some((start, end)) => format!("from {start} to {end}"),
@@ -132,13 +148,22 @@ pub(crate) fn summary(event: &Object) -> String {
 pub(crate) fn recurrence(event: &Object) -> Vec<String> {
     let rules = event.get(RULES).and_then(Value::as_array).into_iter().flatten();
     let mut parts = Vec::from_iter(rules.take(LISTED_MAX).map(rule_summary));
+
     let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
-    let exceptions = listed(overrides.filter_map(|(id, patch)| match patch["start"].as_str() {
-        _ if patch[EXCLUDED] == true => Some(format!("except {id}")),
-        start => Some(format!("{id} moved to {}", start?)),
-    }));
-    parts.extend(Some(exceptions).filter(|text| !text.is_empty()));
+    let exceptions = listed(overrides.filter_map(|(id, patch)| exception(id, patch)));
+    if !exceptions.is_empty() {
+        parts.push(exceptions);
+    }
     parts
+}
+
+/// An occurrence's override in words, if it excludes or moves that occurrence.
+fn exception(id: &str, patch: &Value) -> Option<String> {
+    if patch[EXCLUDED] == true {
+        return Some(format!("except {id}"));
+    }
+    let start = patch["start"].as_str()?;
+    Some(format!("{id} moved to {start}"))
 }
 
 pub(crate) fn rule_summary(rule: &Value) -> String {
