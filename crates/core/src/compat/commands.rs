@@ -224,8 +224,11 @@ fn finish<L: List>(
 
 /// Fills the page, because a short one tells the caller that the list has ended.
 fn policies(cx: Context<'_>, Policies { after, proposed, approved }: Policies) -> Vec<PolicyView> {
-    let (mut page, mut next) = (Vec::new(), Some(after));
-    while let Some(after) = next.filter(|_| page.len() < POLICIES_AT_ONCE) {
+    let mut page = Vec::new();
+    let mut next = Some(after);
+    while page.len() < POLICIES_AT_ONCE
+        && let Some(after) = next
+    {
         let range = PolicyRange { after, limit: POLICIES_AT_ONCE - page.len(), proposed, approved };
         let plan = ReadPlan::new(cx, ReadScope::Range(range));
         // The plan may have lowered the limit.

@@ -24,7 +24,7 @@ use crate::state::calendars::rows::uid_key;
 pub struct Reader<'a>(pub &'a dyn Disk);
 
 impl Reader<'_> {
-    /// An event as it stands.
+    /// An event's working copy.
     ///
     /// # Errors
     /// [`DiskError`]; likewise for all that follow.
@@ -37,7 +37,7 @@ impl Reader<'_> {
         self.current().event_in(uid, version)
     }
 
-    /// A page of events by uid, and whether there are more.
+    /// A page of events by UID, and whether there are more.
     pub fn events(
         &self,
         query: &EventsQuery,
@@ -54,12 +54,12 @@ impl Reader<'_> {
         self.current().events(query, version).map(with_more)
     }
 
-    /// The uids of events that may take place in a range. Those that have no time are not among them.
+    /// The UIDs of the events that may take place in a range. Undated events are omitted.
     pub fn near(&self, range: &std::ops::Range<Timestamp>) -> Result<Vec<String>, DiskError> {
         self.current().near(range)
     }
 
-    /// Those of them that have each of these addresses somewhere in their text, which is quicker to see than who takes part.
+    /// For each address, the results of [`Self::near`] whose text contains it. That is faster than parsing their participants.
     pub fn near_naming(
         &self,
         range: &std::ops::Range<Timestamp>,
@@ -68,15 +68,15 @@ impl Reader<'_> {
         self.current().near_naming(range, addresses)
     }
 
-    /// The uids of events that have no time: tasks.
+    /// The UIDs of the events without a time, which are tasks.
     pub fn undated(&self) -> Result<Vec<String>, DiskError> {
         self.current().undated()
     }
 
-    /// The events that take place in a range of time, and the occurrences that do.
+    /// The events and occurrences in a range of time.
     ///
     /// # Errors
-    /// A range or a zone that is none, or the disk's.
+    /// If the range or the zone is invalid, or the disk cannot be read.
     pub fn agenda(&self, query: &AgendaQuery) -> Result<AgendaView, CommandError> {
         self.agenda_in(query, Version::Working)
     }
@@ -93,7 +93,7 @@ impl Reader<'_> {
         self.current().agenda(query, version)
     }
 
-    /// The changes after a number, at most so many.
+    /// Up to `limit` changes after a number.
     pub fn changes(&self, after: u64, limit: usize) -> Result<Vec<Appended>, DiskError> {
         Ok(self.current().changes(after, limit)?.items)
     }
@@ -103,8 +103,8 @@ impl Reader<'_> {
         self.current().hide_secrets(change)
     }
 
-    /// The events whose last change this was, as they are: whoever follows changes is told each event once, however often it
-    /// was edited meanwhile.
+    /// The current state of the events whose last change this was. A follower that catches up therefore gets each event once,
+    /// however often it was edited.
     pub fn last_changed_by(&self, change: &Appended) -> Result<Vec<EventView>, DiskError> {
         self.current().last_changed_by(change)
     }
@@ -119,7 +119,7 @@ impl Reader<'_> {
         self.current().last_number_in(calendar)
     }
 
-    /// Numbers stand for what they stood for before as long as this is the same.
+    /// Identifies the sequence of change numbers. When it changes, earlier numbers are invalid.
     pub fn numbering(&self) -> Result<u64, DiskError> {
         self.current().numbering()
     }
@@ -134,23 +134,23 @@ impl Reader<'_> {
         self.current().upload_bytes_max()
     }
 
-    /// What this office is called.
+    /// This office's name in its users' addresses.
     pub fn office_name(&self) -> Result<String, DiskError> {
         self.current().office_name()
     }
 
-    /// The calendars that there are, and what is said of each (a Group: RFC 8984, 5.3; or nothing): those that somebody
-    /// made, or put something into, and one for all.
+    /// Each calendar's properties (a Group, RFC 8984, section 5.3), which may be empty. A calendar exists if it was created,
+    /// has events, or is the default.
     pub fn calendars(&self) -> Result<BTreeMap<String, Object>, DiskError> {
         self.current().calendars()
     }
 
-    /// What is said of one of them; none if there is no such calendar.
+    /// One calendar's properties. `None` if there is no such calendar.
     pub fn calendar(&self, id: &str) -> Result<Option<Object>, DiskError> {
         self.current().calendar(id)
     }
 
-    /// What is in a calendar, by name, after this one; at most so many.
+    /// Up to `limit` of a calendar's events, in the order of their names after `after`.
     pub fn items(
         &self,
         calendar: &str,
@@ -165,25 +165,26 @@ impl Reader<'_> {
         self.current().item(calendar, name)
     }
 
-    /// An event by its uid here, if it is in a calendar.
+    /// An event by its UID in Fasti, if it is in a calendar.
     pub fn item_of(&self, uid: &str) -> Result<Option<Item>, DiskError> {
         self.current().item_of(uid)
     }
 
-    /// The same as others than this office are told of it; none if they aren't.
+    /// Like [`Self::item_of`], as a feed shows it outside this office. `None` if a feed omits it.
     pub fn item_told(&self, uid: &str) -> Result<Option<Item>, DiskError> {
         self.current().item_told(uid)
     }
 
-    /// The same by the UID that apps know it by in a calendar.
+    /// An event by its calendar and the UID that apps know it by there.
     pub fn item_known_as(&self, calendar: &str, uid: &str) -> Result<Option<Item>, DiskError> {
         let name = self.0.get(Table::Places, &uid_key(calendar, uid))?;
         name.map_or(Ok(None), |name| self.item(calendar, &String::from_utf8_lossy(&name)))
     }
 
-    /// What is different in a calendar after one number and until another, each with the number of its last change and in
-    /// that order: each event once, and as it is now. What changed again later is not among it. Looks at so many changes at
-    /// most; gives the number until which it did.
+    /// A calendar's changes with numbers in `after + 1..=until`, in order. Each event appears once, in its current state and
+    /// with the number of its last change. An event that changed again later is omitted.
+    ///
+    /// Examines at most `limit` changes, and also returns the number up to which the result is complete.
     pub fn news(
         &self,
         calendar: &str,
@@ -194,7 +195,7 @@ impl Reader<'_> {
         self.current().news(calendar, after, until, limit)
     }
 
-    /// What was written of a person in these milliseconds since 1970; and whether there is more than fits.
+    /// The records by or about a person in a period (Unix milliseconds), and whether there are more.
     ///
     /// # Errors
     /// [`DiskError`]

@@ -1,6 +1,10 @@
 //! The iCalendar lines and the tag that CalDAV scheduling uses (RFC 6638), and the members in which an [`ImportEdit`]
 //! carries a connector's facts.
+//!
+//! The released [`ImportEdit`] cannot get a field for the later [`Observation`]. So an observation travels as members of the
+//! event itself, which the two conversions here add and remove.
 
+use fasti_base::error::Object;
 pub use fasti_events::scheduling::*;
 use serde::{Deserialize, Serialize};
 use serde_json::{from_value, json};
@@ -46,35 +50,53 @@ impl From<ImportCopy> for ImportEdit {
 
 impl From<ImportEdit> for ImportCopy {
     fn from(mut edit: ImportEdit) -> Self {
-        let mut marks = serde_json::Map::new();
-        for version in edit.event.iter_mut().chain(edit.before.iter_mut().map(|(before, _)| before))
-        {
-            let all =
-                [ONLY_A_COPY, UNVERIFIED, REDELIVER, KEEPS_RESPONSES, UNWRITTEN_SINCE, OBSERVED];
-            marks = (all.into_iter().filter_map(|name| version.shift_remove_entry(name))).collect();
+        // The marks are removed from both versions. Those of the earlier one count, if there is one.
+        let mut marks = Object::new();
+        if let Some(event) = &mut edit.event {
+            marks = take_marks(event);
         }
-        let mark = |name: &str| marks.get(name).cloned().unwrap_or_default();
-        let facts: Option<CopyFacts> = from_value(mark(ONLY_A_COPY)).ok();
-        let source = unverified_sources(&marks).next().cloned();
-        let observed = from_value(mark(OBSERVED)).unwrap_or_else(|_| Observation {
-            has_organizer: source.is_some(),
-            calendar: source.or_else(|| facts.as_ref().map(|_| String::new())),
-            scheduling: match marks.contains_key(KEEPS_RESPONSES) {
-                true => Scheduling::Server,
-                false => Scheduling::Service,
-            },
-            provenance: facts.as_ref().map_or(Some(Provenance::Original), |facts| {
-                facts.is_from_fasti.then_some(Provenance::Copy)
-            }),
-            has_rival: facts.as_ref().is_some_and(|facts| facts.has_rival),
-            writer: facts.and_then(|facts| facts.writer),
-            needs_delivery: marks.contains_key(REDELIVER),
-            unwritten_since: from_value(mark(UNWRITTEN_SINCE)).unwrap_or_default(),
-            became_organizer: edit.before.as_ref().is_some_and(|(before, _)| {
-                super::domain::is_external_meeting(before) && !before.contains_key("replyTo")
-            }),
-            ..Observation::default()
-        });
+        if let Some((before, _)) = &mut edit.before {
+            marks = take_marks(before);
+        }
+
+        let whole = from_value(marks.get(OBSERVED).cloned().unwrap_or_default());
+        let observed = whole.unwrap_or_else(|_| from_separate_marks(&marks, &edit));
         Self { edit, observed }
+    }
+}
+
+/// Removes the members that carry a connector's facts from an event.
+fn take_marks(event: &mut Object) -> Object {
+    let names = [ONLY_A_COPY, UNVERIFIED, REDELIVER, KEEPS_RESPONSES, UNWRITTEN_SINCE, OBSERVED];
+    names.into_iter().filter_map(|name| event.shift_remove_entry(name)).collect()
+}
+
+/// The observation of a connector that passes each fact in a member of its own.
+fn from_separate_marks(marks: &Object, edit: &ImportEdit) -> Observation {
+    let mark = |name: &str| marks.get(name).cloned().unwrap_or_default();
+    let facts: Option<CopyFacts> = from_value(mark(ONLY_A_COPY)).ok();
+    let source = unverified_sources(marks).next().cloned();
+    let provenance = match &facts {
+        None => Some(Provenance::Original),
+        Some(facts) if facts.is_from_fasti => Some(Provenance::Copy),
+        Some(_) => None,
+    };
+
+    Observation {
+        has_organizer: source.is_some(),
+        calendar: source.or_else(|| facts.is_some().then(String::new)),
+        scheduling: match marks.contains_key(KEEPS_RESPONSES) {
+            true => Scheduling::Server,
+            false => Scheduling::Service,
+        },
+        provenance,
+        has_rival: facts.as_ref().is_some_and(|facts| facts.has_rival),
+        writer: facts.and_then(|facts| facts.writer),
+        needs_delivery: marks.contains_key(REDELIVER),
+        unwritten_since: from_value(mark(UNWRITTEN_SINCE)).unwrap_or_default(),
+        became_organizer: edit.before.as_ref().is_some_and(|(before, _)| {
+            super::domain::is_external_meeting(before) && !before.contains_key("replyTo")
+        }),
+        ..Observation::default()
     }
 }

@@ -1,4 +1,6 @@
 //! Conflicts that need a user's decision, and the choices that resolve them.
+//!
+//! Long lists are read in *slices*, so that writes can run in between. A [`ConflictCursor`] is the start of one.
 
 use fasti_base::error::Condition;
 use fasti_base::ids::{EntryHash, LogId, OfficeId, ResourceId};
@@ -154,9 +156,9 @@ pub struct ChoiceView {
     pub may: bool,
 }
 
-/// A conflict's name: equal on every node.
-pub(crate) fn conflict_id(subject: &str, what: &str) -> String {
-    let hash = Sha256::new().chain_update(subject).chain_update([0]).chain_update(what).finalize();
+/// A conflict's ID, which is the same on every node. `subject` is usually an event's UID, and `part` a path within it.
+pub(crate) fn conflict_id(subject: &str, part: &str) -> String {
+    let hash = Sha256::new().chain_update(subject).chain_update([0]).chain_update(part).finalize();
     hex::encode(&hash[..6])
 }
 
@@ -174,9 +176,12 @@ impl ConflictView {
 
     /// The problem, with a label in place of the stored path of a policy's field.
     pub fn explanation(&self) -> String {
-        let label =
-            fasti_policy::path_label(&self.path).filter(|_| self.path.starts_with("fasti:policy/"));
-        label.map_or_else(|| self.problem.clone(), |label| self.problem.replace(&self.path, &label))
+        match fasti_policy::path_label(&self.path) {
+            Some(label) if self.path.starts_with("fasti:policy/") => {
+                self.problem.replace(&self.path, &label)
+            }
+            _ => self.problem.clone(),
+        }
     }
 
     /// Puts a page of conflicts in the order in which it is listed: by kind, then by event.
@@ -210,19 +215,30 @@ pub struct ConflictCounts {
     pub next: Option<ConflictCursor>,
 }
 
-/// A conflict that awaits a decision. See `Mark` for those within one event.
+/// A conflict that awaits a decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Conflict {
+    /// A field has concurrent values.
     Field { uid: String, path: String },
+    /// Concurrent edits merged to a time that no office wrote. `id` is an occurrence's, or empty for the event itself.
     Time { uid: String, id: String },
+    /// An occurrence was canceled and edited concurrently.
     Dropped { uid: String, id: String },
+    /// A series was split while another office edited or split it.
     Split { uid: String },
+    /// A participant was removed and edited concurrently.
     Guest { uid: String, path: String },
+    /// The event was canceled and edited concurrently.
     Canceled { uid: String },
+    /// An occurrence has changes, but its series no longer includes it.
     Orphan { uid: String, id: String },
+    /// Another office moved or canceled the event, and the booking of `office` did not follow.
     Moved { uid: String, resource: ResourceId, office: OfficeId },
+    /// A change awaits approval, or approvers are in dispute.
     Policy { uid: String },
+    /// A claim on a resource is displaced.
     Booking { resource: ResourceId, key: Key },
+    /// An office signed several entries with one sequence number.
     Fork { log: LogId, seq: u64 },
 }
 

@@ -1,4 +1,8 @@
-//! What a connector observed in a synced calendar, and what became of it.
+//! What a connector observed in a synced calendar, and the result of importing it.
+//!
+//! One meeting can be in several synced calendars. The [`CopyOwner`] of each says whether it is the organizer's or an invitee's.
+//! An *external meeting* is organized outside Fasti. An *unverified source* is a calendar that wrote Fasti's version without
+//! being known as the organizer's.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +13,7 @@ use fasti_events::meeting::Meeting;
 use fasti_events::origin::{is_external_meeting, is_invited_elsewhere, unverified_sources};
 use fasti_events::participant::PARTICIPANTS;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::systems::SubscriptionId;
 use super::{CopyOwner, ImportEdit};
@@ -197,25 +201,34 @@ impl Observation {
     /// The patch that stops Fasti's mail to the guests that the server has invited, if it changes the event.
     /// Taking them over instead would make the server send a cancellation (RFC 6638, section 3.2.1.2).
     pub fn leave_to_server(&self, event: &Object) -> Option<Object> {
-        let all = event.get(PARTICIPANTS)?.as_object().filter(|_| !is_invited_elsewhere(event))?;
-        let is_invited = |guest: &Value| {
+        let participants = event.get(PARTICIPANTS)?.as_object()?;
+        if is_invited_elsewhere(event) {
+            return None;
+        }
+
+        let mut patch = Object::new();
+        for (id, guest) in participants {
             let address = guest["sendTo"]["imip"].as_str().map(address::in_uri);
-            address.is_some_and(|address| self.invited.contains(&address))
-        };
-        let new =
-            all.iter().filter(|(_, guest)| is_invited(guest) && guest["scheduleAgent"].is_null());
-        let new = new.map(|(id, _)| (id.clone(), json!({ "scheduleAgent": "client" })));
-        let new = Object::from_iter(new);
-        (!new.is_empty()).then(|| Object::from_iter([(PARTICIPANTS.into(), new.into())]))
+            let is_invited = address.is_some_and(|address| self.invited.contains(&address));
+            if is_invited && guest["scheduleAgent"].is_null() {
+                patch.insert(id.clone(), json!({ "scheduleAgent": "client" }));
+            }
+        }
+        (!patch.is_empty()).then(|| Object::from_iter([(PARTICIPANTS.into(), patch.into())]))
     }
 
     /// Whether the item may be the organizer's, while Fasti's version came from another calendar that may not be.
     pub(crate) fn outranks(&self, owner: &CopyOwner, event: &Object) -> bool {
-        let may_organize = *owner == CopyOwner::Organizer
-            || *owner == CopyOwner::Shared && self.address.is_none() && self.has_organizer;
-        may_organize
-            && self.provenance != Some(Provenance::Copy)
-            && (is_external_meeting(event) || self.may_be_from_invitee(owner, event))
+        let may_organize = match owner {
+            CopyOwner::Organizer => true,
+            // The calendar's owner is unknown, and so may be the organizer that the item names.
+            CopyOwner::Shared => self.address.is_none() && self.has_organizer,
+            CopyOwner::Attendee(_) | CopyOwner::Room(_) => false,
+        };
+        if !may_organize || self.provenance == Some(Provenance::Copy) {
+            return false;
+        }
+        is_external_meeting(event) || self.may_be_from_invitee(owner, event)
     }
 
     /// Whether another calendar, which may have only an invitation, wrote Fasti's version.

@@ -1,4 +1,7 @@
 //! One policy's proposals and decisions, as the engine keeps them in memory and passes them to readers.
+//!
+//! Each is a signed *statement* in the log. A statement *ends* the earlier ones that its author had seen, which are its
+//! ancestors. Concurrent statements do not end each other, so several decisions can be in force at once: that is a dispute.
 
 mod quoted;
 
@@ -9,47 +12,53 @@ use fasti_replication::log::graph::{Graph, Index};
 
 pub(crate) use self::quoted::Quoted;
 
-/// Something that was said.
+/// One statement about a policy.
 #[derive(Clone, Debug)]
 pub(crate) struct Said {
+    /// The key that signed it.
     pub(crate) by: OfficeId,
     pub(crate) what: What,
     /// The first key of the author's office.
     pub(crate) office: OfficeIdentity,
+    /// Whether, as a retraction, it also ends the proposals that its office signed with another key.
     pub(crate) spans_keys: bool,
 }
 
 impl Said {
     /// Whether, as a retraction, it applies to the author of a proposal.
     pub(crate) fn acts_for(&self, proposal: &Self) -> bool {
-        self.by == proposal.by || self.spans_keys && self.office == proposal.office
+        let acts_for_office = self.spans_keys && self.office == proposal.office;
+        self.by == proposal.by || acts_for_office
     }
 }
 
+/// The kind of a statement, with the content that it quotes.
 #[derive(Clone, Debug)]
 pub(crate) enum What {
     Proposed(Quoted),
     Approved(Quoted),
+    /// An approver revoked the policy.
     Withdrawn,
-    /// Ends only its author's proposals.
+    /// A retraction, which ends only its author's proposals.
     TakenBack,
     Rejected {
         content: Quoted,
         reason: String,
     },
-    /// By the approval of this policy.
+    /// The policy with this UID was approved as its successor.
     Superseded(String),
 }
 
-/// What was said of a policy.
+/// The statements about one policy, by their entries.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Policy {
-    /// All of it, whether it counts or not.
+    /// All statements, including those that validation rejects.
     pub(crate) all: BTreeMap<Index, Said>,
-    /// What counts.
+    /// The accepted statements. The sets below are subsets of them.
     pub(crate) said: BTreeMap<Index, Said>,
-    /// What nothing was said over; proposals and decisions apart, as a proposal ends no approval.
+    /// The open proposals.
     pub(crate) proposals: BTreeSet<Index>,
+    /// The approvals, revocations and supersessions in force. A proposal or a rejection ends none of them.
     pub(crate) decisions: BTreeSet<Index>,
     /// The rejections that no decision or rejection descends from.
     pub(crate) rejections: BTreeSet<Index>,
@@ -67,28 +76,40 @@ impl Policy {
         self.all.values().map(size).sum()
     }
 
-    /// The approvals that nothing was said over.
+    /// The approvals in force.
     pub(crate) fn approvals(&self) -> impl Iterator<Item = Index> {
         self.decisions.iter().copied().filter(|at| matches!(self.said[at].what, What::Approved(_)))
     }
 
-    pub(crate) fn add(&mut self, graph: &Graph, said: Said, at: Index) {
-        let Self { said: all, proposals, decisions, rejections, .. } = self;
+    /// Adds an accepted statement, and ends those that it replaces. Its ancestors must have been added.
+    pub(crate) fn add(&mut self, graph: &Graph, statement: Said, at: Index) {
+        let Self { said: accepted, proposals, decisions, rejections, .. } = self;
         let node = graph.node(at);
-        let is_over = |old: &Index| graph.is_ancestor(*old, &node.parents);
-        let is_own = |old: &Index| all.get(old).is_some_and(|it| said.acts_for(it));
-        let takes_back = matches!(said.what, What::TakenBack);
-        proposals.retain(|old| !is_over(old) || takes_back && !is_own(old));
-        if matches!(said.what, What::Proposed(_)) {
-            proposals.insert(at);
-        } else if matches!(said.what, What::Rejected { .. }) {
-            rejections.retain(|old| !is_over(old));
-            rejections.insert(at);
-        } else if !takes_back {
-            rejections.retain(|old| !is_over(old));
-            decisions.retain(|old| !is_over(old));
-            decisions.insert(at);
+        let was_seen = |old: &Index| graph.is_ancestor(*old, &node.parents);
+
+        // Every statement ends the proposals that it has seen, but a retraction only those of its own author.
+        let is_retraction = matches!(statement.what, What::TakenBack);
+        proposals.retain(|old| {
+            let is_own = accepted.get(old).is_some_and(|proposal| statement.acts_for(proposal));
+            let is_spared = is_retraction && !is_own;
+            is_spared || !was_seen(old)
+        });
+
+        match statement.what {
+            What::Proposed(_) => {
+                proposals.insert(at);
+            }
+            What::Rejected { .. } => {
+                rejections.retain(|old| !was_seen(old));
+                rejections.insert(at);
+            }
+            What::Approved(_) | What::Withdrawn | What::Superseded(_) => {
+                rejections.retain(|old| !was_seen(old));
+                decisions.retain(|old| !was_seen(old));
+                decisions.insert(at);
+            }
+            What::TakenBack => {}
         }
-        all.insert(at, said);
+        accepted.insert(at, statement);
     }
 }

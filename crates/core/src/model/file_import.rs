@@ -1,4 +1,7 @@
 //! The request that imports one item of a file, and its result.
+//!
+//! A *source* is a list that is imported repeatedly, such as a spreadsheet of policies. The node remembers its rows, so that
+//! the next import recognizes changed and missing ones. A source is stored under a [`Tag`], the hash of its owner and name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -123,7 +126,9 @@ impl ImportSource {
     }
 
     pub(crate) fn tag(&self, user: &str) -> Tag {
-        let user = Some(user).filter(|name| is_user_name(name) && !self.has_policies);
+        // A list of policies belongs to the office, and so does a list that a program imports.
+        let has_owner = is_user_name(user) && !self.has_policies;
+        let user = has_owner.then_some(user);
         Tag::of(&serde_json::json!([self.has_policies, user, self.calendar, self.name]).to_string())
     }
 }

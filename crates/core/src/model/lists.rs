@@ -1,4 +1,7 @@
 //! Pages, and the lists that the engine reads in steps.
+//!
+//! The engine runs one request at a time. A long list is therefore read as several requests, each of which returns a [`Batch`],
+//! so that writes can run in between.
 
 use std::sync::Arc;
 
@@ -39,7 +42,8 @@ impl<T, Cursor> Page<T, Cursor> {
     pub fn cut(mut items: Vec<T>, limit: usize, cursor: impl Fn(&T) -> Cursor) -> Self {
         let has_more = items.len() > limit;
         items.truncate(limit);
-        Self { next: items.last().filter(|_| has_more).map(cursor), items }
+        let next = if has_more { items.last().map(cursor) } else { None };
+        Self { items, next }
     }
 }
 

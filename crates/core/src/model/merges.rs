@@ -38,14 +38,18 @@ impl MergedValues {
                 format!("expected 2 to {SIDES_MAX} values, and found {}", sides.len()),
             ));
         }
+
         let by_parts = carry::shape(field)
             .and_then(|shape| merge::merge_at(level, shape, base, &Vec::from_iter(sides)));
-        let variants = by_parts.unwrap_or_else(|| {
-            let changed = sides.iter().find(|side| *side != base).unwrap_or(base);
-            sides.iter().map(|side| if side == base { changed } else { side }).cloned().collect()
-        });
+        let variants = by_parts.unwrap_or_else(|| whole_variants(base, sides));
         let clashes = variants.windows(2).any(|pair| pair[0] != pair[1]);
         let passages = merge::passages(&carry::path_of(field), &Vec::from_iter(&variants));
         Ok(Self { variants, clashes, passages })
     }
+}
+
+/// The variants of values that cannot be merged by their parts. A side that changed nothing takes the first changed value.
+fn whole_variants(base: &Value, sides: &[Value]) -> Vec<Value> {
+    let changed = sides.iter().find(|side| *side != base).unwrap_or(base);
+    sides.iter().map(|side| if side == base { changed } else { side }).cloned().collect()
 }

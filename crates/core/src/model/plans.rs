@@ -215,7 +215,8 @@ impl RetentionPreview {
         self.plan.merge(other.plan);
         self.held += other.held;
         self.released = other.released;
-        (self.matched, self.warnings) = (other.matched, other.warnings);
+        self.matched = other.matched;
+        self.warnings = other.warnings;
     }
 }
 

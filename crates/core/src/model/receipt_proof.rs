@@ -116,8 +116,15 @@ pub enum ReceiptProofError {
     NoVersion(String),
 }
 
-/// A statement whose signature is valid. The author's name is not filled in yet.
-type Signed = (SignatureView, Statement);
+/// A statement whose signature is valid.
+struct Signed {
+    /// The author's name is not filled in yet.
+    by: SignatureView,
+    statement: Statement,
+}
+
+/// The keys that the proof shows to be admitted.
+type Members = BTreeMap<OfficeId, Member>;
 
 impl ReceiptProof {
     /// The first bytes of an encoded proof.
@@ -134,10 +141,11 @@ impl ReceiptProof {
     /// # Errors
     /// [`ReceiptProofError::Malformed`] or [`ReceiptProofError::Format`]
     pub fn decode(bytes: &[u8]) -> Result<Self, ReceiptProofError> {
-        let rest =
-            bytes.strip_prefix(Self::MAGIC).filter(|_| bytes.len() <= RECEIPT_PROOF_BYTES_MAX);
-        let (format, body) =
-            rest.and_then(<[u8]>::split_first_chunk).ok_or(ReceiptProofError::Malformed)?;
+        if bytes.len() > RECEIPT_PROOF_BYTES_MAX {
+            return Err(ReceiptProofError::Malformed);
+        }
+        let rest = bytes.strip_prefix(Self::MAGIC).ok_or(ReceiptProofError::Malformed)?;
+        let (format, body) = rest.split_first_chunk().ok_or(ReceiptProofError::Malformed)?;
         match u32::from_be_bytes(*format) {
             FORMAT => exactly(body).map_err(|_| ReceiptProofError::Malformed),
             other => Err(ReceiptProofError::Format(other)),
@@ -160,67 +168,42 @@ impl ReceiptProof {
         &self,
     ) -> Result<(ProvenReceipts, Vec<ProvenEntry>), ReceiptProofError> {
         let signed = self.statements()?;
-        let members = self.admitted(&signed);
-        let named = |by: &SignatureView| match members.get(&by.office) {
-            Some(member) => Ok(SignatureView { name: member.name.clone(), ..by.clone() }),
-            None => Err(ReceiptProofError::NotAdmitted(by.office)),
-        };
-        let (mut entries, mut withdrawals) = (BTreeMap::new(), BTreeSet::new());
-        for (by, statement) in signed.iter().filter(|(_, said)| said.event() == Some(&self.uid)) {
-            let (approved_version, content) = match statement {
-                Statement::Approval(Approval::Approve(approval)) => (
-                    Some(approval::version(&approval.content)),
-                    approval::object(&approval.content),
-                ),
-                Statement::Edit(edit) if edit.is_sound() => {
-                    let set =
-                        edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
-                    (None, event::unflatten(set))
-                }
-                Statement::Approval(Approval::Withdraw(_)) => {
-                    withdrawals.insert(by.entry);
-                    (None, Object::new())
-                }
-                _ => continue,
+        let members = Admissions::follow(self.network, &signed);
+
+        let mut entries = BTreeMap::new();
+        let mut withdrawals = BTreeSet::new();
+        for Signed { by, statement } in &signed {
+            if statement.event() != Some(&self.uid) {
+                continue;
+            }
+            let Some((approved_version, content)) = version_and_content(statement) else {
+                continue;
             };
-            let entry =
-                ProvenEntry { by: named(by)?, approved_version, content, claims: Vec::new() };
+            if matches!(statement, Statement::Approval(Approval::Withdraw(_))) {
+                withdrawals.insert(by.entry);
+            }
+            let entry = ProvenEntry {
+                by: named(&members, by)?,
+                approved_version,
+                content,
+                claims: Vec::new(),
+            };
             entries.insert(by.entry, entry);
         }
-        for (by, statement) in &signed {
-            for (claim, hash, note) in self.claims(statement) {
-                let Some(entry) = entries.get_mut(hash) else { continue };
-                let removed = members.get(&by.office).is_some_and(|member| member.is_removed);
-                let note = note.filter(|note| !note.is_empty()).cloned();
-                entry.claims.push(ProvenClaim { claim, by: named(by)?, note, removed });
-            }
-        }
-        let mut entries: Vec<ProvenEntry> = entries.into_values().collect();
+        self.add_claims(&signed, &members, &mut entries)?;
         if entries.len() == withdrawals.len() {
             return Err(ReceiptProofError::NoVersion(self.uid.clone()));
         }
+
+        let mut entries: Vec<ProvenEntry> = entries.into_values().collect();
         entries.sort_by_key(|entry| (entry.by.time, entry.by.entry));
-        for entry in &mut entries {
-            entry.claims.sort_by_key(|claim| (claim.by.time, claim.by.entry));
-        }
-        let mut key_replacements = Vec::new();
-        for (by, statement) in &signed {
-            if let Statement::Replace(Replace { request, .. }) = statement
-                && members.get(&by.office).is_some_and(|author| author.is_admin)
-                && let Some(member) = members.get(&request.key)
-            {
-                let (name, key) = (member.name.clone(), request.key);
-                key_replacements.push(ProvenReplacement { name, key, by: named(by)? });
-            }
-        }
-        key_replacements.sort_by_key(|new| (new.by.time, new.by.entry));
         let (withdrawals, entries) =
             entries.into_iter().partition(|entry| withdrawals.contains(&entry.by.entry));
         let proven = ProvenReceipts {
             network: self.network,
             uid: self.uid.clone(),
             entries,
-            key_replacements,
+            key_replacements: key_replacements(&signed, &members)?,
         };
         Ok((proven, withdrawals))
     }
@@ -230,12 +213,16 @@ impl ReceiptProof {
         let mut signed = BTreeMap::new();
         for run in &self.runs {
             run.check_shape().map_err(|_| ReceiptProofError::Malformed)?;
-            let (office, hashes) = (run.log.author, run.hashes());
+            let office = run.log.author;
+            let hashes = run.hashes();
+            // Each entry's hash covers the one before, so the last one's signature covers the whole run.
             if !hashes.last().is_some_and(|last| Ed25519.verify(&office, &last.0, &run.signature)) {
                 return Err(ReceiptProofError::Signature(office));
             }
+
             for (entry, link) in hashes.into_iter().zip(&run.links) {
-                let (Ok(body), Ok(statement)) = (&link.body, Statement::of(link)) else { continue };
+                let Ok(body) = &link.body else { continue };
+                let Ok(statement) = Statement::of(link) else { continue };
                 let by = SignatureView {
                     office,
                     name: String::new(),
@@ -245,75 +232,35 @@ impl ReceiptProof {
                     not_before: None,
                     impossible: false,
                 };
-                signed.insert(entry, (by, statement));
+                signed.insert(entry, Signed { by, statement });
             }
         }
         Ok(signed.into_values().collect())
     }
 
-    /// Follows invitations, promotions, key rotations and replacements from the founder.
-    fn admitted(&self, signed: &[Signed]) -> BTreeMap<OfficeId, Member> {
-        let mut by_author: BTreeMap<OfficeId, Vec<&Statement>> = BTreeMap::new();
-        let mut by_ticket: BTreeMap<TicketId, Vec<&Admit>> = BTreeMap::new();
-        let mut queue = Vec::new();
-        for (by, statement) in signed {
-            match statement {
-                Statement::Found(found) if by.entry.0 == self.network.0 => {
-                    queue.push((by.office, &found.name, true));
-                }
-                Statement::Admit(admit) if admit.is_proved(&self.network, &Ed25519) => {
-                    by_ticket.entry(admit.ticket).or_default().push(admit);
-                }
-                _ => by_author.entry(by.office).or_default().push(statement),
+    /// Adds each receipt and sign-off to the entries that it names, oldest first.
+    fn add_claims(
+        &self,
+        signed: &[Signed],
+        members: &Members,
+        entries: &mut BTreeMap<EntryHash, ProvenEntry>,
+    ) -> Result<(), ReceiptProofError> {
+        for Signed { by, statement } in signed {
+            for (claim, hash, note) in self.claims(statement) {
+                let Some(entry) = entries.get_mut(hash) else { continue };
+                let removed = members.get(&by.office).is_some_and(|member| member.is_removed);
+                let note = note.filter(|note| !note.is_empty()).cloned();
+                entry.claims.push(ProvenClaim { claim, by: named(members, by)?, note, removed });
             }
         }
-        let (mut members, mut removed) = (BTreeMap::<OfficeId, Member>::new(), Vec::new());
-        let (mut names, mut promoted) = (BTreeMap::new(), BTreeSet::new());
-        let mut replaced: BTreeMap<OfficeId, Vec<OfficeId>> = BTreeMap::new();
-        while let Some((key, name, is_admin)) = queue.pop() {
-            let is_admin = is_admin || promoted.contains(&key);
-            names.insert(key, name);
-            if members.get(&key).is_some_and(|member| member.is_admin || !is_admin) {
-                continue;
-            }
-            members.insert(key, Member { name: name.clone(), is_admin, is_removed: false });
-            queue
-                .extend(replaced.get(&key).into_iter().flatten().map(|new| (*new, name, is_admin)));
-            for statement in by_author.get(&key).into_iter().flatten() {
-                match statement {
-                    Statement::Invite(invite) if is_admin => {
-                        let admits = by_ticket.remove(&invite.ticket).into_iter().flatten();
-                        let is_admin = invite.roles.contains(&Role::Admin);
-                        queue.extend(admits.map(|admit| (admit.office, &invite.name, is_admin)));
-                    }
-                    Statement::Succeed(new) if new.is_proved(&self.network, &key, &Ed25519) => {
-                        queue.push((new.office, name, is_admin));
-                    }
-                    Statement::Amend(amend) if is_admin && amend.grant.contains(&Role::Admin) => {
-                        promoted.insert(amend.office);
-                        queue.extend(
-                            names.get(&amend.office).map(|name| (amend.office, *name, true)),
-                        );
-                    }
-                    Statement::Replace(Replace { office, request })
-                        if is_admin && request.is_proved(&Ed25519) =>
-                    {
-                        removed.extend([*office, request.previous]);
-                        replaced.entry(*office).or_default().push(request.key);
-                        let old = names.get(office).zip(members.get(office));
-                        queue.extend(old.map(|(name, old)| (request.key, *name, old.is_admin)));
-                    }
-                    Statement::Remove(remove) if is_admin => removed.push(remove.office),
-                    _ => {}
-                }
-            }
+
+        for entry in entries.values_mut() {
+            entry.claims.sort_by_key(|claim| (claim.by.time, claim.by.entry));
         }
-        for key in removed {
-            members.entry(key).and_modify(|member| member.is_removed = true);
-        }
-        members
+        Ok(())
     }
 
+    /// The claims of a receipt or a sign-off, each with the entry that it names and the sign-off's note.
     fn claims<'a>(
         &self,
         statement: &'a Statement,
@@ -337,8 +284,166 @@ impl ReceiptProof {
     }
 }
 
+/// A signature with its office's name. Fails unless the key was admitted.
+fn named(members: &Members, by: &SignatureView) -> Result<SignatureView, ReceiptProofError> {
+    let member = members.get(&by.office).ok_or(ReceiptProofError::NotAdmitted(by.office))?;
+    Ok(SignatureView { name: member.name.clone(), ..by.clone() })
+}
+
+/// The [`ProvenEntry::approved_version`] and the content of an approval, an edit or a withdrawal. `None` for other statements.
+fn version_and_content(statement: &Statement) -> Option<(Option<String>, Object)> {
+    match statement {
+        Statement::Approval(Approval::Approve(approval)) => {
+            Some((Some(approval::version(&approval.content)), approval::object(&approval.content)))
+        }
+        Statement::Edit(edit) if edit.is_sound() => {
+            let set = edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
+            Some((None, event::unflatten(set)))
+        }
+        Statement::Approval(Approval::Withdraw(_)) => Some((None, Object::new())),
+        _ => None,
+    }
+}
+
+/// The admitted keys that admins gave to offices, oldest first.
+fn key_replacements(
+    signed: &[Signed],
+    members: &Members,
+) -> Result<Vec<ProvenReplacement>, ReceiptProofError> {
+    let mut replacements = Vec::new();
+    for Signed { by, statement } in signed {
+        if let Statement::Replace(Replace { request, .. }) = statement
+            && members.get(&by.office).is_some_and(|author| author.is_admin)
+            && let Some(member) = members.get(&request.key)
+        {
+            replacements.push(ProvenReplacement {
+                name: member.name.clone(),
+                key: request.key,
+                by: named(members, by)?,
+            });
+        }
+    }
+    replacements.sort_by_key(|new| (new.by.time, new.by.entry));
+    Ok(replacements)
+}
+
 struct Member {
     name: String,
     is_admin: bool,
     is_removed: bool,
+}
+
+/// A key that was found to be admitted, and whose own statements have yet to be followed.
+#[derive(Clone, Copy)]
+struct Admitted<'a> {
+    key: OfficeId,
+    name: &'a String,
+    is_admin: bool,
+}
+
+/// A search from the founder along invitations, promotions, key rotations and replacements.
+///
+/// A proof has no order of entries, so a promotion or a replacement can be found before the key that it names. Both are
+/// remembered until that key is reached.
+#[derive(Default)]
+struct Admissions<'a> {
+    queue: Vec<Admitted<'a>>,
+    members: Members,
+    /// The name under which each key was last reached.
+    names: BTreeMap<OfficeId, &'a String>,
+    /// The proved admissions whose invitation has not been reached, by ticket.
+    by_ticket: BTreeMap<TicketId, Vec<&'a Admit>>,
+    /// The keys that an admin made admins.
+    promoted: BTreeSet<OfficeId>,
+    /// The new keys that admins gave in place of each old one.
+    replaced: BTreeMap<OfficeId, Vec<OfficeId>>,
+    removed: Vec<OfficeId>,
+}
+
+impl<'a> Admissions<'a> {
+    fn follow(network: NetworkId, signed: &'a [Signed]) -> Members {
+        let mut search = Self::default();
+        let mut by_author: BTreeMap<OfficeId, Vec<&Statement>> = BTreeMap::new();
+        for Signed { by, statement } in signed {
+            match statement {
+                // The network's ID is the hash of its founding entry.
+                Statement::Found(found) if by.entry.0 == network.0 => {
+                    search.queue.push(Admitted {
+                        key: by.office,
+                        name: &found.name,
+                        is_admin: true,
+                    });
+                }
+                Statement::Admit(admit) if admit.is_proved(&network, &Ed25519) => {
+                    search.by_ticket.entry(admit.ticket).or_default().push(admit);
+                }
+                _ => by_author.entry(by.office).or_default().push(statement),
+            }
+        }
+
+        while let Some(mut admitted) = search.queue.pop() {
+            admitted.is_admin |= search.promoted.contains(&admitted.key);
+            if search.add_member(admitted) {
+                for statement in by_author.get(&admitted.key).into_iter().flatten() {
+                    search.follow_statement(&network, admitted, statement);
+                }
+            }
+        }
+
+        for key in search.removed {
+            search.members.entry(key).and_modify(|member| member.is_removed = true);
+        }
+        search.members
+    }
+
+    /// Returns whether the key's statements must be followed: it is new, or was not known as an admin before.
+    fn add_member(&mut self, admitted: Admitted<'a>) -> bool {
+        let Admitted { key, name, is_admin } = admitted;
+        self.names.insert(key, name);
+        if self.members.get(&key).is_some_and(|known| known.is_admin || !is_admin) {
+            return false;
+        }
+
+        self.members.insert(key, Member { name: name.clone(), is_admin, is_removed: false });
+        let replacements = self.replaced.get(&key).into_iter().flatten();
+        self.queue.extend(replacements.map(|new| Admitted { key: *new, ..admitted }));
+        true
+    }
+
+    /// Queues the keys that a member's statement admits or promotes.
+    fn follow_statement(
+        &mut self,
+        network: &NetworkId,
+        author: Admitted<'a>,
+        statement: &'a Statement,
+    ) {
+        match statement {
+            Statement::Succeed(new) if new.is_proved(network, &author.key, &Ed25519) => {
+                self.queue.push(Admitted { key: new.office, ..author });
+            }
+            // All other statements need an admin.
+            _ if !author.is_admin => {}
+            Statement::Invite(invite) => {
+                let is_admin = invite.roles.contains(&Role::Admin);
+                for admit in self.by_ticket.remove(&invite.ticket).into_iter().flatten() {
+                    self.queue.push(Admitted { key: admit.office, name: &invite.name, is_admin });
+                }
+            }
+            Statement::Amend(amend) if amend.grant.contains(&Role::Admin) => {
+                self.promoted.insert(amend.office);
+                if let Some(name) = self.names.get(&amend.office) {
+                    self.queue.push(Admitted { key: amend.office, name, is_admin: true });
+                }
+            }
+            Statement::Replace(Replace { office, request }) if request.is_proved(&Ed25519) => {
+                self.removed.extend([*office, request.previous]);
+                self.replaced.entry(*office).or_default().push(request.key);
+                if let Some((name, old)) = self.names.get(office).zip(self.members.get(office)) {
+                    self.queue.push(Admitted { key: request.key, name, is_admin: old.is_admin });
+                }
+            }
+            Statement::Remove(remove) => self.removed.push(remove.office),
+            _ => {}
+        }
+    }
 }

@@ -154,12 +154,14 @@ impl FromStr for VersionName {
     type Err = InvalidVersionName;
 
     fn from_str(text: &str) -> Result<Self, InvalidVersionName> {
-        match (text, text.parse(), text.parse()) {
-            ("adopted", ..) => Ok(Self::Adopted),
-            ("working", ..) => Ok(Self::Working),
-            (_, Ok(hash), _) => Ok(Self::Entry(hash)),
-            (_, _, Ok(number)) => Ok(Self::Number(number)),
-            _ => Err(InvalidVersionName(text.into())),
+        match text {
+            "adopted" => Ok(Self::Adopted),
+            "working" => Ok(Self::Working),
+            _ => text
+                .parse()
+                .map(Self::Entry)
+                .or_else(|_| text.parse().map(Self::Number))
+                .map_err(|_| InvalidVersionName(text.into())),
         }
     }
 }

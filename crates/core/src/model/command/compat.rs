@@ -66,6 +66,8 @@ impl<R: Request> From<DryRun<R>> for Command {
     }
 }
 
+/// Declares the public `Command` from its list of variants. `pack` converts the private enum of the same name to it, and
+/// `unpack` converts back.
 macro_rules! released_commands {
     ($($name:ident $(($type:ident))?,)*) => {
         /// Any request to the core. Make one with `From`.
@@ -144,6 +146,7 @@ macro_rules! released_commands {
     };
 }
 
+/// Like `released_commands`, for `Answer`.
 macro_rules! released_answers {
     ($($(#[doc = $doc:literal])* $name:ident($type:ty),)*) => {
         /// The response to any request.
@@ -302,6 +305,7 @@ impl Command {
         self.right() != Right::Anyone
     }
 
+    /// The request inside, if this command carries one that has no public variant.
     fn later(&self) -> Option<&super::Command> {
         let Self::DescribeConflicts(request) = self else { return None };
         let Contents::Command(later) = &request.conflicts.last()?.contents else { return None };

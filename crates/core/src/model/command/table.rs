@@ -1,4 +1,7 @@
 //! Generates `Command`, `Answer`, `RIGHTS` and the `Request` implementations from one table.
+//!
+//! The table is in `command.rs`. Each row is `Response(Type) for RequestA, RequestB(ItsType);`: a variant of `Answer`, and the
+//! requests that get it. `type_of!` gives a request's type, which by default has the request's name.
 
 macro_rules! commands {
     ($(

@@ -21,6 +21,7 @@ pub(crate) struct Quoted {
     entry: Index,
     digest: [u8; 32],
     size: usize,
+    /// False if the content is certainly not canceled, which spares reading it.
     may_cancel: bool,
     cached: Option<Arc<[u8]>>,
 }
@@ -29,11 +30,12 @@ impl Quoted {
     /// `cache_bytes` is the size of the content that is cached so far.
     pub(crate) fn new(entry: Index, content: &[u8], cache_bytes: &mut usize) -> Self {
         let size = content.len();
-        let cached =
-            (size <= CACHED_BYTES_MAX && *cache_bytes + size <= CACHE_BYTES_MAX).then(|| {
-                *cache_bytes += size;
-                Arc::from(content)
-            });
+        let is_cached = size <= CACHED_BYTES_MAX && *cache_bytes + size <= CACHE_BYTES_MAX;
+        if is_cached {
+            *cache_bytes += size;
+        }
+        let cached = is_cached.then(|| Arc::from(content));
+
         // Searching is much faster than parsing.
         let status = format!("\"{}\"", Status::CANCELED);
         let may_cancel = str::from_utf8(content).is_ok_and(|text| text.contains(&status));

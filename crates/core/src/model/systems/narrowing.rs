@@ -31,10 +31,15 @@ pub(crate) fn has_other_recipient(old: &Target, new: &Target) -> bool {
 /// The parts of a target that select its recipient.
 fn recipient(target: &Target) -> impl PartialEq + use<> {
     let query = target.url.split_once('?').map(|(_, query)| query.to_owned());
-    let options: Value = serde_json::from_str(&target.options).unwrap_or_default();
+    let options = options(target);
     (target.shown(), query, RECIPIENT_OPTIONS.map(|name| options[name].clone()))
 }
 
+fn options(target: &Target) -> Value {
+    serde_json::from_str(&target.options).unwrap_or_default()
+}
+
+/// Whether a system may get events, send edits, read private details, read unapproved changes, and read proposals.
 fn rights(target: &Target) -> [bool; 5] {
     [
         target.direction() != Direction::Receive,
@@ -46,8 +51,8 @@ fn rights(target: &Target) -> [bool; 5] {
 }
 
 fn is_redirected(old: &Target, new: &Target) -> bool {
-    let [before, after]: [Value; 2] =
-        [old, new].map(|target| serde_json::from_str(&target.options).unwrap_or_default());
+    let before = options(old);
+    let after = options(new);
     let granted = GRANTING_OPTIONS.into_iter().filter(|name| !before[*name].is_null());
     old.url != new.url || granted.chain(RECIPIENT_OPTIONS).any(|name| before[name] != after[name])
 }
@@ -67,5 +72,8 @@ fn is_narrowed(old: &Filter, new: &Filter) -> bool {
 
 /// An empty set selects all values.
 fn loses_values<T: Ord>(old: &BTreeSet<T>, new: &BTreeSet<T>) -> bool {
-    !new.is_empty() && (old.is_empty() || !old.is_subset(new))
+    if new.is_empty() {
+        return false;
+    }
+    old.is_empty() || !old.is_subset(new)
 }

@@ -5,19 +5,19 @@ use fasti_base::ids::EntryHash;
 use fasti_base::time::{Rng, SECOND};
 use serde::{Deserialize, Serialize};
 
-/// The first pause after a failure; each further one is half as long again, so that what a target refuses by chance is
-/// through within minutes even after a dozen failures. The same for whole targets.
+/// The pause after the first failure of a delivery or a target. Each further one is half as long again, so that a delivery
+/// with a dozen random failures still arrives within minutes.
 const PAUSE: u64 = SECOND / 2;
-/// The longest pause between two attempts: a system that comes back is noticed within the hour.
+/// The longest pause between two attempts, so that a system that comes back is noticed within the hour.
 const PAUSE_MAX: u64 = 3600 * SECOND;
-/// The longest pause of a target as a whole: what is new wants to be tried sooner.
+/// The longest pause of a whole target. It is shorter, because it also delays new deliveries.
 const TARGET_PAUSE_MAX: u64 = 600 * SECOND;
-/// A target that fails so often in a row, whatever it is given, gets one attempt at a time until one succeeds.
+/// After this many consecutive failures, a target gets one attempt at a time until one succeeds.
 const FAILURES_MAX: u32 = 16;
-/// A delivery that could not be confirmed for so long waits for somebody to replay it: a long weekend, and a day to
-/// mend what is broken. Milliseconds.
+/// After this many milliseconds, an unconfirmed delivery waits for an operator's replay. It covers a long weekend, and a day
+/// for repairs.
 pub(crate) const GIVE_UP_AFTER: i64 = 5 * 86_400_000;
-/// Longest text that is kept of what a target said.
+/// The maximum length of a target's stored error message.
 pub(crate) const PROBLEM_BYTES_MAX: usize = 300;
 
 /// Begins [`Owed::problem`] when the receiver reported an older version, which follows it.
@@ -79,15 +79,14 @@ impl Owed {
     }
 
     pub(crate) fn new(version: u64, kind: &str, wall: i64) -> Self {
-        let (kind, problem) = (kind.to_owned(), String::new());
         Self {
             version,
-            kind,
+            kind: kind.to_owned(),
             made: wall,
             since: wall,
             attempts: 0,
             next: wall,
-            problem,
+            problem: String::new(),
             dead: None,
         }
     }
@@ -171,8 +170,8 @@ impl Outcome {
     }
 }
 
-/// How long until the next attempt, after so many (exponential backoff with equal jitter: M. Brooker, "Exponential
-/// Backoff and Jitter", 2015).
+/// The delay after this many failed attempts, in microseconds. It is exponential backoff with equal jitter (M. Brooker,
+/// "Exponential Backoff and Jitter", 2015).
 pub(crate) fn pause(attempts: u32, rng: &mut Rng) -> u64 {
     jitter(grown(attempts, PAUSE_MAX), rng)
 }
@@ -186,17 +185,17 @@ fn jitter(pause: u64, rng: &mut Rng) -> u64 {
     pause / 2 + rng.below(pause / 2 + 1)
 }
 
-/// Whether a target as a whole is worth a try.
+/// A circuit breaker, which slows all attempts to a target that keeps failing.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Breaker {
     /// Failures since the last success.
     failures: u32,
-    /// How often it was given a pause since then.
+    /// The number of pauses since then.
     pauses: u32,
 }
 
 impl Breaker {
-    /// One attempt at a time is enough.
+    /// Whether the target gets only one attempt at a time.
     pub(crate) fn is_open(&self) -> bool {
         self.failures >= FAILURES_MAX
     }
@@ -205,17 +204,18 @@ impl Breaker {
         *self = Self::default();
     }
 
-    /// Notes a failure; gives how long to leave the target alone, if at all.
+    /// Counts a failure. Returns how long the target must pause, if the breaker is open.
     pub(crate) fn failed(&mut self, rng: &mut Rng) -> Option<u64> {
         self.failures = self.failures.saturating_add(1);
-        self.is_open().then(|| {
-            self.pauses = self.pauses.saturating_add(1);
-            jitter(grown(self.pauses, TARGET_PAUSE_MAX), rng)
-        })
+        if !self.is_open() {
+            return None;
+        }
+        self.pauses = self.pauses.saturating_add(1);
+        Some(jitter(grown(self.pauses, TARGET_PAUSE_MAX), rng))
     }
 }
 
-/// Longest Retry-After that is heeded: as for our own pauses.
+/// Limits a target's `Retry-After` to the longest pause between attempts.
 pub(crate) fn heeded(retry_after: u64) -> u64 {
     retry_after.min(PAUSE_MAX)
 }

@@ -15,9 +15,9 @@ use super::kind::{Direction, TargetKind};
 
 /// The maximum number of subscriptions per node, which is as many as fit in its status.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
-/// Longest name in bytes.
+/// The maximum length of a subscription's name.
 const NAME_BYTES_MAX: usize = 64;
-/// Most values of a filter.
+/// The maximum number of values in each list of a filter.
 const FILTER_VALUES_MAX: usize = 32;
 const FILTER_BYTES_MAX: usize = 1024;
 
@@ -164,7 +164,8 @@ impl Target {
     pub(crate) fn owner_address(&self) -> Option<String> {
         let options: serde_json::Value = serde_json::from_str(&self.options).ok()?;
         let is_mailbox = matches!(self.kind()?, TargetKind::Microsoft | TargetKind::Google);
-        let mailbox = self.url.split('/').nth(2).filter(|_| is_mailbox);
+        // The mailbox is the URL's host part.
+        let mailbox = if is_mailbox { self.url.split('/').nth(2) } else { None };
         Some(options["address"].as_str().or(mailbox)?.replace("%40", "@").to_lowercase())
     }
 
@@ -180,7 +181,7 @@ impl Target {
 
     /// The URL's scheme.
     pub fn scheme(&self) -> &str {
-        self.url.split_once(':').map_or("", |it| it.0)
+        self.url.split_once(':').map_or("", |(scheme, _)| scheme)
     }
 
     /// The URL for display, without the password or the query, which may contain a key.
@@ -201,18 +202,20 @@ impl Target {
     }
 }
 
-/// What changes there are, as far as filters ask.
+/// The facts about a change that a [`Filter`] tests.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts<'a> {
+    /// The change type, such as `policy_start`.
     pub(crate) kind: &'a str,
     pub(crate) calendar: &'a str,
+    /// The office that made the change.
     pub(crate) office: OfficeId,
     pub(crate) roster: &'a Roster,
-    /// What is approved was approved, or no longer is.
+    /// Whether the event was ever approved, even if that approval has ended.
     pub(crate) approved: bool,
-    /// Nobody wrote it who counts.
+    /// Whether the event has no accepted edit: it was erased, or its author was removed.
     pub(crate) gone: bool,
-    /// What it books, or did.
+    /// The resources that the event has booked, even if it released them since.
     pub(crate) rooms: &'a [ResourceId],
 }
 
@@ -224,13 +227,19 @@ pub(crate) trait Matches {
 impl Matches for Filter {
     fn matches(&self, facts: &Facts<'_>) -> bool {
         let Self { calendars, offices, approved, room, .. } = self;
-        // Who was told of what is gone must hear that, and nobody knows any more what it was.
-        let is_wanted = self.accepts(facts.kind)
-            && (calendars.is_empty() || calendars.contains(facts.calendar))
-            && (offices.is_empty()
-                || offices.iter().any(|key| facts.roster.is_same_office(key, &facts.office)))
-            && (!approved || facts.approved);
-        room.is_none_or(|it| facts.rooms.contains(&it)) && (facts.gone || is_wanted)
+        if room.is_some_and(|room| !facts.rooms.contains(&room)) {
+            return false;
+        }
+        // A system that has the event must learn that it is gone, but its type, calendar and office are no longer known.
+        if facts.gone {
+            return true;
+        }
+
+        let has_calendar = calendars.is_empty() || calendars.contains(facts.calendar);
+        let has_office = offices.is_empty()
+            || offices.iter().any(|key| facts.roster.is_same_office(key, &facts.office));
+        let has_approval = !approved || facts.approved;
+        self.accepts(facts.kind) && has_calendar && has_office && has_approval
     }
 }
 
@@ -326,8 +335,8 @@ impl Subscription {
 
     /// The secrets that are valid at `wall`, newest first.
     pub fn secrets(&self, wall: i64) -> &[Secret] {
-        let good = if wall < self.rotation_ends { 2 } else { 1 };
-        &self.secrets[..self.secrets.len().min(good)]
+        let valid = if wall < self.rotation_ends { 2 } else { 1 };
+        &self.secrets[..self.secrets.len().min(valid)]
     }
 
     /// The bytes to store.
@@ -396,6 +405,7 @@ pub struct SubscriptionEdit {
     pub secret: Option<(Secret, i64)>,
 }
 
+/// Validates a subscription's name and the size of its filter.
 pub(crate) fn check(name: &str, filter: &Filter) -> Result<(), CommandError> {
     let is_name = (1..=NAME_BYTES_MAX).contains(&name.len())
         && name.trim() == name

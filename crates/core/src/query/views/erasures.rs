@@ -108,6 +108,7 @@ pub(crate) fn list(
         let batch = selected.drain(selected.len().saturating_sub(ITEMS_PER_STEP)..);
         items.extend(batch.map(|(_, at)| one(cx, gossip, at)));
     }
+
     if list.from.is_some() || !list.selected.items.is_empty() {
         return Batch::Partial(items, list);
     }
