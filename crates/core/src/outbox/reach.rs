@@ -164,7 +164,8 @@ pub(super) struct OfficeSystems {
     pub(super) missing: Vec<MissingSystem>,
 }
 
-/// Sorts an office's systems by their state of an event. `has_heard` says whether the office had the event's last change when it reported `status`.
+/// Sorts an office's systems by their state of an event. `has_heard` says whether the office had the event's last change when
+/// it reported `status`.
 pub(super) fn systems_of(
     concern: &Concern<'_>,
     outbox: &Outbox,

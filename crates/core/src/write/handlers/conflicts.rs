@@ -183,7 +183,8 @@ fn choose(
     write(tx, uid, Change::Choose { path, value }, &Condition::Always)
 }
 
-/// An *orphan* is a change to an occurrence that its series no longer has. Drops it, adds it as an occurrence, or moves it to the chosen occurrence.
+/// An *orphan* is a change to an occurrence that its series no longer has. Drops it, adds it as an occurrence, or moves it to
+/// the chosen occurrence.
 fn resolve_orphan(
     tx: &mut Transaction<'_>,
     uid: &str,
