@@ -1,5 +1,9 @@
 //! The three-way merge of one field's values, from feature level 4 on.
 //!
+//! The *sides* are the values that concurrent edits wrote, and the *base* is the value of their common ancestor. Changes
+//! that cannot both apply *clash*. The result has one *variant* for each side, in which that side wins its clashes. If
+//! the sides cannot be combined at all, they *clash whole*. A network's *feature level* selects the rules.
+//!
 //! Texts merge by block and then by sentence, and lists by item. Offices, documents and skipped days merge as sets.
 //! The result is part of the protocol: "Merging values" in `docs/protocol.md` specifies it.
 
@@ -122,16 +126,9 @@ impl Shape {
 
 /// The parts of a stored value that different authors can write, in a form for comparing. A value without parts is one.
 pub fn parts<'a>(level: Level, path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
-    let encode = |value: &Value| Cow::from(String::from_utf8_lossy(&canonical(value)).into_owned());
-    match (Shape::of(path).filter(|shape| shape.accepts(value)), value) {
-        (Some(Shape::Meeting), Value::Array(meetings)) => {
-            let members = meetings.iter().filter_map(Value::as_object).flatten();
-            let items = members.flat_map(|(name, member)| {
-                let items = member.as_array().map_or(std::slice::from_ref(member), Vec::as_slice);
-                items.iter().map(move |item| format!("{name}:{}", encode(item)).into())
-            });
-            items.collect()
-        }
+    let shape = Shape::of(path).filter(|shape| shape.accepts(value));
+    match (shape, value) {
+        (Some(Shape::Meeting), Value::Array(meetings)) => meeting_parts(meetings),
         (Some(_), Value::Array(items)) => items.iter().map(encode).collect(),
         (Some(_), Value::String(text)) if level >= BLOCKS_LEVEL => text::parts(text),
         (Some(_), Value::String(text)) => {
@@ -150,21 +147,19 @@ pub fn merge_at(level: Level, shape: Shape, base: &Value, sides: &[&Value]) -> O
     if sides.len() > SIDES_MAX || !values().all(|value| shape.accepts(value)) {
         return None;
     }
-    let mut changed: Vec<&Value> = Vec::new();
-    for side in sides {
-        let is_unchanged = *side == base || shape.is_absent(side) && shape.is_absent(base);
-        if !is_unchanged && !changed.contains(side) {
-            changed.push(side);
-        }
-    }
+
+    let changed = changed_sides(shape, base, sides);
     if changed.len() < 2 {
-        return Some(vec![(*changed.first().or(sides.first())?).clone(); sides.len()]);
+        let only_value: &Value = changed.first().or(sides.first())?;
+        return Some(vec![only_value.clone(); sides.len()]);
     }
     if !values().all(fits) {
         return None;
     }
+
     let for_all = |merged: Value| vec![merged; changed.len()];
     let variants = match shape {
+        // Mutations are deliberate faults, which tests enable to prove that they notice them.
         _ if is(Mutation::MergeNewestOnly) => for_all(changed[0].clone()),
         _ if is(Mutation::ConcatenateLists) && base.is_array() => {
             for_all(changed.iter().filter_map(|side| side.as_array()).flatten().cloned().collect())
@@ -176,10 +171,13 @@ pub fn merge_at(level: Level, shape: Shape, base: &Value, sides: &[&Value]) -> O
         Shape::Documents => for_all(sets::documents(base, &changed)?),
         Shape::Meeting => sets::meeting(base, &changed)?,
     };
+    if !variants.iter().all(fits) {
+        return None;
+    }
+
     // An unchanged side has no clash to win, so it gets the newest side's variant.
-    let variant = |side| changed.iter().position(|other| other == side).unwrap_or(0);
-    let by_side = sides.iter().map(|side| variants[variant(side)].clone());
-    variants.iter().all(fits).then(|| by_side.collect())
+    let variant_index = |side| changed.iter().position(|other| other == side).unwrap_or(0);
+    Some(sides.iter().map(|side| variants[variant_index(side)].clone()).collect())
 }
 
 /// [`merge_at`] with the rules of level 4.
@@ -187,8 +185,41 @@ pub fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>>
     merge_at(PARTS_LEVEL, shape, base, sides)
 }
 
+/// The distinct sides that differ from the base, newest first.
+fn changed_sides<'a>(shape: Shape, base: &Value, sides: &[&'a Value]) -> Vec<&'a Value> {
+    let mut changed = Vec::new();
+    for &side in sides {
+        let are_both_absent = shape.is_absent(side) && shape.is_absent(base);
+        let is_unchanged = side == base || are_both_absent;
+        if !is_unchanged && !changed.contains(&side) {
+            changed.push(side);
+        }
+    }
+    changed
+}
+
+/// One part, written `name:value`, for each member of a meeting. A member that is a list has one for each item.
+fn meeting_parts(meetings: &[Value]) -> Vec<Cow<'static, str>> {
+    let mut parts = Vec::new();
+    for (name, member) in meetings.iter().filter_map(Value::as_object).flatten() {
+        let items = member.as_array().map_or(std::slice::from_ref(member), Vec::as_slice);
+        parts.extend(items.iter().map(|item| Cow::from(format!("{name}:{}", encode(item)))));
+    }
+    parts
+}
+
+/// A value as canonical JSON.
+fn encode<'a>(value: &Value) -> Cow<'a, str> {
+    Cow::from(String::from_utf8_lossy(&canonical(value)).into_owned())
+}
+
+/// Whether a value is within [`BYTES_MAX`].
 fn fits(value: &Value) -> bool {
-    value.as_str().map_or_else(|| canonical(value).len(), str::len) <= BYTES_MAX
+    let bytes = match value {
+        Value::String(text) => text.len(),
+        other => canonical(other).len(),
+    };
+    bytes <= BYTES_MAX
 }
 
 fn merge_texts(level: Level, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {

@@ -1,4 +1,4 @@
-//! Groups hunks that win or lose together.
+//! Groups the hunks of a merge that win or lose together. A *hunk* is one change of a text or list, given by its index.
 
 /// For each of `count` hunks, the first one that links connect with it, found with a disjoint-set forest.
 pub(super) fn groups(count: usize, links: impl Iterator<Item = (usize, usize)>) -> Vec<usize> {
@@ -10,6 +10,7 @@ pub(super) fn groups(count: usize, links: impl Iterator<Item = (usize, usize)>) 
     (0..count).map(|hunk| root(&mut parents, hunk)).collect()
 }
 
+/// The first hunk of a hunk's group. It shortens the path to it on the way.
 fn root(parents: &mut [usize], mut hunk: usize) -> usize {
     while parents[hunk] != hunk {
         parents[hunk] = parents[parents[hunk]];

@@ -1,4 +1,10 @@
-//! The sides' changes as hunks, and which of them clash.
+//! Finds the changes to a list, or to a text at feature level 4, and decides which of them exclude each other.
+//!
+//! The *sides* are concurrent versions of the *base*, numbered from the newest. Each is a sequence of *tokens*: list items
+//! or sentences. Equal tokens have the same *ID*. A *hunk* is one side's replacement of a range of the base's tokens, and
+//! two hunks *clash* if they cannot both apply. A side *moves* a token if one of its hunks removes it and one adds it.
+//!
+//! "Lists, and texts at level 4" in `docs/protocol.md` specifies these rules.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -13,6 +19,7 @@ const HUNKS_MAX: usize = 16_384;
 /// One side's replacement of a range of the base.
 pub(super) struct Hunk {
     pub(super) side: usize,
+    /// A range of the base's tokens.
     pub(super) old: Range<usize>,
     /// A range of the side's tokens.
     pub(super) new: Range<usize>,
@@ -27,6 +34,7 @@ impl Hunk {
         self.new.is_empty()
     }
 
+    /// Whether their ranges in the base intersect or border on each other.
     fn touches(&self, other: &Self) -> bool {
         self.old.start <= other.old.end && other.old.start <= self.old.end
     }
@@ -47,8 +55,12 @@ pub(super) struct Placed {
 }
 
 impl Placed {
+    /// The version that the token comes from.
     pub(super) fn source<'h, 'a>(self, hunks: &'h Hunks<'a>) -> &'h Numbered<'a> {
-        self.hunk.map_or(&hunks.base, |hunk| &hunks.sides[hunks.all[hunk].side].version)
+        match self.hunk {
+            Some(hunk) => &hunks.sides[hunks.all[hunk].side].version,
+            None => &hunks.base,
+        }
     }
 
     pub(super) fn id(self, hunks: &Hunks<'_>) -> usize {
@@ -87,28 +99,30 @@ impl<'a> Hunks<'a> {
     pub(super) fn new(base: Tokens<'a>, versions: Vec<Tokens<'a>>) -> Option<Self> {
         let mut dictionary = BTreeMap::new();
         let base = Numbered::new(base, &mut dictionary);
-        let (mut all, mut sides) = (Vec::new(), Vec::new());
+
+        let mut all = Vec::new();
+        let mut sides = Vec::new();
         for (side, version) in versions.into_iter().enumerate() {
-            let (version, first) = (Numbered::new(version, &mut dictionary), all.len());
-            for (old, new) in diff::changes(&base, &version)? {
-                if old.len() == new.len() {
-                    all.extend(old.zip(new).map(|(i, j)| Hunk {
-                        side,
-                        old: i..i + 1,
-                        new: j..j + 1,
-                    }));
-                } else {
-                    all.push(Hunk { side, old, new });
-                }
+            let version = Numbered::new(version, &mut dictionary);
+            let first_hunk = all.len();
+            for change in diff::changes(&base, &version)? {
+                push_hunks(&mut all, side, change);
             }
             if all.len() > HUNKS_MAX {
                 return None;
             }
-            sides.push(Side::new(&base, version, &all, first..all.len()));
+            sides.push(Side::new(&base, version, &all, first_hunk..all.len()));
         }
-        let (groups, none) = (groups(all.len(), moves(&all, &sides)), vec![Vec::new(); all.len()]);
-        let (id_count, clashes, included_in) = (dictionary.len(), none.clone(), none);
-        let mut hunks = Self { base, sides, all, id_count, groups, clashes, included_in };
+
+        let mut hunks = Self {
+            id_count: dictionary.len(),
+            groups: groups(all.len(), moves(&all, &sides)),
+            clashes: vec![Vec::new(); all.len()],
+            included_in: vec![Vec::new(); all.len()],
+            base,
+            sides,
+            all,
+        };
         for (newer, older) in hunks.touching_pairs() {
             hunks.relate(newer, older);
         }
@@ -118,10 +132,14 @@ impl<'a> Hunks<'a> {
     /// For each hunk, whether it survives if `winner` wins its clashes and the newer side wins the others.
     pub(super) fn accepted(&self, winner: usize) -> Vec<bool> {
         let mut accepted = vec![false; self.all.len()];
-        for hunk in self.sides[winner].hunks.clone().chain(0..self.all.len()) {
-            accepted[hunk] = match self.groups[hunk] {
-                group if group == hunk => !self.clashes[group].iter().any(|other| accepted[*other]),
-                group => accepted[group],
+        let winner_first = self.sides[winner].hunks.clone().chain(0..self.all.len());
+        for hunk in winner_first {
+            // A group's first hunk decides for the whole group.
+            let group = self.groups[hunk];
+            accepted[hunk] = if hunk == group {
+                !self.clashes[group].iter().any(|other| accepted[*other])
+            } else {
+                accepted[group]
             };
         }
         accepted
@@ -138,10 +156,12 @@ impl<'a> Hunks<'a> {
     pub(super) fn touching(&self, side: usize, range: &Range<usize>) -> Range<usize> {
         let own = &self.sides[side].hunks;
         let hunks = &self.all[own.clone()];
-        own.start + hunks.partition_point(|hunk| hunk.old.end < range.start)
-            ..own.start + hunks.partition_point(|hunk| hunk.old.start <= range.end)
+        let first = hunks.partition_point(|hunk| hunk.old.end < range.start);
+        let end = hunks.partition_point(|hunk| hunk.old.start <= range.end);
+        own.start + first..own.start + end
     }
 
+    /// Each hunk, with each hunk of an older side that touches it.
     fn touching_pairs(&self) -> Vec<(usize, usize)> {
         let mut pairs = Vec::new();
         for (newer, hunk) in self.all.iter().enumerate() {
@@ -152,8 +172,10 @@ impl<'a> Hunks<'a> {
         pairs
     }
 
+    /// Records whether one of two touching hunks includes the other, and whether they clash.
     fn relate(&mut self, newer: usize, older: usize) {
-        let (a, b) = (&self.all[newer], &self.all[older]);
+        let a = &self.all[newer];
+        let b = &self.all[older];
         let is_compatible = if self.includes(a, b) {
             self.included_in[older].push(newer);
             true
@@ -161,12 +183,15 @@ impl<'a> Hunks<'a> {
             self.included_in[newer].push(older);
             true
         } else {
-            !a.intersects(b) || a.is_deletion() && b.is_deletion()
+            let both_delete = a.is_deletion() && b.is_deletion();
+            both_delete || !a.intersects(b)
         };
+
         if !is_compatible || self.disagree_on_move(a, b) {
-            let (a, b) = (self.groups[newer], self.groups[older]);
-            self.clashes[a].push(b);
-            self.clashes[b].push(a);
+            let newer_group = self.groups[newer];
+            let older_group = self.groups[older];
+            self.clashes[newer_group].push(older_group);
+            self.clashes[older_group].push(newer_group);
         }
     }
 
@@ -178,21 +203,27 @@ impl<'a> Hunks<'a> {
         if !covers || may_revive {
             return false;
         }
-        let added = &self.sides[outer.side].added;
-        let mut ids = self.sides[inner.side].version.ids[inner.new.clone()].iter();
-        let after_match = |from: usize, id: &usize| {
-            let (found, index) = added.get(added.partition_point(|token| *token < (*id, from)))?;
-            (found == id && *index < outer.new.end).then_some(index + 1)
-        };
-        ids.try_fold(outer.new.start, after_match).is_some()
+
+        // The tokens that `inner` adds must be a subsequence of those that `outer` adds.
+        let mut from = outer.new.start;
+        for &id in &self.sides[inner.side].version.ids[inner.new.clone()] {
+            match self.sides[outer.side].next_added(id, from) {
+                Some(index) if index < outer.new.end => from = index + 1,
+                _ => return false,
+            }
+        }
+        true
     }
 
     /// Whether both remove a token, and only one side moves it, or they move it to different places.
     fn disagree_on_move(&self, a: &Hunk, b: &Hunk) -> bool {
-        (a.old.start.max(b.old.start)..a.old.end.min(b.old.end)).any(|token| {
-            match [a, b].map(|hunk| self.sides[hunk.side].moves.get(&token)) {
-                [None, None] => false,
-                [Some(one), Some(other)] => !self.all[*one].touches(&self.all[*other]),
+        let mut removed_by_both = a.old.start.max(b.old.start)..a.old.end.min(b.old.end);
+        removed_by_both.any(|token| {
+            let a_target = self.sides[a.side].moves.get(&token);
+            let b_target = self.sides[b.side].moves.get(&token);
+            match (a_target, b_target) {
+                (None, None) => false,
+                (Some(one), Some(other)) => !self.all[*one].touches(&self.all[*other]),
                 _ => true,
             }
         })
@@ -201,21 +232,42 @@ impl<'a> Hunks<'a> {
 
 impl<'a> Side<'a> {
     fn new(base: &Numbered<'_>, version: Numbered<'a>, all: &[Hunk], hunks: Range<usize>) -> Self {
+        // The base positions of the removed tokens, by ID.
         let mut removed: BTreeMap<usize, VecDeque<usize>> = BTreeMap::new();
         for token in all[hunks.clone()].iter().flat_map(|hunk| hunk.old.clone()) {
             removed.entry(base.ids[token]).or_default().push_back(token);
         }
-        let (mut moves, mut added) = (BTreeMap::new(), Vec::new());
+
+        // Each added token is the move of the first equal removed one that is left.
+        let mut moves = BTreeMap::new();
+        let mut added = Vec::new();
         for hunk in hunks.clone() {
             for index in all[hunk].new.clone() {
                 let id = version.ids[index];
                 added.push((id, index));
-                let source = removed.get_mut(&id).and_then(VecDeque::pop_front);
-                moves.extend(source.map(|token| (token, hunk)));
+                if let Some(source) = removed.get_mut(&id).and_then(VecDeque::pop_front) {
+                    moves.insert(source, hunk);
+                }
             }
         }
         added.sort_unstable();
         Self { version, hunks, moves, added }
+    }
+
+    /// The first index, from `from` on, at which the side adds a token with this ID.
+    fn next_added(&self, id: usize, from: usize) -> Option<usize> {
+        let position = self.added.partition_point(|token| *token < (id, from));
+        let &(found, index) = self.added.get(position)?;
+        (found == id).then_some(index)
+    }
+}
+
+/// Adds a change as one hunk, or as a hunk for each token if it replaces tokens one for one.
+fn push_hunks(all: &mut Vec<Hunk>, side: usize, (old, new): diff::Change) {
+    if old.len() == new.len() {
+        all.extend(old.zip(new).map(|(i, j)| Hunk { side, old: i..i + 1, new: j..j + 1 }));
+    } else {
+        all.push(Hunk { side, old, new });
     }
 }
 

@@ -1,4 +1,7 @@
 //! The text merges of feature levels 2 to 4. Entries of those levels keep their results, so these rules never change.
+//!
+//! The *sides* are concurrent versions of a text, and the *base* is their common ancestor. A *hunk* is one side's
+//! replacement of some sentences. Each side gets a *variant*, in which it wins against the hunks that clash with its own.
 
 pub mod lines;
 mod spacing;
@@ -10,9 +13,13 @@ use super::tokens::Tokens;
 
 /// The merge of level 4, which treats a text as a flat list of sentences. `None` if the sides clash whole.
 pub(super) fn merge_sentences(base: &str, sides: &[&str]) -> Option<Vec<String>> {
+    let base = Tokens::of_text(base);
     // Two texts that replace a blank one are alternatives, like two new texts.
-    let base = Some(Tokens::of_text(base)).filter(|base| !base.items.is_empty())?;
+    if base.items.is_empty() {
+        return None;
+    }
     let hunks = Hunks::new(base, sides.iter().copied().map(Tokens::of_text).collect())?;
+
     let mut variants: Vec<Tokens<'_>> = Vec::new();
     for merged in sequence::merge(&hunks)? {
         let spacing = Spacing::new(&hunks, &merged.accepted, &merged.applied);
@@ -24,6 +31,7 @@ pub(super) fn merge_sentences(base: &str, sides: &[&str]) -> Option<Vec<String>>
     Some(variants.iter().map(to_text).collect())
 }
 
+/// Joins each sentence with the whitespace before it. The last gap follows the last sentence.
 fn to_text(tokens: &Tokens<'_>) -> String {
     let items = tokens.items.iter().chain([&""]);
     tokens.gaps.iter().zip(items).flat_map(|(gap, item)| [*gap, *item]).collect()

@@ -1,4 +1,7 @@
 //! Finds the places where a conflict's values differ, so that a reader need not compare whole texts.
+//!
+//! A *conflict* is a field with several concurrent values, of which a user must choose one. Each value is split into
+//! *tokens*, which are sentences or list items, and is compared with the first value.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -35,20 +38,32 @@ pub struct Passage {
 ///
 /// Empty if the values have another type, have nothing in common, differ only in whitespace, or exceed the merge's limits.
 pub fn passages(path: &str, values: &[&Value]) -> Vec<Passage> {
-    let is_list = |value: &&Value| Shape::of(path).is_some_and(|shape| shape.has_parts(value));
-    let found = if !values.iter().copied().all(fits) {
-        None
-    } else if let Some(texts) =
-        Option::<Vec<_>>::from_iter(values.iter().map(|value| value.as_str()))
-    {
-        compare(texts.into_iter().map(|text| Tokens::of_sentences(text, sentence_ranges(text))))
-    } else {
-        let lists =
-            values.iter().map(|value| tokens::encode_items(value).filter(|_| is_list(value)));
-        let lists: Option<Vec<_>> = lists.collect();
-        lists.and_then(|lists| compare(lists.iter().map(|list| Tokens::of_list(list))))
+    if !values.iter().copied().all(fits) {
+        return Vec::new();
+    }
+    let texts: Option<Vec<&str>> = values.iter().map(|value| value.as_str()).collect();
+    let found = match texts {
+        Some(texts) => compare_texts(&texts),
+        None => compare_lists(path, values),
     };
     found.unwrap_or_default()
+}
+
+fn compare_texts(texts: &[&str]) -> Option<Vec<Passage>> {
+    compare(texts.iter().map(|text| Tokens::of_sentences(text, sentence_ranges(text))))
+}
+
+/// `None` unless all values are lists that this field merges by item.
+fn compare_lists(path: &str, values: &[&Value]) -> Option<Vec<Passage>> {
+    let shape = Shape::of(path)?;
+    let mut lists = Vec::with_capacity(values.len());
+    for value in values {
+        lists.push(tokens::encode_items(value)?);
+        if !shape.has_parts(value) {
+            return None;
+        }
+    }
+    compare(lists.iter().map(|list| Tokens::of_list(list)))
 }
 
 fn compare<'a>(values: impl Iterator<Item = Tokens<'a>>) -> Option<Vec<Passage>> {
@@ -57,26 +72,38 @@ fn compare<'a>(values: impl Iterator<Item = Tokens<'a>>) -> Option<Vec<Passage>>
     let first = values.first()?;
     let changes: Vec<_> =
         values.iter().map(|value| diff::changes(first, value)).collect::<Option<_>>()?;
+
     let mut places = places(&changes);
-    if places.first() == Some(&(0..first.ids.len())) {
+    let have_nothing_in_common = places.first() == Some(&(0..first.ids.len()));
+    if have_nothing_in_common {
         return None;
     }
     if places.len() > PASSAGES_MAX {
         places[PASSAGES_MAX - 1].end = places.last()?.end;
         places.truncate(PASSAGES_MAX);
     }
-    let passage = |place: Range<usize>| {
-        let contents = values.iter().zip(&changes);
-        let contents =
-            contents.map(|(value, changes)| content(&value.tokens, translate(&place, changes)));
-        let before = place.start.checked_sub(1).and_then(|index| neighbor(&first.tokens, index));
-        Some(Passage {
-            before: before.map(keep_end).unwrap_or_default(),
-            after: neighbor(&first.tokens, place.end).map(keep_start).unwrap_or_default(),
-            values: contents.collect::<Option<_>>()?,
-        })
-    };
-    places.into_iter().map(passage).collect()
+    places.iter().map(|place| passage(place, &values, &changes)).collect()
+}
+
+/// The passage at a range of the first value. `changes` has each value's differences from the first.
+fn passage(
+    place: &Range<usize>,
+    values: &[Numbered<'_>],
+    changes: &[Vec<Change>],
+) -> Option<Passage> {
+    let first = &values.first()?.tokens;
+    let before = place.start.checked_sub(1).and_then(|index| neighbor(first, index));
+    let after = neighbor(first, place.end);
+
+    let mut contents = Vec::with_capacity(values.len());
+    for (value, changes) in values.iter().zip(changes) {
+        contents.push(content(&value.tokens, translate(place, changes))?);
+    }
+    Some(Passage {
+        before: before.map(keep_end).unwrap_or_default(),
+        after: after.map(keep_start).unwrap_or_default(),
+        values: contents,
+    })
 }
 
 /// The ranges of the first value that any other value changes, with a common token between any two.
@@ -95,13 +122,17 @@ fn places(changes: &[Vec<Change>]) -> Vec<Range<usize>> {
 
 /// The range of another value that corresponds to a place in the first.
 fn translate(place: &Range<usize>, changes: &[Change]) -> Range<usize> {
-    let shifted = |index: usize, passed: usize| {
-        changes[..passed].last().map_or(index, |(old, new)| new.end + index - old.end)
+    // An index moves with the end of the last change before it.
+    let shifted = |index: usize, earlier: &[Change]| match earlier.last() {
+        Some((old, new)) => new.end + index - old.end,
+        None => index,
     };
-    shifted(place.start, changes.partition_point(|(old, _)| old.start < place.start))
-        ..shifted(place.end, changes.partition_point(|(old, _)| old.start <= place.end))
+    let before_start = changes.partition_point(|(old, _)| old.start < place.start);
+    let through_end = changes.partition_point(|(old, _)| old.start <= place.end);
+    shifted(place.start, &changes[..before_start])..shifted(place.end, &changes[..through_end])
 }
 
+/// A range of tokens as a list, or as a text with the whitespace between them.
 fn content(value: &Tokens<'_>, range: Range<usize>) -> Option<Value> {
     if value.is_list {
         return tokens::decode_items(&value.items[range]);
@@ -113,8 +144,12 @@ fn content(value: &Tokens<'_>, range: Range<usize>) -> Option<Value> {
 /// A sentence, a string item without its quotes, or an object as JSON.
 fn neighbor(value: &Tokens<'_>, index: usize) -> Option<String> {
     let token = value.items.get(index)?;
-    let unquoted = value.is_list.then(|| serde_json::from_str(token).ok()).flatten();
-    Some(unquoted.unwrap_or_else(|| (*token).to_owned()))
+    if value.is_list
+        && let Ok(unquoted) = serde_json::from_str::<String>(token)
+    {
+        return Some(unquoted);
+    }
+    Some((*token).to_owned())
 }
 
 fn keep_start(text: String) -> String {

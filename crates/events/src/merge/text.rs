@@ -1,5 +1,9 @@
 //! The three-way merge of texts from feature level 5 on: by block, and then by sentence.
 //!
+//! The *sides* are concurrent versions of a text, and the *base* is their common ancestor. A *block* is a paragraph,
+//! heading, list item or table row, and a *unit* is a block or a sentence. A *hunk* is one side's replacement of some
+//! units. Each side gets a *variant*: the merged text in which it wins against the hunks that exclude its own.
+//!
 //! When in doubt, it reports a conflict, and it never repairs a result. `docs/reference/text-merge.md` specifies each step.
 //!
 //! | Step | Modules |
@@ -40,29 +44,33 @@ const SENTENCES_MAX: usize = 8192;
 
 /// Each side's variant. The sides are distinct, differ from the base, and are ordered newest first.
 pub(super) fn merge(base: &str, sides: &[&str]) -> Option<Vec<String>> {
-    let has_crlf = |text: &str| text.contains("\r\n");
-    let changes_newlines = sides.iter().any(|side| has_crlf(side) != has_crlf(base));
-    let newline = if has_crlf(base) != changes_newlines { "\r\n" } else { "\n" };
+    let newline = merged_newline(base, sides);
     let texts = Vec::from_iter([base].iter().chain(sides).map(|text| text.replace("\r\n", "\n")));
     let texts = Vec::from_iter(texts.iter().map(String::as_str));
     let (base, sides) = texts.split_first()?;
 
     let dictionary = Dictionary::default();
-    let (old, new) = dictionary.split(Scale::Blocks, base, sides);
+    let (base_blocks, side_blocks) = dictionary.split(Scale::Blocks, base, sides);
+    let base_sentences = bounded_sentences(&dictionary, &base_blocks)?;
     // Two texts that replace a blank one are alternatives, like two new texts.
-    let old_sentences = bounded_sentences(&dictionary, &old).filter(|all| !all.is_empty())?;
-    let new_sentences = new.iter().map(|blocks| bounded_sentences(&dictionary, blocks));
-    let new_sentences: Vec<_> = new_sentences.collect::<Option<_>>()?;
-    let repeats = check::Repeats::new(&old_sentences, &new_sentences);
+    if base_sentences.is_empty() {
+        return None;
+    }
+    let side_sentences = side_blocks.iter().map(|blocks| bounded_sentences(&dictionary, blocks));
+    let side_sentences: Vec<_> = side_sentences.collect::<Option<_>>()?;
+    let repeats = check::Repeats::new(&base_sentences, &side_sentences);
 
     let end = whitespace::choose(trailing_space(base), sides.iter().copied().map(trailing_space));
-    let finish = |variant: String| {
+    let mut finished = Vec::with_capacity(sides.len());
+    for variant in variants::merge(&dictionary, Scale::Blocks, base_blocks, side_blocks)? {
         let blocks = dictionary.units(Scale::Blocks, &variant, &|_| false);
-        let is_allowed = repeats.allows(&dictionary.sentences(&blocks));
-        is_allowed
-            .then(|| whitespace::keep_line_ends(&(variant + end), &texts).replace('\n', newline))
-    };
-    variants::merge(&dictionary, Scale::Blocks, old, new)?.into_iter().map(finish).collect()
+        if !repeats.allows(&dictionary.sentences(&blocks)) {
+            return None;
+        }
+        let text = whitespace::keep_line_ends(&(variant + end), &texts);
+        finished.push(text.replace('\n', newline));
+    }
+    Some(finished)
 }
 
 /// The parts of a text that different authors can write, independent of wrapping and indentation.
@@ -79,21 +87,38 @@ pub(super) fn parts(text: &str) -> Vec<Cow<'_, str>> {
 
 /// The byte ranges of a text's whole sentences. A block's first one includes its mark.
 pub(super) fn sentence_ranges(text: &str) -> Vec<Range<usize>> {
-    let (mut ranges, mut end) = (Vec::new(), 0);
+    let mut ranges = Vec::new();
+    let mut block_end = 0;
     for block in blocks::split(text, &|_| false) {
-        let (mut position, mut mark) = (end + block.gap.len(), block.mark.text.len());
-        end = position + mark + block.text.len();
+        let mut position = block_end + block.gap.len();
+        let mut mark_bytes = block.mark.text.len();
+        block_end = position + mark_bytes + block.text.len();
+
         for sentence in sentences::split(block.text, &|_| false) {
             let start = position + sentence.gap.len();
-            position = start + std::mem::take(&mut mark) + sentence.text.len();
+            position = start + mark_bytes + sentence.text.len();
             ranges.push(start..position);
+            mark_bytes = 0;
         }
     }
     ranges
 }
 
+/// The base's kind of line break, unless a side changes it.
+fn merged_newline(base: &str, sides: &[&str]) -> &'static str {
+    let has_crlf = |text: &str| text.contains("\r\n");
+    let uses_crlf = if has_crlf(base) {
+        sides.iter().copied().all(has_crlf)
+    } else {
+        sides.iter().copied().any(has_crlf)
+    };
+    if uses_crlf { "\r\n" } else { "\n" }
+}
+
+/// The blocks' sentences. `None` beyond [`SENTENCES_MAX`].
 fn bounded_sentences<'a>(dictionary: &Dictionary, blocks: &'a [Unit<'_>]) -> Option<Vec<Unit<'a>>> {
-    Some(dictionary.sentences(blocks)).filter(|all| all.len() <= SENTENCES_MAX)
+    let sentences = dictionary.sentences(blocks);
+    (sentences.len() <= SENTENCES_MAX).then_some(sentences)
 }
 
 fn trailing_space(text: &str) -> &str {

@@ -1,6 +1,7 @@
-//! Splits a list into items, and a text at every stop and line break.
+//! Splits a value into the *tokens* that a merge compares: a list into its items, and a text into sentences.
 //!
-//! Level 4 merges texts by these tokens.
+//! A sentence ends at every line break and at every *stop*, such as a period. A *gap* is the whitespace between two
+//! tokens. Feature level 4 merges texts by these tokens, so the rules are part of the protocol.
 
 use std::iter;
 use std::ops::Range;
@@ -31,7 +32,9 @@ impl<'a> Tokens<'a> {
         text: &'a str,
         sentences: impl IntoIterator<Item = Range<usize>>,
     ) -> Self {
-        let (mut items, mut gaps, mut end) = (Vec::new(), Vec::new(), 0);
+        let mut items = Vec::new();
+        let mut gaps = Vec::new();
+        let mut end = 0;
         for sentence in sentences {
             gaps.push(&text[end..sentence.start]);
             end = sentence.end;
@@ -73,9 +76,10 @@ pub(super) fn sentences(text: &str) -> impl Iterator<Item = Range<usize>> {
 
 /// Whether a sentence still ends where it does if this whitespace and another sentence follow it.
 pub(super) fn separates(sentence: &str, gap: &str) -> bool {
-    gap.contains('\n')
-        || sentence.ends_with(FULL_WIDTH_STOPS)
-        || !gap.is_empty() && sentence.ends_with(STOPS) && !is_number(sentence)
+    if gap.contains('\n') || sentence.ends_with(FULL_WIDTH_STOPS) {
+        return true;
+    }
+    !gap.is_empty() && sentence.ends_with(STOPS) && !is_number(sentence)
 }
 
 /// How much a gap divides: 0 within a line, 1 between lines, 2 between paragraphs, and 3 at the start or the end.
@@ -83,6 +87,7 @@ pub(super) fn strength(gap: Option<&str>) -> usize {
     gap.map_or(3, |gap| gap.matches('\n').take(2).count())
 }
 
+/// A list's items as canonical JSON. `None` for any other value.
 pub(super) fn encode_items(list: &Value) -> Option<Vec<String>> {
     list.as_array()?.iter().map(|item| String::from_utf8(canonical(item)).ok()).collect()
 }
@@ -91,6 +96,7 @@ pub(super) fn decode_items(items: &[&str]) -> Option<Value> {
     items.iter().map(|item| serde_json::from_str::<Value>(item).ok()).collect()
 }
 
+/// The text up to its first line break, full-width stop, or stop before whitespace.
 fn first_sentence(text: &str) -> &str {
     let mut unread = text.as_bytes();
     while let [byte, tail @ ..] = unread {
@@ -102,6 +108,7 @@ fn first_sentence(text: &str) -> &str {
         let Some((sentence, rest)) = text.split_at_checked(text.len() - tail.len()) else {
             continue;
         };
+
         let is_last = match char::from(*byte) {
             '\n' => true,
             letter if STOPS.contains(&letter) => {

@@ -1,5 +1,8 @@
 //! The line-based merge of concurrent texts, below feature level 4.
 //!
+//! The *sides* are the concurrent texts, and the *base* is their common ancestor. A *hunk* is one side's replacement of
+//! whole lines. The sides merge only if no two different hunks overlap.
+//!
 //! The result is part of the protocol, so the line diff is specified exactly and uses no
 //! heuristics. `docs/protocol.md` has the rules.
 
@@ -28,9 +31,13 @@ pub fn is_mergeable(path: &str) -> bool {
 
 /// Applies each side's changes to the base. `None` if they overlap or exceed a limit.
 pub fn merge(base: Version<'_>, sides: &[Version<'_>]) -> Option<String> {
-    let terminated = format!("{}\n", base.1);
+    let (_, base_text) = base;
+    // With a line feed added here and removed at the end, the last line is like any other.
+    let terminated = format!("{base_text}\n");
+
     // The hunks are disjoint, so their order is the base's. An Automerge Text would need an operation per character.
-    let (mut merged, mut copied) = (String::new(), 0);
+    let mut merged = String::new();
+    let mut copied = 0;
     for hunk in hunks(&terminated, sides)?.keys() {
         merged.extend([&terminated[copied..hunk.start], &hunk.text]);
         copied = hunk.end;
@@ -43,6 +50,7 @@ pub fn merge(base: Version<'_>, sides: &[Version<'_>]) -> Option<String> {
 /// All sides' changes to a base that ends in a line feed, each with the first side that made it.
 fn hunks(base: &str, sides: &[Version<'_>]) -> Option<BTreeMap<Hunk, Author>> {
     let lines: Vec<&str> = base.split_inclusive('\n').collect();
+    // The byte offset of each line, and then of the end.
     let mut offsets = vec![0];
     for line in &lines {
         offsets.push(offsets[offsets.len() - 1] + line.len());
@@ -58,6 +66,7 @@ fn hunks(base: &str, sides: &[Version<'_>]) -> Option<BTreeMap<Hunk, Author>> {
             hunks.entry(hunk).or_insert(*author);
         }
     }
+
     let overlap = hunks.keys().zip(hunks.keys().skip(1)).any(|(first, next)| first.overlaps(next));
     (!overlap).then_some(hunks)
 }
@@ -91,34 +100,60 @@ fn diff(old: &[&str], new: &[&str]) -> Option<Vec<(Range<usize>, Range<usize>)>>
         return None;
     }
 
-    // The length of a longest common subsequence of `old[i..]` and `new[j..]`.
-    let cell = |i: usize, j: usize| i * (new.len() + 1) + j;
-    let mut common = vec![0_u16; cell(old.len(), new.len()) + 1];
-    for i in (0..old.len()).rev() {
-        for j in (0..new.len()).rev() {
-            common[cell(i, j)] = if old[i] == new[j] {
-                common[cell(i + 1, j + 1)] + 1
-            } else {
-                common[cell(i + 1, j)].max(common[cell(i, j + 1)])
-            };
+    let common = CommonLengths::new(old, new);
+    let mut changes = Vec::new();
+    let mut record = |removed: Range<usize>, added: Range<usize>| {
+        if !removed.is_empty() || !added.is_empty() {
+            let in_whole = |range: Range<usize>| prefix + range.start..prefix + range.end;
+            changes.push((in_whole(removed), in_whole(added)));
         }
+    };
+
+    // Match equal lines. Otherwise delete if the subsequence can still be longest, or else insert.
+    let mut removed = 0..0;
+    let mut added = 0..0;
+    while removed.end < old.len() && added.end < new.len() {
+        let i = removed.end;
+        let j = added.end;
+        if old[i] == new[j] {
+            record(removed, added);
+            removed = i + 1..i + 1;
+            added = j + 1..j + 1;
+        } else if common.get(i + 1, j) >= common.get(i, j + 1) {
+            removed.end += 1;
+        } else {
+            added.end += 1;
+        }
+    }
+    record(removed.start..old.len(), added.start..new.len());
+    Some(changes)
+}
+
+/// For each `i` and `j`, the length of a longest common subsequence of `old[i..]` and `new[j..]`.
+struct CommonLengths {
+    width: usize,
+    cells: Vec<u16>,
+}
+
+impl CommonLengths {
+    fn new(old: &[&str], new: &[&str]) -> Self {
+        let width = new.len() + 1;
+        let mut table = Self { width, cells: vec![0; (old.len() + 1) * width] };
+        for i in (0..old.len()).rev() {
+            for j in (0..new.len()).rev() {
+                table.cells[i * width + j] = if old[i] == new[j] {
+                    table.get(i + 1, j + 1) + 1
+                } else {
+                    table.get(i + 1, j).max(table.get(i, j + 1))
+                };
+            }
+        }
+        table
     }
 
-    let (mut hunks, mut from, mut i, mut j) = (Vec::new(), (0, 0), 0, 0);
-    while i < old.len() && j < new.len() {
-        if old[i] == new[j] {
-            hunks.push((prefix + from.0..prefix + i, prefix + from.1..prefix + j));
-            (i, j) = (i + 1, j + 1);
-            from = (i, j);
-        } else if common[cell(i + 1, j)] >= common[cell(i, j + 1)] {
-            i += 1;
-        } else {
-            j += 1;
-        }
+    fn get(&self, i: usize, j: usize) -> u16 {
+        self.cells[i * self.width + j]
     }
-    hunks.push((prefix + from.0..prefix + old.len(), prefix + from.1..prefix + new.len()));
-    hunks.retain(|(old, new)| !old.is_empty() || !new.is_empty());
-    Some(hunks)
 }
 
 #[cfg(test)]

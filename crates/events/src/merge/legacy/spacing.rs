@@ -1,4 +1,8 @@
-//! Chooses the whitespace between the sentences of a merged text.
+//! Chooses the whitespace between the sentences of a text that is merged at feature level 4. These rules never change.
+//!
+//! The *sides* are concurrent versions of the *base*, newest first, and a *variant* is one result of merging them. A
+//! *token* is a sentence, and a *hunk* is one side's replacement of a range of the base's tokens. A *gap* is the
+//! whitespace between two tokens. A blank line is a *stronger* gap than a line break, which is stronger than a space.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,6 +13,7 @@ use crate::merge::tokens::{Tokens, separates, strength};
 /// The whitespace of one variant.
 pub(super) struct Spacing<'h, 'a> {
     hunks: &'h Hunks<'a>,
+    /// For each hunk, whether it survives in this variant.
     accepted: &'h [bool],
     /// The gap that each deletion leaves in its side, by the start and end of its range.
     deletions: BTreeMap<(usize, usize), &'a str>,
@@ -27,37 +32,41 @@ impl<'h, 'a> Spacing<'h, 'a> {
 
     /// The tokens with their whitespace, except those at the dropped positions.
     pub(super) fn join(&self, placed: &[Placed], dropped: &BTreeSet<usize>) -> Tokens<'a> {
-        let base = &self.hunks.base.tokens;
-        let has_crlf = self
-            .versions()
-            .chain([base])
-            .flat_map(|tokens| &tokens.gaps)
-            .any(|gap| gap.contains("\r\n"));
-        let line_break = if has_crlf { "\r\n" } else { "\n" };
-        let (mut items, mut gaps) = (Vec::<&str>::new(), Vec::new());
+        let line_break = self.line_break();
+        let mut items: Vec<&str> = Vec::new();
+        let mut gaps = Vec::new();
+        // The strongest gap since the last kept token.
         let mut pending = None;
         for (position, token) in placed.iter().enumerate() {
-            let gap =
-                position.checked_sub(1).and_then(|previous| self.between(placed[previous], *token));
-            pending = strongest([pending, gap]);
+            if position > 0 {
+                pending = strongest([pending, self.between(placed[position - 1], *token)]);
+            }
             if dropped.contains(&position) {
                 continue;
             }
-            gaps.push(match (items.last(), pending.take()) {
-                (None, _) => self.outer(|tokens| tokens.gaps[0]),
-                (Some(previous), gap) => {
-                    let mut choices = gap.into_iter().chain([" "]);
-                    choices.find(|gap| separates(previous, gap)).unwrap_or(line_break)
-                }
+
+            let preferred = pending.take();
+            gaps.push(match items.last() {
+                None => self.outer(|tokens| tokens.gaps[0]),
+                Some(previous) => separating_gap(previous, preferred, line_break),
             });
             items.push(token.source(self.hunks).tokens.items[token.index]);
         }
-        gaps.push(if items.is_empty() {
+
+        let trailing = if items.is_empty() {
             ""
         } else {
             self.outer(|tokens| tokens.gaps[tokens.items.len()])
-        });
-        Tokens { items, gaps, is_list: base.is_list }
+        };
+        gaps.push(trailing);
+        Tokens { items, gaps, is_list: self.hunks.base.tokens.is_list }
+    }
+
+    /// CRLF if the base or a side has one, and LF otherwise.
+    fn line_break(&self) -> &'static str {
+        let versions = self.versions().chain([&self.hunks.base.tokens]);
+        let has_crlf = versions.flat_map(|tokens| &tokens.gaps).any(|gap| gap.contains("\r\n"));
+        if has_crlf { "\r\n" } else { "\n" }
     }
 
     fn versions(&self) -> impl Iterator<Item = &'h Tokens<'a>> {
@@ -71,21 +80,28 @@ impl<'h, 'a> Spacing<'h, 'a> {
         gaps.find(|gap| *gap != base).unwrap_or(base)
     }
 
+    /// The gap between two neighbors in the variant. `None` if no version suggests one.
     fn between(&self, left: Placed, right: Placed) -> Option<&'a str> {
         let after_left = left.source(self.hunks).tokens.inner_gap(left.index + 1);
         let before_right = right.source(self.hunks).tokens.inner_gap(right.index);
-        if left.hunk.is_some() && left.hunk == right.hunk {
+        let are_in_one_hunk = left.hunk.is_some() && left.hunk == right.hunk;
+        if are_in_one_hunk {
             return before_right;
         }
-        let (left, right) = (self.range(left), self.range(right));
-        if left.end < right.start {
-            let exact = self.deletions.get(&(left.end, right.start));
-            if exact.is_some() && !left.is_empty() && !right.is_empty() {
-                return exact.copied();
+
+        let left = self.range(left);
+        let right = self.range(right);
+        let has_deletion_between = left.end < right.start;
+        if has_deletion_between {
+            let left_by_deletion = self.deletions.get(&(left.end, right.start));
+            if left_by_deletion.is_some() && !left.is_empty() && !right.is_empty() {
+                return left_by_deletion.copied();
             }
             let inside = (left.end + 1..right.start).map(|at| self.hunks.base.tokens.inner_gap(at));
             return strongest([after_left].into_iter().chain(inside).chain([before_right]));
         }
+
+        // An empty range is an insertion, which brings its own gap.
         match (left.is_empty(), right.is_empty()) {
             // Each of two insertions has a copy of the gap that they split, and one copy is enough.
             (true, true) => {
@@ -113,23 +129,29 @@ impl<'h, 'a> Spacing<'h, 'a> {
     fn in_side(&self, side: usize, boundary: usize) -> Option<&'a str> {
         let touching = self.hunks.touching(side, &(boundary..boundary));
         let keeps_boundary = |hunk: &Hunk| {
-            !hunk.is_insertion()
-                && !hunk.is_deletion()
-                && [hunk.old.start, hunk.old.end].contains(&boundary)
+            let is_replacement = !hunk.is_insertion() && !hunk.is_deletion();
+            is_replacement && [hunk.old.start, hunk.old.end].contains(&boundary)
         };
-        if !touching
-            .clone()
-            .all(|hunk| self.accepted[hunk] && keeps_boundary(&self.hunks.all[hunk]))
-        {
+        let is_usable = |hunk: usize| self.accepted[hunk] && keeps_boundary(&self.hunks.all[hunk]);
+        if !touching.clone().all(is_usable) {
             return None;
         }
+
+        // In the side, the boundary has moved with the end of the last hunk before it.
         let side = &self.hunks.sides[side];
         let mut earlier = self.hunks.all[side.hunks.start..touching.end].iter();
-        let previous = earlier.rfind(|hunk| hunk.old.end <= boundary);
-        side.version
-            .tokens
-            .inner_gap(previous.map_or(boundary, |hunk| hunk.new.end + boundary - hunk.old.end))
+        let index = match earlier.rfind(|hunk| hunk.old.end <= boundary) {
+            Some(previous) => previous.new.end + boundary - previous.old.end,
+            None => boundary,
+        };
+        side.version.tokens.inner_gap(index)
     }
+}
+
+/// The first gap that ends the previous sentence: the preferred one, a space, or a line break.
+fn separating_gap<'a>(previous: &str, preferred: Option<&'a str>, line_break: &'a str) -> &'a str {
+    let mut choices = preferred.into_iter().chain([" "]);
+    choices.find(|gap| separates(previous, gap)).unwrap_or(line_break)
 }
 
 /// The last of the strongest gaps, because indentation belongs to the sentence after it.

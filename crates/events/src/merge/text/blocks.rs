@@ -1,4 +1,8 @@
 //! Splits a text into blocks: its lines, joined wherever a line break may be only a wrap.
+//!
+//! A *block* is a paragraph, heading, list item or table row. A line's *mark* is its indentation with any bullet or
+//! label, such as `  - ` or `2. `, and it is *plain* if it has only indentation. A *stop* ends a sentence.
+//! "Units" in `docs/reference/text-merge.md` specifies these rules, which are part of the protocol.
 
 use std::ops::Range;
 
@@ -22,36 +26,57 @@ struct Line<'a> {
     margin: usize,
 }
 
-/// A text's blocks. A line that `is_known` as a block of the base starts one.
+/// A text's blocks. A line that `is_known` as a block of the merge's base starts one.
 pub(super) fn split<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Vec<Span<'a>> {
+    let lines = lines(text);
+    let paragraphs = lines.chunk_by(|_, next| !Gap::new(next.span.gap).has_blank_line());
+
     let mut blocks = Vec::new();
-    for mut rest in lines(text).chunk_by(|_, next| !Gap::new(next.span.gap).has_blank_line()) {
-        let is_prose = rest.len() > 1 && rest.iter().any(|line| contains_stop(line.whole));
+    for paragraph in paragraphs {
+        let is_prose =
+            paragraph.len() > 1 && paragraph.iter().any(|line| contains_stop(line.whole));
+        let mut rest = paragraph;
         while let Some(first) = rest.first() {
-            let is_wrap = |pair: &&[Line<'_>]| {
-                can_continue(first, &pair[1])
-                    && may_wrap(&pair[0], &pair[1], is_prose || !first.span.mark.is_plain())
-                    && !is_known(pair[1].span.text)
-            };
-            let wraps = rest.windows(2).take_while(is_wrap).count();
-            let text = &text[first.range.start..rest[wraps].range.end];
-            blocks.push(Span { text, ..first.span });
+            let wraps = count_wraps(rest, is_prose, is_known);
+            let last = &rest[wraps];
+            blocks.push(Span { text: &text[first.range.start..last.range.end], ..first.span });
             rest = &rest[wraps + 1..];
         }
     }
     blocks
 }
 
+/// The number of lines that continue the block that starts with the first one.
+fn count_wraps(
+    lines: &[Line<'_>],
+    is_prose_paragraph: bool,
+    is_known: &dyn Fn(&str) -> bool,
+) -> usize {
+    let first = &lines[0];
+    let is_prose = is_prose_paragraph || !first.span.mark.is_plain();
+    let continues = |previous: &Line<'_>, line: &Line<'_>| {
+        can_continue(first, line) && may_wrap(previous, line, is_prose) && !is_known(line.span.text)
+    };
+    lines.windows(2).take_while(|pair| continues(&pair[0], &pair[1])).count()
+}
+
+/// The lines that are not blank. Trailing whitespace and blank lines belong to the next line's gap.
 fn lines(text: &str) -> Vec<Line<'_>> {
-    let (mut lines, mut start, mut end) = (Vec::new(), 0, 0);
+    let mut lines = Vec::new();
+    let mut start = 0;
+    let mut previous_end = 0;
     for raw in text.split_inclusive('\n') {
         let whole = raw.trim_end_matches(is_space);
         if !whole.is_empty() {
             let (mark, rest) = Mark::parse(whole);
-            let span = Span { gap: &text[end..start], mark, text: rest };
-            end = start + whole.len();
-            let (range, margin) = (end - rest.len()..end, mark.text.chars().count());
-            lines.push(Line { span, whole, range, margin });
+            let end = start + whole.len();
+            lines.push(Line {
+                span: Span { gap: &text[previous_end..start], mark, text: rest },
+                whole,
+                range: end - rest.len()..end,
+                margin: mark.text.chars().count(),
+            });
+            previous_end = end;
         }
         start += raw.len();
     }
@@ -71,11 +96,14 @@ fn can_continue(first: &Line<'_>, line: &Line<'_>) -> bool {
 
 /// Whether a sentence may continue across a line break. Outside prose, short lines are a list without bullets.
 fn may_wrap(previous: &Line<'_>, line: &Line<'_>, is_prose: bool) -> bool {
-    let (length, Span { mark, text, .. }) = (previous.whole.len(), line.span);
+    let length = previous.whole.len();
+    let Span { mark, text, .. } = line.span;
     if sentences::surely_ends(previous.whole, text) || previous.whole.ends_with(':') {
         let is_mid_sentence = |first| matches!(first, 'a'..='z' | '0'..='9' | '$' | '§');
         return length >= SHORT_BYTES && mark.label.is_none() && text.starts_with(is_mid_sentence);
     }
+
+    // As in "Owner: Finance".
     let names_field = text.split(' ').next().is_some_and(|word| word.ends_with(':'));
     match length {
         FULL_BYTES.. => true,
@@ -84,7 +112,9 @@ fn may_wrap(previous: &Line<'_>, line: &Line<'_>, is_prose: bool) -> bool {
     }
 }
 
+/// Whether a line has a stop that is not inside a word, as those of "example.org" and "4.1" are.
 fn contains_stop(line: &str) -> bool {
-    let is_in_word = |rest: &str| rest.starts_with(|next: char| next.is_ascii_alphanumeric());
-    !line.split(STOPS).skip(1).all(is_in_word) || line.contains(FULL_WIDTH_STOPS)
+    let continues_word = |rest: &str| rest.starts_with(|next: char| next.is_ascii_alphanumeric());
+    let mut after_stops = line.split(STOPS).skip(1);
+    !after_stops.all(continues_word) || line.contains(FULL_WIDTH_STOPS)
 }

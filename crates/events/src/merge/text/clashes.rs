@@ -1,4 +1,11 @@
-//! Decides which sides' hunks exclude each other.
+//! Decides which of the concurrent changes to a text exclude each other, or *clash*.
+//!
+//! The *sides* are concurrent versions of the *base*, numbered from the newest. Each consists of *units*, which are
+//! blocks or sentences. A *hunk* is one side's replacement of consecutive units, and an *edit* is a hunk that rewords a
+//! single unit. Only hunks that *touch*, with no unit between them, can clash. A *move* is two hunks of one side, of
+//! which one removes a sentence that the other adds.
+//!
+//! "Clashes" in `docs/reference/text-merge.md` has these rules as a table. They are part of the protocol.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +18,24 @@ use crate::merge::groups::groups;
 /// The similarity, in percent, from which even short additions are two wordings of one.
 const NEARLY_EQUAL: usize = 75;
 
+/// Two indexes into the list of all hunks.
+type Pair = (usize, usize);
+
 /// The clashes among all sides' hunks.
 pub(super) struct Clashes<'a> {
     hunks: &'a [Hunk<'a>],
     /// Each hunk's group. Hunks that touch and the ends of a move share one, in which a side wins or loses as a whole.
     groups: Vec<usize>,
-    /// A group, and two sides that clash in it.
-    pairs: BTreeSet<(usize, usize, usize)>,
+    /// Each clash is listed twice, once from each side.
+    clashes: BTreeSet<Clash>,
+}
+
+/// Two sides that cannot both be accepted in a group.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Clash {
+    group: usize,
+    side: usize,
+    opponent: usize,
 }
 
 impl<'a> Clashes<'a> {
@@ -29,21 +47,22 @@ impl<'a> Clashes<'a> {
         mut merge_cleanly: impl FnMut(&[Hunk<'a>]) -> bool,
     ) -> Option<Self> {
         let touching = touching(hunks);
+        // A contact is a touch between different sides.
         let mut contacts = touching.clone();
         contacts.retain(|(a, b)| hunks[*a].side != hunks[*b].side);
-        let mut moves = Vec::new();
-        let sides = contacts.iter().flat_map(|(a, b)| [hunks[*a].side, hunks[*b].side]);
-        for side in BTreeSet::from_iter(sides) {
-            moves.extend(moves::find(dictionary, hunks, side)?);
-        }
+        let moves = find_moves(dictionary, hunks, &contacts)?;
         let groups = groups(hunks.len(), touching.iter().chain(&moves).copied());
         let authors = Authors::new(hunks, &contacts, &moves);
+
+        // The groups in which units are added or removed, and not only edited.
         let restructured = hunks.iter().zip(&groups).filter(|(hunk, _)| !hunk.is_edit());
         let restructured = BTreeSet::from_iter(restructured.map(|(_, group)| *group));
 
-        let mut pairs = BTreeSet::new();
+        let mut clashes = BTreeSet::new();
         for (a, b) in contacts {
-            let (first, second, group) = (hunks[a], hunks[b], groups[a]);
+            let first = hunks[a];
+            let second = hunks[b];
+            let group = groups[a];
             let is_compatible = if authors.disturbs_move(a, b) || authors.disturbs_move(b, a) {
                 false
             } else if authors.also_made(a, b) || authors.also_made(b, a) {
@@ -55,44 +74,49 @@ impl<'a> Clashes<'a> {
                 are_compatible(dictionary, base, &first, &second)
             };
             if !is_compatible {
-                pairs.extend([(group, first.side, second.side), (group, second.side, first.side)]);
+                clashes.insert(Clash { group, side: first.side, opponent: second.side });
+                clashes.insert(Clash { group, side: second.side, opponent: first.side });
             }
         }
-        Some(Self { hunks, groups, pairs })
+        Some(Self { hunks, groups, clashes })
     }
 
     /// The hunks that remain if `winner` wins its clashes and the newer side wins the others.
     pub(super) fn accepted(&self, winner: usize) -> Vec<Hunk<'a>> {
-        let mut pairs = Vec::from_iter(self.pairs.iter().copied());
-        pairs.sort_by_key(|(_, side, _)| (*side != winner, *side));
+        let mut by_priority = Vec::from_iter(self.clashes.iter().copied());
+        by_priority.sort_by_key(|clash| (clash.side != winner, clash.side));
+
+        // A side that has lost in a group excludes no other side there.
         let mut losers = BTreeSet::new();
-        for (group, side, other) in pairs {
+        for Clash { group, side, opponent } in by_priority {
             if !losers.contains(&(group, side)) {
-                losers.insert((group, other));
+                losers.insert((group, opponent));
             }
         }
-        let all = self.hunks.iter().zip(&self.groups);
-        all.filter(|(hunk, group)| !losers.contains(&(**group, hunk.side)))
-            .map(|(hunk, _)| *hunk)
-            .collect()
+
+        let grouped = self.hunks.iter().zip(&self.groups);
+        let accepted = grouped.filter(|(hunk, group)| !losers.contains(&(**group, hunk.side)));
+        accepted.map(|(hunk, _)| *hunk).collect()
     }
 }
 
 /// The sides that made each change, with a bit for each side.
 struct Authors<'a> {
     hunks: &'a [Hunk<'a>],
+    /// For each hunk, its own side and those with an identical hunk.
     of_hunk: Vec<u32>,
-    /// For each hunk, the sides that made both ends of all its moves.
+    /// For each hunk, the sides that made both ends of all its moves. All bits are set if it is no end of a move.
     of_moves: Vec<u32>,
 }
 
 impl<'a> Authors<'a> {
-    fn new(hunks: &'a [Hunk<'a>], contacts: &[(usize, usize)], moves: &[(usize, usize)]) -> Self {
+    fn new(hunks: &'a [Hunk<'a>], contacts: &[Pair], moves: &[Pair]) -> Self {
         let mut of_hunk = Vec::from_iter(hunks.iter().map(|hunk| 1 << hunk.side));
         for &(a, b) in contacts.iter().filter(|(a, b)| hunks[*a].is_identical(&hunks[*b])) {
             of_hunk[a] |= 1 << hunks[b].side;
             of_hunk[b] |= 1 << hunks[a].side;
         }
+
         let mut of_moves = vec![u32::MAX; hunks.len()];
         for &(from, to) in moves {
             let both = of_hunk[from] & of_hunk[to];
@@ -110,22 +134,41 @@ impl<'a> Authors<'a> {
     /// Whether a hunk changes or extends a touching end of a move that its own side did not make.
     fn disturbs_move(&self, hunk: usize, end: usize) -> bool {
         let hunk = &self.hunks[hunk];
-        self.of_moves[end] & (1 << hunk.side) == 0
-            && (hunk.is_insertion() || hunk.overlaps(&self.hunks[end]))
+        let also_made_move = self.of_moves[end] & (1 << hunk.side) != 0;
+        if also_made_move {
+            return false;
+        }
+        hunk.is_insertion() || hunk.overlaps(&self.hunks[end])
     }
 }
 
 /// The pairs of hunks with no unit between them, except for edits of neighboring units.
-fn touching(hunks: &[Hunk<'_>]) -> Vec<(usize, usize)> {
+fn touching(hunks: &[Hunk<'_>]) -> Vec<Pair> {
     let mut pairs = Vec::new();
     for (a, first) in hunks.iter().enumerate() {
-        let near = (a + 1..hunks.len()).take_while(|b| hunks[*b].start <= first.end());
-        let touches = |second: &Hunk<'_>| {
-            second.start < first.end() || !(first.is_edit() && second.is_edit())
-        };
-        pairs.extend(near.filter(|b| touches(&hunks[*b])).map(|b| (a, b)));
+        for (b, second) in hunks.iter().enumerate().skip(a + 1) {
+            // The hunks are sorted by their start.
+            if second.start > first.end() {
+                break;
+            }
+            let are_neighboring_edits =
+                second.start == first.end() && first.is_edit() && second.is_edit();
+            if !are_neighboring_edits {
+                pairs.push((a, b));
+            }
+        }
     }
     pairs
+}
+
+/// The moves of the sides that have a contact. `None` if a side changes too many sentences to compare them.
+fn find_moves(dictionary: &Dictionary, hunks: &[Hunk<'_>], contacts: &[Pair]) -> Option<Vec<Pair>> {
+    let sides = contacts.iter().flat_map(|(a, b)| [hunks[*a].side, hunks[*b].side]);
+    let mut found = Vec::new();
+    for side in BTreeSet::from_iter(sides) {
+        found.extend(moves::find(dictionary, hunks, side)?);
+    }
+    Some(found)
 }
 
 /// Whether two touching hunks can both apply. They are in the order of the result, and not both edits.
@@ -138,29 +181,36 @@ fn are_compatible<'a>(
     if first.includes(second) || second.includes(first) {
         return true;
     }
+    if first.overlaps(second) {
+        return false;
+    }
+
     let fit_together = match (first.is_insertion(), second.is_insertion()) {
-        _ if first.overlaps(second) => false,
         (true, true) => is_self_contained(base, first) && is_self_contained(base, second),
         (true, false) => keeps_outline(second),
         (false, true) => first.is_edit() || can_follow(first, &second.new[0]),
         (false, false) => true,
     };
-    fit_together
-        && !add_same_sentence(dictionary, first, second)
-        && (first.is_edit() || second.is_edit() || !are_rivals(dictionary, first, second))
+    if !fit_together || add_same_sentence(dictionary, first, second) {
+        return false;
+    }
+
+    first.is_edit() || second.is_edit() || !are_rivals(dictionary, first, second)
 }
 
 /// Whether an insertion needs no place in a numbering, stays under its parent, and takes no following unit under it.
 fn is_self_contained(base: &[Unit<'_>], insertion: &Hunk<'_>) -> bool {
-    let (first, depth) = (&insertion.new[0], insertion.new[0].depth());
-    first.mark.label.is_none()
-        && insertion.new.iter().all(|unit| unit.depth() >= depth)
-        && base.get(insertion.start).is_none_or(|next| next.depth() <= depth)
+    let first = &insertion.new[0];
+    let depth = first.depth();
+    let is_numbered = first.mark.label.is_some();
+    let leaves_parent = insertion.new.iter().any(|unit| unit.depth() < depth);
+    let adopts_next = base.get(insertion.start).is_some_and(|next| next.depth() > depth);
+    !is_numbered && !leaves_parent && !adopts_next
 }
 
 /// Whether a hunk only deletes, or replaces units one for one. Any other may hide an insertion.
 fn keeps_outline(hunk: &Hunk<'_>) -> bool {
-    [0, hunk.old.len()].contains(&hunk.new.len())
+    hunk.new.is_empty() || hunk.new.len() == hunk.old.len()
 }
 
 /// Whether an inserted unit is independent of the deleted or replaced units before it.
@@ -176,25 +226,34 @@ fn can_follow(replaced: &Hunk<'_>, inserted: &Unit<'_>) -> bool {
 }
 
 fn add_same_sentence(dictionary: &Dictionary, first: &Hunk<'_>, second: &Hunk<'_>) -> bool {
-    let [ours, theirs] = [first, second]
-        .map(|hunk| &dictionary.sentence_set(hunk.new) - &dictionary.sentence_set(hunk.old));
-    !ours.is_disjoint(&theirs)
+    let added =
+        |hunk: &Hunk<'_>| &dictionary.sentence_set(hunk.new) - &dictionary.sentence_set(hunk.old);
+    !added(first).is_disjoint(&added(second))
 }
 
-/// Whether two hunks may add two wordings of one sentence: a similar one that is long, or differs little, or has
-/// more words or other numbers.
+/// Whether two hunks may add two wordings of one sentence, such as "Pay 100 dollars." and "Pay 200 dollars."
+///
+/// True if they have too many sentences to compare them.
 fn are_rivals(dictionary: &Dictionary, first: &Hunk<'_>, second: &Hunk<'_>) -> bool {
-    let words = [first, second].map(|hunk| {
-        Vec::from_iter(dictionary.sentences(hunk.new).iter().map(|unit| Words::of(&unit.text)))
-    });
-    let numbers = words.each_ref().map(|all| Vec::from_iter(all.iter().map(Words::numbers)));
-    let [Some(words), Some(numbers)] = [&words, &numbers].map(|[a, b]| Overlaps::new(a, b)) else {
-        return true;
-    };
-    words.pairs().filter(|(i, j)| words.similarity(*i, *j) >= SIMILAR).any(|(i, j)| {
-        let enough = if numbers.containment(i, j) < 100 { 2 } else { LONG_WORDS };
-        words.containment(i, j) == 100
-            || words.similarity(i, j) >= NEARLY_EQUAL
-            || words.common(i, j) >= enough
+    let first_words = words_by_sentence(dictionary, first);
+    let second_words = words_by_sentence(dictionary, second);
+    let Some(words) = Overlaps::new(&first_words, &second_words) else { return true };
+
+    let first_numbers = Vec::from_iter(first_words.iter().map(Words::numbers));
+    let second_numbers = Vec::from_iter(second_words.iter().map(Words::numbers));
+    let Some(numbers) = Overlaps::new(&first_numbers, &second_numbers) else { return true };
+
+    let mut similar = words.pairs().filter(|(i, j)| words.similarity(*i, *j) >= SIMILAR);
+    similar.any(|(i, j)| {
+        let one_extends_other = words.containment(i, j) == 100;
+        let are_nearly_equal = words.similarity(i, j) >= NEARLY_EQUAL;
+        let numbers_differ = numbers.containment(i, j) < 100;
+        let enough_words = if numbers_differ { 2 } else { LONG_WORDS };
+        one_extends_other || are_nearly_equal || words.common(i, j) >= enough_words
     })
+}
+
+/// The words of each sentence in a hunk's new units.
+fn words_by_sentence(dictionary: &Dictionary, hunk: &Hunk<'_>) -> Vec<Words> {
+    dictionary.sentences(hunk.new).iter().map(|sentence| Words::of(&sentence.text)).collect()
 }

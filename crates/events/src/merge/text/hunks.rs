@@ -1,9 +1,14 @@
-//! Compares a side with the base, and describes its changes as hunks.
+//! Compares one version of a text (a *side*) with its ancestor (the *base*), and describes its changes as *hunks*.
+//!
+//! Both consist of *units*, which are blocks or sentences. A unit's *wording* is its text, ignoring whitespace. First,
+//! [`identify`] finds the units that the side kept or reworded. Then [`of_side`] makes a hunk of each reworded unit, and
+//! of each run of added and removed ones. "Hunks" in `docs/reference/text-merge.md` specifies both steps.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::similarity::{Overlaps, SIMILAR, Words, can_compare};
-use super::units::{Dictionary, Id, Unit, count};
+use super::units::{Dictionary, Id, Unit, Wording, count};
 use crate::merge::diff;
 
 /// The percentage points by which an edit's similarity must exceed that of the next candidate.
@@ -12,6 +17,7 @@ const LEAD: usize = 20;
 /// One side's replacement of consecutive units of the base.
 #[derive(Clone, Copy)]
 pub(super) struct Hunk<'a> {
+    /// The side's index. The newest side is 0.
     pub(super) side: usize,
     /// The position of `old` in the base.
     pub(super) start: usize,
@@ -64,25 +70,27 @@ pub(super) fn identify(
     base: &[Unit<'_>],
     units: &mut [Unit<'_>],
 ) -> Option<()> {
-    let counts = [base, &*units].map(|version| count(version.iter().map(|unit| unit.wording)));
-    // A repeated unit is compared together with the last unique one, so that it matches only within its section.
-    let [old_keys, new_keys] = [base, &*units].map(|version| {
-        let mut anchor = None;
-        Vec::from_iter(version.iter().map(|unit| {
-            if counts.iter().all(|counts| counts.get(&unit.wording) <= Some(&1)) {
-                anchor = Some(unit.wording);
-            }
-            (unit.wording, anchor)
-        }))
-    });
+    let counts = [count_wordings(base), count_wordings(units)];
+    let old_keys = diff_keys(base, &counts);
+    let new_keys = diff_keys(units, &counts);
+    let changes = diff::compare(&old_keys, &new_keys)?;
+
+    // An empty change at the end covers the kept units after the last real one.
     let end = (base.len()..base.len(), units.len()..units.len());
-    let mut from = (0, 0);
-    for (old, new) in diff::compare(&old_keys, &new_keys)?.into_iter().chain([end]) {
-        let kept = (from.0..old.start).zip(from.1..new.start);
+    let mut old_position = 0;
+    let mut new_position = 0;
+    for (old, new) in changes.into_iter().chain([end]) {
+        let kept = (old_position..old.start).zip(new_position..new.start);
+        for (i, j) in kept {
+            units[j].id = Id::Base(i);
+        }
+
         let edited = edits(dictionary, &base[old.clone()], &units[new.clone()]);
-        let edited = edited.into_iter().flatten().map(|(i, j)| (old.start + i, new.start + j));
-        kept.chain(edited).for_each(|(i, j)| units[j].id = Id::Base(i));
-        from = (old.end, new.end);
+        for (i, j) in edited.unwrap_or_default() {
+            units[new.start + j].id = Id::Base(old.start + i);
+        }
+        old_position = old.end;
+        new_position = new.end;
     }
     Some(())
 }
@@ -97,15 +105,25 @@ pub(super) fn of_side<'a>(
         Id::Base(i) => Some((i, j)),
         Id::New(_) => None,
     });
-    let (mut hunks, mut from) = (Vec::new(), (0, 0));
-    for (i, j) in matches.chain([(base.len(), units.len())]) {
-        if from != (i, j) {
-            hunks.push(Hunk { side, start: from.0, old: &base[from.0..i], new: &units[from.1..j] });
+    // A match past both ends covers the changes after the last real one.
+    let end = (base.len(), units.len());
+
+    let mut hunks = Vec::new();
+    let mut old_position = 0;
+    let mut new_position = 0;
+    for (i, j) in matches.chain([end]) {
+        let removed = &base[old_position..i];
+        let added = &units[new_position..j];
+        if !removed.is_empty() || !added.is_empty() {
+            hunks.push(Hunk { side, start: old_position, old: removed, new: added });
         }
-        if base.get(i).is_some_and(|old| !old.reads_like(&units[j])) {
+
+        let is_edited = base.get(i).is_some_and(|old| !old.reads_like(&units[j]));
+        if is_edited {
             hunks.push(Hunk { side, start: i, old: &base[i..=i], new: &units[j..=j] });
         }
-        from = (i + 1, j + 1);
+        old_position = i + 1;
+        new_position = j + 1;
     }
     hunks
 }
@@ -113,10 +131,33 @@ pub(super) fn of_side<'a>(
 /// Sorts hunks in the order of the result. Of insertions at one place, the deepest is first, so that it keeps its parent.
 pub(super) fn sort(hunks: &mut [Hunk<'_>]) {
     hunks.sort_by_cached_key(|hunk| {
-        let inserted = hunk.new.first().filter(|_| hunk.is_insertion());
+        let inserted = if hunk.is_insertion() { hunk.new.first() } else { None };
         let nesting = inserted.map(|unit| (Reverse(unit.depth()), unit.gap.has_blank_line()));
         (hunk.start, hunk.end(), nesting, hunk.side)
     });
+}
+
+fn count_wordings(units: &[Unit<'_>]) -> BTreeMap<Wording, usize> {
+    count(units.iter().map(|unit| unit.wording))
+}
+
+/// The values by which the diff compares units: each one's wording, and the last wording that neither version repeats.
+///
+/// A repeated unit, such as "None." under several headings, therefore matches only within its section.
+fn diff_keys(
+    units: &[Unit<'_>],
+    counts: &[BTreeMap<Wording, usize>; 2],
+) -> Vec<(Wording, Option<Wording>)> {
+    let mut keys = Vec::with_capacity(units.len());
+    let mut last_unique = None;
+    for unit in units {
+        let is_unique = counts.iter().all(|version| version.get(&unit.wording) <= Some(&1));
+        if is_unique {
+            last_unique = Some(unit.wording);
+        }
+        keys.push((unit.wording, last_unique));
+    }
+    keys
 }
 
 /// Pairs an old and a new unit if each is clearly the other's most similar one. `None` if pairs cross or are too many to try.
@@ -128,27 +169,45 @@ fn edits(
     if old.is_empty() || new.is_empty() || !can_compare(old.len(), new.len()) {
         return None;
     }
-    let [rows, columns] =
-        [old, new].map(|units| Vec::from_iter(units.iter().map(|unit| Words::of(&unit.text))));
-    let overlaps = Overlaps::new(&rows, &columns)?;
+    let old_words = Vec::from_iter(old.iter().map(|unit| Words::of(&unit.text)));
+    let new_words = Vec::from_iter(new.iter().map(|unit| Words::of(&unit.text)));
+    let overlaps = Overlaps::new(&old_words, &new_words)?;
+
+    // With one unit on each side, half of the shorter one's words or one common sentence is enough.
     if let ([_], [_]) = (old, new) {
         let is_edit = overlaps.containment(0, 0) >= SIMILAR
             || !dictionary.sentence_set(old).is_disjoint(&dictionary.sentence_set(new));
         return is_edit.then(|| vec![(0, 0)]);
     }
-    let best = (0..old.len())
-        .filter_map(|i| Some((i, (0..new.len()).max_by_key(|j| overlaps.similarity(i, *j))?)));
-    let is_clear = |&(i, j): &(usize, usize)| {
-        let score = overlaps.similarity(i, j);
-        // An unchanged position is evidence too.
-        let lead = if (i, old.len()) == (j, new.len()) { 1 } else { LEAD };
-        let trails = |row, column| {
-            (row, column) == (i, j) || overlaps.similarity(row, column) + lead <= score
-        };
-        score >= SIMILAR
-            && (0..new.len()).all(|column| trails(i, column))
-            && (0..old.len()).all(|row| trails(row, j))
-    };
-    let pairs = Vec::from_iter(best.filter(is_clear));
-    pairs.is_sorted_by_key(|(_, j)| *j).then_some(pairs)
+
+    let mut pairs = Vec::new();
+    for i in 0..old.len() {
+        let best = (0..new.len()).max_by_key(|j| overlaps.similarity(i, *j))?;
+        if is_clear_pair(&overlaps, i, best, old.len(), new.len()) {
+            pairs.push((i, best));
+        }
+    }
+    let pairs_cross = !pairs.is_sorted_by_key(|(_, j)| *j);
+    if pairs_cross { None } else { Some(pairs) }
+}
+
+/// Whether old unit `i` and new unit `j` are similar, and lead every other pair that has one of them.
+fn is_clear_pair(
+    overlaps: &Overlaps<'_>,
+    i: usize,
+    j: usize,
+    old_count: usize,
+    new_count: usize,
+) -> bool {
+    let score = overlaps.similarity(i, j);
+    if score < SIMILAR {
+        return false;
+    }
+
+    // An unchanged position is evidence too.
+    let keeps_position = i == j && old_count == new_count;
+    let lead = if keeps_position { 1 } else { LEAD };
+    let leads = |old, new| overlaps.similarity(old, new) + lead <= score;
+    let leads_other_new = (0..new_count).all(|other| other == j || leads(i, other));
+    leads_other_new && (0..old_count).all(|other| other == i || leads(other, j))
 }

@@ -1,4 +1,7 @@
-//! Reads the indentation, bullet and label at the start of a line.
+//! Reads a line's *mark*: the indentation, symbol and label at its start. In `  - (a) Meals`, these are two spaces, the
+//! bullet `-` and the label `(a)`.
+//!
+//! The text merge uses marks to tell how paragraphs and items nest. `docs/reference/text-merge.md` has their grammar.
 
 const BLANKS: [char; 2] = [' ', '\t'];
 const BULLETS: [char; 4] = ['-', '*', '+', '•'];
@@ -29,10 +32,19 @@ impl<'a> Mark<'a> {
     pub(super) fn parse(line: &'a str) -> (Self, &'a str) {
         let rest = line.trim_start_matches(BLANKS);
         let indent = line.len() - rest.len();
-        let (symbol, rest) = symbol(rest).map_or((None, rest), |(found, rest)| (Some(found), rest));
+
+        let (symbol, rest) = match symbol(rest) {
+            Some((symbol, after_symbol)) => (Some(symbol), after_symbol),
+            None => (None, rest),
+        };
         let label = label(rest);
-        let rest = label.map_or(rest, |label| rest[label.len()..].trim_start_matches(BLANKS));
-        (Self { text: &line[..line.len() - rest.len()], indent, symbol, label }, rest)
+        let rest = match label {
+            Some(label) => rest[label.len()..].trim_start_matches(BLANKS),
+            None => rest,
+        };
+
+        let text = &line[..line.len() - rest.len()];
+        (Self { text, indent, symbol, label }, rest)
     }
 
     /// Whether it has only indentation.
@@ -58,6 +70,7 @@ impl<'a> Mark<'a> {
     }
 }
 
+/// The symbol that starts a text, and the rest.
 fn symbol(text: &str) -> Option<(Symbol, &str)> {
     let level = text.bytes().take(HEADING_LEVEL_MAX).take_while(|byte| *byte == b'#').count();
     if level > 0 {
@@ -70,32 +83,49 @@ fn symbol(text: &str) -> Option<(Symbol, &str)> {
     Some((Symbol::Bullet, rest.trim_start_matches(BLANKS)))
 }
 
+/// The label that starts a text. A blank must follow it.
 fn label(text: &str) -> Option<&str> {
     if text.starts_with('§') {
-        let rest = text.trim_start_matches('§');
-        let (number, rest) = rest.strip_prefix(' ').unwrap_or(rest).split_once(BLANKS)?;
-        let is_number = starts_with_digit(number)
-            && consists_of(number, |byte| matches!(byte, b'0'..=b'9' | b'a'..=b'z' | b'.'));
-        return is_number.then(|| &text[..text.len() - rest.len() - 1]);
+        return section_label(text);
     }
     let (word, _) = text.split_once(BLANKS)?;
     let is_label = match word.strip_suffix(['.', ')']) {
         Some(counter) => is_counter(counter.strip_prefix('(').unwrap_or(counter)),
-        None => {
-            word.contains('.')
-                && word.split('.').all(|part| consists_of(part, |byte| byte.is_ascii_digit()))
-        }
+        None => is_dotted_number(word),
     };
     is_label.then_some(word)
 }
 
+/// A label such as `§ 12` or `§§3a`.
+fn section_label(text: &str) -> Option<&str> {
+    let after_signs = text.trim_start_matches('§');
+    let from_number = after_signs.strip_prefix(' ').unwrap_or(after_signs);
+    let (number, _) = from_number.split_once(BLANKS)?;
+    let is_number = starts_with_digit(number)
+        && consists_of(number, |byte| matches!(byte, b'0'..=b'9' | b'a'..=b'z' | b'.'));
+
+    let end = text.len() - from_number.len() + number.len();
+    is_number.then(|| &text[..end])
+}
+
+/// As in `4.1` and `4.1.2`.
+fn is_dotted_number(word: &str) -> bool {
+    let is_digits = |part: &str| consists_of(part, |byte| byte.is_ascii_digit());
+    word.contains('.') && word.split('.').all(is_digits)
+}
+
 /// A letter, a Roman numeral, or a number such as `3`, `2.1` or `A4b+`.
 fn is_counter(text: &str) -> bool {
-    let number = text.strip_prefix(|first: char| first.is_ascii_alphabetic());
-    let is_number = starts_with_digit(number.unwrap_or(text))
-        && consists_of(text, |byte| byte.is_ascii_alphanumeric() || b".+".contains(&byte));
-    let is_roman = [b"ivx", b"IVX"].iter().any(|all| consists_of(text, |byte| all.contains(&byte)));
-    number == Some("") || is_number || is_roman
+    let after_letter = text.strip_prefix(|first: char| first.is_ascii_alphabetic());
+    let is_letter = after_letter == Some("");
+    let is_number = starts_with_digit(after_letter.unwrap_or(text))
+        && consists_of(
+            text,
+            |byte| matches!(byte, b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' | b'.' | b'+'),
+        );
+    let is_roman = consists_of(text, |byte| b"ivx".contains(&byte))
+        || consists_of(text, |byte| b"IVX".contains(&byte));
+    is_letter || is_number || is_roman
 }
 
 fn starts_with_digit(text: &str) -> bool {

@@ -1,6 +1,11 @@
-//! Splits a block into sentences. At a doubtful boundary the sentence continues, which costs a conflict at worst.
+//! Splits a paragraph or list item into sentences, for the text merge.
 //!
-//! Characters are classified by fixed ranges, because Unicode's tables change between releases.
+//! The text is first cut into *fragments* after every *stop*: a period, question mark or exclamation mark. Fragments are
+//! then joined again wherever the stop may not end a sentence, as in "Due Mar. 15." At such a doubtful boundary the
+//! sentence continues, which costs a conflict at worst.
+//!
+//! These rules are part of the protocol, and `docs/reference/text-merge.md` specifies them. Characters are classified by
+//! fixed ranges, because Unicode's tables change between releases.
 
 use std::iter;
 use std::ops::Range;
@@ -44,6 +49,7 @@ pub(super) const BEFORE_ORDINAL: &[&str] = &[
     "ab", "am", "beim", "bis", "das", "dem", "den", "der", "des", "die", "im", "jede", "jedem",
     "jeden", "oder", "und", "vom", "zum", "zur",
 ];
+/// A number before a German month is an ordinal too: "1. Mai".
 pub(super) const AFTER_ORDINAL: &[&str] = &[
     "Januar",
     "Februar",
@@ -62,12 +68,14 @@ pub(super) const AFTER_ORDINAL: &[&str] = &[
 /// A block's sentences. One that `is_known` from the base also starts after a doubtful end.
 pub(super) fn split<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Vec<Span<'a>> {
     let mut sentences: Vec<Span<'a>> = Vec::new();
-    let (mut start, mut previous) = (0, 0..0);
+    let mut start = 0;
+    let mut previous = 0..0;
     for fragment in fragments(text) {
-        let (before, next) = (&text[previous.clone()], &text[fragment.clone()]);
-        let is_boundary = before.ends_with(FULL_WIDTH_STOPS)
-            || can_start(next) && (surely_ends(before, next) || is_known(next));
-        if let Some(last) = sentences.last_mut().filter(|_| !is_boundary) {
+        let before = &text[previous.clone()];
+        let next = &text[fragment.clone()];
+        if !is_boundary(before, next, is_known)
+            && let Some(last) = sentences.last_mut()
+        {
             last.text = &text[start..fragment.end];
         } else {
             start = fragment.start;
@@ -92,8 +100,17 @@ pub(super) fn fragments(text: &str) -> impl Iterator<Item = Range<usize>> {
 
 /// Whether a text starts with a capital, or with a letter of a script that has none.
 pub(super) fn can_start(text: &str) -> bool {
-    text.trim_start_matches(['"', '\'', '*', '_', '“', '„', '«', '¿', '¡']).starts_with(|first| {
-        matches!(first, 'A'..='Z' | '\u{c0}'..='\u{de}' | '\u{386}'..='\u{3ab}' | '\u{400}'..='\u{42f}' | '\u{5d0}'..='\u{1dff}' | '\u{3040}'..='\u{d7a3}')
+    let text = text.trim_start_matches(['"', '\'', '*', '_', '“', '„', '«', '¿', '¡']);
+    text.starts_with(|first| {
+        matches!(
+            first,
+            'A'..='Z'
+                | '\u{c0}'..='\u{de}' // Latin capitals with accents
+                | '\u{386}'..='\u{3ab}' // Greek capitals
+                | '\u{400}'..='\u{42f}' // Cyrillic capitals
+                | '\u{5d0}'..='\u{1dff}' // Hebrew, Arabic, Indic and other scripts
+                | '\u{3040}'..='\u{d7a3}' // Japanese, Chinese and Korean
+        )
     })
 }
 
@@ -111,6 +128,8 @@ pub(super) fn surely_ends(text: &str, following: &str) -> bool {
     };
     let stem = stem.trim_start_matches(['(', '"', '\'', '*', '_', '“', '„', '«', '[']);
     let before = words.next().unwrap_or_default();
+
+    // The stem is the last word without its period.
     match stem.as_bytes() {
         [b'0'..=b'9'] | [b'0'..=b'9', b'0'..=b'9'] => {
             !is_listed(BEFORE_ORDINAL, before)
@@ -119,6 +138,17 @@ pub(super) fn surely_ends(text: &str, following: &str) -> bool {
         [_] if is_listed(BEFORE_LETTER, before) => true,
         _ => !is_abbreviation(stem),
     }
+}
+
+/// Whether a new sentence starts between two fragments.
+fn is_boundary(before: &str, next: &str, is_known: &dyn Fn(&str) -> bool) -> bool {
+    if before.ends_with(FULL_WIDTH_STOPS) {
+        return true;
+    }
+    if !can_start(next) {
+        return false;
+    }
+    surely_ends(before, next) || is_known(next)
 }
 
 /// The whitespace after the first possible end of a sentence.
@@ -133,10 +163,13 @@ fn first_gap(text: &str) -> Option<Range<usize>> {
         if !is_full_width && !before.ends_with(STOPS) && !ends_quotation(before) {
             continue;
         }
+
         let rest = after.trim_start_matches(is_space);
-        let may_end = match is_full_width {
-            true => !rest.starts_with(['」', '』', '）']) && !rest.starts_with(FULL_WIDTH_STOPS),
-            false => rest.len() < after.len(),
+        let may_end = if is_full_width {
+            // It needs no whitespace after it, but closing punctuation stays with its sentence.
+            !rest.starts_with(['」', '』', '）']) && !rest.starts_with(FULL_WIDTH_STOPS)
+        } else {
+            after.starts_with(is_space)
         };
         if may_end && !rest.is_empty() {
             return Some(before.len()..text.len() - rest.len());
@@ -145,6 +178,7 @@ fn first_gap(text: &str) -> Option<Range<usize>> {
     None
 }
 
+/// Whether a text ends with two lowercase letters, a period and a closing quote, as in `"paid leave."`.
 fn ends_quotation(text: &str) -> bool {
     let quoted = text.strip_suffix(['"', '”']).map(str::as_bytes);
     matches!(quoted, Some([.., b'a'..=b'z', b'a'..=b'z', b'.']))
@@ -158,11 +192,13 @@ fn is_abbreviation(stem: &str) -> bool {
 /// As in "J.", "U.S." and "Ph.D.".
 fn is_initials(stem: &str) -> bool {
     let is_letter = |letter| matches!(letter, 'A'..='Z' | 'a'..='z' | '\u{c0}'..='\u{52f}');
+    let is_initial = |part: &str| {
+        matches!(part.len(), 1 | 2) && part.bytes().all(|byte| byte.is_ascii_alphabetic())
+    };
     let mut parts = stem.rsplit('.');
-    parts.next().and_then(|last| last.strip_prefix(is_letter)) == Some("")
-        && parts.all(|part| {
-            matches!(part.len(), 1 | 2) && part.bytes().all(|byte| byte.is_ascii_alphabetic())
-        })
+    let ends_with_one_letter =
+        parts.next().and_then(|last| last.strip_prefix(is_letter)) == Some("");
+    ends_with_one_letter && parts.all(is_initial)
 }
 
 /// As in "Mr." and "bzw.", but not the acronym "HR".

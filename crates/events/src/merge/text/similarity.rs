@@ -1,4 +1,7 @@
-//! Measures how many words two units have in common.
+//! Measures how many words two *units* (blocks or sentences) of a text merge have in common.
+//!
+//! Their *similarity* is the percentage of all their words that are common, in any order. "Pay 100 dollars" and
+//! "Pay 200 dollars" share two words of three, so theirs is 66. The measure is part of the protocol.
 
 /// The similarity, in percent, from which two units may be versions of each other.
 pub(super) const SIMILAR: usize = 50;
@@ -18,6 +21,7 @@ pub(super) struct Words(Vec<Word>);
 pub(super) struct Overlaps<'w> {
     rows: &'w [Words],
     columns: &'w [Words],
+    /// The counts, row after row.
     common: Vec<usize>,
 }
 
@@ -48,6 +52,7 @@ impl Words {
         Self(self.0.iter().copied().filter(is_number).collect())
     }
 
+    /// The multiset difference: each word of `other` cancels one copy.
     pub(super) fn without(&self, other: &Self) -> Self {
         let mut others = other.0.iter().peekable();
         let remains = |word: &&Word| {
@@ -58,9 +63,11 @@ impl Words {
     }
 
     pub(super) fn similarity(&self, other: &Self) -> usize {
-        dice(self.len() - self.without(other).len(), self, other)
+        let common = self.len() - self.without(other).len();
+        dice(common, self, other)
     }
 
+    /// Each distinct word, with its number of copies.
     fn counts(&self) -> impl Iterator<Item = (Word, usize)> {
         self.0.chunk_by(Word::eq).map(|copies| (copies[0], copies.len()))
     }
@@ -72,11 +79,14 @@ impl<'w> Overlaps<'w> {
         if !can_compare(rows.len(), columns.len()) {
             return None;
         }
+
+        // Each word with a column that has it, and its number of copies there.
         let mut index = Vec::new();
         for (column, words) in columns.iter().enumerate() {
             index.extend(words.counts().map(|(word, count)| (word, column, count)));
         }
         index.sort_unstable_by_key(|(word, ..)| *word);
+
         let mut common = vec![0; rows.len() * columns.len()];
         for (words, row) in rows.iter().zip(common.chunks_mut(columns.len().max(1))) {
             for (word, count) in words.counts() {
@@ -104,7 +114,7 @@ impl<'w> Overlaps<'w> {
         dice(self.common(row, column), &self.rows[row], &self.columns[column])
     }
 
-    /// The percentage of the shorter text's words that the other one has.
+    /// The percentage of the shorter text's words that the other one has. It is 100 if a text has no words.
     pub(super) fn containment(&self, row: usize, column: usize) -> usize {
         let shorter = self.rows[row].len().min(self.columns[column].len());
         (100 * self.common(row, column)).checked_div(shorter).unwrap_or(100)

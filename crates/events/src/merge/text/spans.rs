@@ -1,4 +1,5 @@
-//! Slices of a text, and the whitespace between them.
+//! Slices of a text, and the whitespace between them. The text merge splits each version into such *units*, which are
+//! blocks or sentences.
 
 use std::borrow::Cow;
 
@@ -7,12 +8,14 @@ use super::marks::Mark;
 /// Three consecutive slices of a text.
 #[derive(Clone, Copy)]
 pub(super) struct Span<'a> {
+    /// The whitespace since the previous span.
     pub(super) gap: &'a str,
+    /// The indentation, bullet and label.
     pub(super) mark: Mark<'a>,
     pub(super) text: &'a str,
 }
 
-/// The whitespace between two units, ordered by width.
+/// The whitespace between two units. The order of the fields defines which gap is *wider*.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Gap<'a> {
     pub(super) line_breaks: usize,
@@ -42,7 +45,8 @@ pub(super) fn is_space(letter: char) -> bool {
 /// A text with one space between its words.
 pub(super) fn collapse(text: &str) -> Cow<'_, str> {
     let text = text.trim_matches(is_space);
-    if !text.contains("  ") && !b"\t\r\n".iter().any(|byte| text.as_bytes().contains(byte)) {
+    let has_tab_or_break = b"\t\r\n".iter().any(|byte| text.as_bytes().contains(byte));
+    if !has_tab_or_break && !text.contains("  ") {
         return text.into();
     }
     Vec::from_iter(text.split(is_space).filter(|word| !word.is_empty())).join(" ").into()

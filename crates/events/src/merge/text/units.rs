@@ -1,4 +1,8 @@
-//! The blocks or sentences that a merge compares.
+//! The *units* that a text merge compares: blocks, such as paragraphs and list items, or the sentences of one block.
+//!
+//! A merge has several concurrent versions (the *sides*) and their common ancestor (the *base*). In `  2. Keep receipts.`,
+//! the unit's *mark* is `  2. `, and its *label* is `2.`. Marks and punctuation give each unit a [`Depth`], by which
+//! units nest like an outline.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -36,6 +40,7 @@ pub(super) struct Wording(usize);
 pub(super) enum Id {
     /// It keeps or edits the base's unit with this index.
     Base(usize),
+    /// The base has no such unit.
     New(Wording),
 }
 
@@ -54,9 +59,13 @@ pub(super) enum Rank {
     LeadIn,
     /// A heading in plain text.
     Title,
+    /// Has no symbol or label, and ends like a sentence.
     Prose,
+    /// Its label starts with a digit or `§`.
     Numbered,
+    /// Has any other label, such as `(a)` or `iv.`.
     Lettered,
+    /// A bulleted item or a table row.
     Bullet,
 }
 
@@ -88,6 +97,7 @@ impl Unit<'_> {
             }
             (Some(_), _) => Rank::Bullet,
             (_, Some(label)) if !is_number(label) => Rank::Lettered,
+            // A numbered heading, such as "2. Travel" after a blank line.
             (_, Some(_)) if stands_alone => Rank::Title,
             (_, Some(_)) => Rank::Numbered,
             _ if sentences::has_stop(&self.text) => Rank::Prose,
@@ -99,10 +109,16 @@ impl Unit<'_> {
 }
 
 impl Dictionary {
+    /// The number of a text's wording, which is assigned on first use.
     pub(super) fn wording(&self, text: &str) -> Wording {
-        let (text, mut all) = (collapse(text), self.0.borrow_mut());
-        let next = Wording(all.len());
-        all.get(&*text).copied().unwrap_or_else(|| *all.entry(text.into_owned()).or_insert(next))
+        let text = collapse(text);
+        let mut wordings = self.0.borrow_mut();
+        if let Some(known) = wordings.get(&*text) {
+            return *known;
+        }
+        let next = Wording(wordings.len());
+        wordings.insert(text.into_owned(), next);
+        next
     }
 
     /// The units of the base and of each side. A unit of the base stays separate from new text before it.
@@ -114,10 +130,13 @@ impl Dictionary {
     ) -> (Vec<Unit<'a>>, Vec<Vec<Unit<'a>>>) {
         let known = self.units(scale, base, &|_| false).into_iter().filter(Unit::has_words);
         let known = BTreeSet::from_iter(known.map(|unit| unit.wording));
-        let split = |text| self.units(scale, text, &|text| known.contains(&self.wording(text)));
+
+        let is_known = |unit: &str| known.contains(&self.wording(unit));
+        let split = |text| self.units(scale, text, &is_known);
         (split(base), sides.iter().copied().map(split).collect())
     }
 
+    /// A text's units, all marked as new. A line or sentence that `is_known` starts a unit even at a doubtful boundary.
     pub(super) fn units<'a>(
         &self,
         scale: Scale,
@@ -149,6 +168,8 @@ impl Dictionary {
 /// How often each key occurs.
 pub(super) fn count<K: Ord>(keys: impl IntoIterator<Item = K>) -> BTreeMap<K, usize> {
     let mut counts = BTreeMap::new();
-    keys.into_iter().for_each(|key| *counts.entry(key).or_default() += 1);
+    for key in keys {
+        *counts.entry(key).or_default() += 1;
+    }
     counts
 }

@@ -1,4 +1,11 @@
-//! Applies the sides' hunks to the base, once for each side as the winner of its clashes.
+//! Builds the results of a text merge.
+//!
+//! The *sides* are concurrent versions of the *base*, newest first. Each consists of *units*, which are blocks or
+//! sentences. A *hunk* is one side's replacement of consecutive units, and an *edit* is a hunk that rewords a single unit.
+//! Each side gets a *variant*: the base with all hunks applied, except those that lose a clash if that side wins its own.
+//!
+//! The merge is recursive. If several sides edit one block, [`merge`] runs again on that block's sentences.
+//! "Variants" in `docs/reference/text-merge.md` specifies the rules.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,65 +13,91 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::check::Structure;
 use super::clashes::Clashes;
 use super::hunks::{self, Hunk};
+use super::marks::Mark;
 use super::spans::{Gap, collapse};
 use super::units::{Dictionary, Id, Scale, Unit};
 use super::whitespace::{self, Gaps};
 
-/// Each side's variant, without trailing whitespace.
+/// Each side's variant, without trailing whitespace. `None` if the sides cannot be combined.
 pub(super) fn merge<'a>(
     dictionary: &Dictionary,
     scale: Scale,
     mut base: Vec<Unit<'a>>,
     mut sides: Vec<Vec<Unit<'a>>>,
 ) -> Option<Vec<String>> {
-    base.iter_mut().enumerate().for_each(|(index, unit)| unit.id = Id::Base(index));
-    sides.iter_mut().try_for_each(|units| hunks::identify(dictionary, &base, units))?;
-    let hunks =
-        sides.iter().enumerate().flat_map(|(side, units)| hunks::of_side(side, &base, units));
-    let mut hunks = Vec::from_iter(hunks);
+    for (index, unit) in base.iter_mut().enumerate() {
+        unit.id = Id::Base(index);
+    }
+    for units in &mut sides {
+        hunks::identify(dictionary, &base, units)?;
+    }
+
+    let mut hunks = Vec::new();
+    for (side, units) in sides.iter().enumerate() {
+        hunks.extend(hunks::of_side(side, &base, units));
+    }
     hunks::sort(&mut hunks);
 
     let mut edits = Edits::new(dictionary, scale, &hunks);
-    let clashes = Clashes::new(dictionary, &base, &hunks, |pair| {
-        edits.variants(pair).windows(2).all(|units| units[0].reads_like(&units[1]))
-    })?;
+    let clashes = Clashes::new(dictionary, &base, &hunks, |pair| edits.merge_cleanly(pair))?;
     let structure = Structure::new(dictionary, scale, &base, &sides);
-    let (kept, gaps) = (whitespace::reformat(&base, &sides), Gaps::new(&base, &sides));
-    let variant = |winner| {
-        let mut units = apply(&kept, &clashes.accepted(winner), winner, &mut edits)?;
-        for unit in units.iter_mut().filter(|_| scale == Scale::Blocks) {
-            if let Id::Base(index) = unit.id
-                && let Some(text) = respaced(dictionary, unit, &base[index], &kept[index].text)
-            {
-                unit.text = text.into();
-            }
+    let reformatted = whitespace::reformat(&base, &sides);
+    let gaps = Gaps::new(&base, &sides);
+
+    let mut variants = Vec::with_capacity(sides.len());
+    for winner in 0..sides.len() {
+        let mut units = apply(&reformatted, &clashes.accepted(winner), winner, &mut edits)?;
+        if scale == Scale::Blocks {
+            respace_blocks(dictionary, &mut units, &base, &reformatted);
         }
-        structure.allows(&units).then(|| gaps.join(&units))?
-    };
-    (0..sides.len()).map(variant).collect()
+        if !structure.allows(&units) {
+            return None;
+        }
+        variants.push(gaps.join(&units)?);
+    }
+    Some(variants)
 }
 
+/// The base with the accepted hunks, which are sorted. `None` if the ranges of two overlap without being equal.
 fn apply<'a>(
     base: &[Unit<'a>],
     accepted: &[Hunk<'a>],
     winner: usize,
     edits: &mut Edits<'a>,
 ) -> Option<Vec<Unit<'a>>> {
-    let (mut units, mut position) = (Vec::new(), 0);
+    let mut units = Vec::new();
+    let mut position = 0;
     for place in accepted.chunk_by(Hunk::has_same_range) {
         let first = &place[0];
         units.extend_from_slice(base.get(position..first.start)?);
         position = first.end();
+
         if first.is_insertion() || place.iter().all(|other| first.is_identical(other)) {
             let distinct = place.iter().filter(|hunk| !is_redundant(hunk, place));
             units.extend(distinct.flat_map(|hunk| hunk.new).cloned());
         } else {
+            // Different edits of one unit. If the winner has none here, the newest side's variant applies.
             let own = place.iter().position(|hunk| hunk.side == winner).unwrap_or(0);
             units.push(edits.variants(place).get(own)?.clone());
         }
     }
     units.extend_from_slice(&base[position..]);
     Some(units)
+}
+
+/// Applies [`respaced`] to each block that comes from the base. `reformatted` is the base with the sides' whitespace.
+fn respace_blocks(
+    dictionary: &Dictionary,
+    blocks: &mut [Unit<'_>],
+    base: &[Unit<'_>],
+    reformatted: &[Unit<'_>],
+) {
+    for block in blocks {
+        let Id::Base(index) = block.id else { continue };
+        if let Some(text) = respaced(dictionary, block, &base[index], &reformatted[index].text) {
+            block.text = text.into();
+        }
+    }
 }
 
 /// An edited block with another side's changes to the blanks in its other sentences. A space that a user has just typed
@@ -76,12 +109,14 @@ fn respaced(
     spaced: &str,
 ) -> Option<String> {
     let is_reworded = edited.wording != old.wording && edited.mark == old.mark;
-    if !is_reworded
-        || spaced == old.text
-        || !spaced.lines().map(collapse).eq(old.text.lines().map(collapse))
-    {
+    if !is_reworded || spaced == old.text {
         return None;
     }
+    let keeps_lines = spaced.lines().map(collapse).eq(old.text.lines().map(collapse));
+    if !keeps_lines {
+        return None;
+    }
+
     let (base, sides) = dictionary.split(Scale::Sentences, &old.text, &[&edited.text, spaced]);
     let text = merge(dictionary, Scale::Sentences, base, sides)?.swap_remove(0);
     (dictionary.wording(&text) == edited.wording).then_some(text)
@@ -112,38 +147,60 @@ impl<'a> Edits<'a> {
         Self { dictionary, scale, renumbering, cache: BTreeMap::new() }
     }
 
+    /// Whether all edits give the same variant of their unit.
+    fn merge_cleanly(&mut self, edits: &[Hunk<'a>]) -> bool {
+        self.variants(edits).windows(2).all(|pair| pair[0].reads_like(&pair[1]))
+    }
+
     /// One variant of the unit for each edit. Edits that do not merge stay as they are.
     fn variants(&mut self, edits: &[Hunk<'a>]) -> &[Unit<'a>] {
         let key = (edits[0].start, Vec::from_iter(edits.iter().map(|edit| edit.side)));
         if !self.cache.contains_key(&key) {
-            let merged = (self.scale == Scale::Blocks).then(|| self.merge_block(edits)).flatten();
+            let merged = match self.scale {
+                Scale::Blocks => self.merge_block(edits),
+                Scale::Sentences => None,
+            };
             let unmerged = || edits.iter().flat_map(|edit| edit.new).cloned().collect();
             self.cache.insert(key.clone(), merged.unwrap_or_else(unmerged));
         }
         &self.cache[&key]
     }
 
+    /// Merges edits of one block by sentence. `None` if their marks or their sentences cannot be combined.
     fn merge_block(&self, edits: &[Hunk<'a>]) -> Option<Vec<Unit<'a>>> {
-        let (old, new) = (&edits[0].old[0], || edits.iter().flat_map(|edit| edit.new));
-        let mark = new().map(|block| block.mark).find(|mark| *mark != old.mark).unwrap_or(old.mark);
-        for (edit, block) in edits.iter().zip(new()) {
-            let changes_number =
-                block.mark.label != old.mark.label && !self.renumbering.contains(&edit.side);
-            let misaligns_wraps =
-                block.mark.text.len() != mark.text.len() && block.text.contains('\n');
-            if changes_number || misaligns_wraps || ![old.mark, mark].contains(&block.mark) {
-                return None;
-            }
-        }
-        let gap = Gap::choose(old.gap, new().map(|block| block.gap));
-        let texts = Vec::from_iter(new().map(|block| &*block.text));
+        let old = &edits[0].old[0];
+        let blocks = || edits.iter().flat_map(|edit| edit.new);
+        let mark = self.merge_mark(edits)?;
+        let gap = Gap::choose(old.gap, blocks().map(|block| block.gap));
+
+        let texts = Vec::from_iter(blocks().map(|block| &*block.text));
         let (base, sides) = self.dictionary.split(Scale::Sentences, &old.text, &texts);
-        let block = |text: String| {
+        let variants = merge(self.dictionary, Scale::Sentences, base, sides)?;
+
+        let to_block = |text: String| {
             let wording = self.dictionary.wording(&text);
             Unit { gap, mark, text: text.into(), wording, id: old.id }
         };
-        Some(
-            merge(self.dictionary, Scale::Sentences, base, sides)?.into_iter().map(block).collect(),
-        )
+        Some(variants.into_iter().map(to_block).collect())
+    }
+
+    /// The merged block's indentation, bullet and label: the changed ones, if an edit changes them.
+    fn merge_mark(&self, edits: &[Hunk<'a>]) -> Option<Mark<'a>> {
+        let old = edits[0].old[0].mark;
+        let blocks = || edits.iter().flat_map(|edit| edit.new);
+        let mut marks = blocks().map(|block| block.mark);
+        let merged = marks.find(|mark| *mark != old).unwrap_or(old);
+
+        for (edit, block) in edits.iter().zip(blocks()) {
+            let changes_number =
+                block.mark.label != old.label && !self.renumbering.contains(&edit.side);
+            let misaligns_wraps =
+                block.mark.text.len() != merged.text.len() && block.text.contains('\n');
+            let has_third_mark = block.mark != old && block.mark != merged;
+            if changes_number || misaligns_wraps || has_third_mark {
+                return None;
+            }
+        }
+        Some(merged)
     }
 }
