@@ -31,29 +31,35 @@ const ACCENTS: [(&str, &str); 8] = [
 /// A resource's address, such as `room-1@fasti.invalid`. Pass `id` if several resources would share the address.
 pub fn of_resource(name: &str, id: Option<&ResourceId>) -> String {
     let id = id.map(|id| format!(".{}", hex::encode(&id.0[..4]))).unwrap_or_default();
-    format!("{}{id}@{DOMAIN}", typed(name))
+    format!("{}{id}@{DOMAIN}", slug(name))
 }
 
 /// A user's address, such as `ann@denver.fasti.invalid`. A name that is a mail address is its own address.
 pub fn of_person(name: &str, office: &str) -> String {
-    match name.contains('@') && !name.contains(' ') {
-        true => name.to_lowercase(),
-        false => format!("{}@{}.{DOMAIN}", typed(name), typed(office)),
+    let is_mail_address = name.contains('@') && !name.contains(' ');
+    if is_mail_address {
+        name.to_lowercase()
+    } else {
+        format!("{}@{}.{DOMAIN}", slug(name), slug(office))
     }
 }
 
 /// All addresses of a user, starting with the primary one. Mail addresses come before internal ones.
 pub fn of_account(account: &Account, office: &str) -> Vec<String> {
+    // An address is either derived from a name under which the user has written, or assigned to the account.
     let derived = account.authors.iter().rev().map(|author| of_person(author, office));
     let derived = derived.filter(|address| !account.lost_addresses.contains(address));
     let assigned = account.addresses.iter().cloned();
     let mail = assigned.clone().filter(|address| !is_of_network(address));
+
     let mut all = Vec::new();
     for address in mail.chain(derived).chain(assigned) {
         if !all.contains(&address) {
             all.push(address);
         }
     }
+
+    // The stable sort moves internal and shared addresses to the end.
     let shared = shared_by(account, office);
     all.sort_by_key(|address| is_of_network(address) || Some(address) == shared.as_ref());
     all
@@ -61,7 +67,10 @@ pub fn of_account(account: &Account, office: &str) -> Vec<String> {
 
 /// The address that a user has shared with others since an earlier release, until an operator assigns it.
 pub fn shared_by(account: &Account, office: &str) -> Option<String> {
-    let address = account.is_ambiguous.then(|| of_person(account.first_author(), office))?;
+    if !account.is_ambiguous {
+        return None;
+    }
+    let address = of_person(account.first_author(), office);
     let is_assigned =
         account.addresses.contains(&address) || account.lost_addresses.contains(&address);
     (!is_assigned).then_some(address)
@@ -85,12 +94,12 @@ pub fn user(account: &Account, office: &str) -> User {
 
 /// Whether an address has the form of a resource's.
 pub fn is_of_resource(address: &str) -> bool {
-    address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with('@'))
+    address.strip_suffix(DOMAIN).is_some_and(|rest| rest.ends_with('@'))
 }
 
 /// Whether an address is internal to the network, and so cannot receive mail.
 pub fn is_of_network(address: &str) -> bool {
-    address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with(['@', '.']))
+    address.strip_suffix(DOMAIN).is_some_and(|rest| rest.ends_with(['@', '.']))
 }
 
 /// The address in a `mailto:` URI, trimmed and in lowercase for comparison.
@@ -102,18 +111,24 @@ pub fn in_uri(uri: &str) -> String {
 /// The participants of an event, with their addresses.
 pub fn participants(event: &Object) -> impl Iterator<Item = (String, &Value)> {
     let all = event.get("participants").and_then(Value::as_object).into_iter().flatten();
-    all.filter_map(|(_, it)| Some((in_uri(it["sendTo"]["imip"].as_str()?), it)))
+    all.filter_map(|(_, participant)| {
+        let uri = participant["sendTo"]["imip"].as_str()?;
+        Some((in_uri(uri), participant))
+    })
 }
 
 /// A name in ASCII letters, digits and hyphens. If that loses letters, part of the name's hash is appended.
-fn typed(name: &str) -> String {
-    let (mut plain, mut is_whole) = (String::new(), true);
+fn slug(name: &str) -> String {
+    let mut plain = String::new();
+    let mut is_whole = true;
     for letter in name.to_lowercase().chars() {
         if plain.len() >= LETTERS_MAX {
             is_whole = false;
         } else if letter.is_ascii_alphanumeric() {
             plain.push(letter);
-        } else if let Some((_, bare)) = ACCENTS.iter().find(|it| it.0.contains(letter)) {
+        } else if let Some((_, bare)) =
+            ACCENTS.iter().find(|(accented, _)| accented.contains(letter))
+        {
             plain.push_str(bare);
         } else {
             is_whole &= !letter.is_alphanumeric();
@@ -135,6 +150,6 @@ mod tests {
         assert_eq!(of_resource("Großes Büro (2)", None), "grosses-buro-2@fasti.invalid");
         assert_eq!(of_person("Ann", "New York"), "ann@new-york.fasti.invalid");
         assert_eq!(of_person("Ann@example.org", "Denver"), "ann@example.org");
-        assert!(typed("会議室").is_ascii() && typed("会議室") != typed("応接室"));
+        assert!(slug("会議室").is_ascii() && slug("会議室") != slug("応接室"));
     }
 }

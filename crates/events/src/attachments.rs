@@ -1,6 +1,7 @@
 //! Replaces inline attachments that would make an event too large with a short note.
 //!
 //! A calendar app cannot show a warning, so the note takes the attachment's place where users look for it.
+//! A *copy* is the version of an event that another calendar server stores. It keeps its real attachments.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,31 +56,42 @@ pub fn restore_copy(text: String, copy: &str) -> String {
     // A note that the core wrote has its attachment's ID.
     let by_id: BTreeMap<String, &[u8]> =
         large().filter_map(|line| Some((ical::attachment_id(&parse(line)?), line))).collect();
-    // The notes from `shorten_copy` have none. A new override repeats the attachments of its series.
+    // The notes from `shorten_copy` have none, so they match by order. The list repeats, because a new override repeats
+    // the attachments of its series.
     let limit = line_limit(copy);
-    let mut unnamed =
-        large().filter(|line| line.len() > limit).collect::<Vec<_>>().into_iter().cycle();
-    let mut original = |line: &[u8]| {
-        let is_small_attachment = is_oversized(line, 0) && line.len() <= SMALL_BYTES_MAX;
-        let note = is_small_attachment.then(|| parse(line))?.filter(|line| line.value == NOTE)?;
-        match note.param("JSID") {
+    let shortened = Vec::from_iter(large().filter(|line| line.len() > limit));
+    let mut unnamed = shortened.into_iter().cycle();
+
+    let mut restored = Vec::new();
+    for line in lines(text.as_bytes()) {
+        let original = parse_note(line).and_then(|note| match note.param("JSID") {
             Some(id) => by_id.get(id).copied(),
             None => unnamed.next(),
-        }
-    };
-    let restored = lines(text.as_bytes()).flat_map(|line| original(line).unwrap_or(line));
-    String::from_utf8_lossy(&restored.copied().collect::<Vec<u8>>()).into_owned()
+        });
+        restored.extend_from_slice(original.unwrap_or(line));
+    }
+    String::from_utf8_lossy(&restored).into_owned()
 }
 
+/// `None` unless the line is an attachment that holds [`NOTE`].
+fn parse_note(line: &[u8]) -> Option<Line> {
+    if !is_attachment(line) || line.len() > SMALL_BYTES_MAX {
+        return None;
+    }
+    parse(line).filter(|line| line.value == NOTE)
+}
+
+/// Unfolds and parses one content line.
 fn parse(folded: &[u8]) -> Option<Line> {
     let folded = String::from_utf8_lossy(folded);
     let mut parts = folded.lines();
     let first = parts.next();
-    Line::parse(
-        &first.into_iter().chain(parts.filter_map(|part| part.get(1..))).collect::<String>(),
-    )
+    let continuations = parts.filter_map(|part| part.get(1..));
+    let unfolded: String = first.into_iter().chain(continuations).collect();
+    Line::parse(&unfolded)
 }
 
+/// The length above which [`shorten_copy`] replaces this copy's attachments.
 fn line_limit(copy: &str) -> usize {
     let fits = shorten(copy.as_bytes(), LINE_BYTES_MAX).len() <= ICALENDAR_BYTES_MAX;
     if fits { LINE_BYTES_MAX } else { SMALL_BYTES_MAX }
@@ -105,7 +117,11 @@ fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 fn is_oversized(line: &[u8], limit: usize) -> bool {
-    line.len() > limit && line.get(..7).is_some_and(|name| name.eq_ignore_ascii_case(b"ATTACH;"))
+    line.len() > limit && is_attachment(line)
+}
+
+fn is_attachment(line: &[u8]) -> bool {
+    line.get(..7).is_some_and(|name| name.eq_ignore_ascii_case(b"ATTACH;"))
 }
 
 /// The event without the inline attachments that `stored` does not have. `None` if there are none.
@@ -135,8 +151,10 @@ pub fn adopt_notes(copy: &mut Object, stored: &Object) {
 /// Whether the series or an occurrence holds a file that is not small.
 pub fn has_inline(event: &Object) -> bool {
     event.iter().any(|(path, value)| {
-        inline_file(value).is_some()
-            || path != "participants" && value.as_object().is_some_and(has_inline)
+        if inline_file(value).is_some() {
+            return true;
+        }
+        path != "participants" && value.as_object().is_some_and(has_inline)
     })
 }
 
@@ -158,6 +176,7 @@ fn replace(event: &mut Object, is_wanted: impl Fn(&str, &str) -> bool) -> bool {
     is_changed
 }
 
+/// A link's `data:` URI, unless it is small.
 fn inline_file(link: &Value) -> Option<&str> {
     link["href"].as_str().filter(|href| href.len() > SMALL_BYTES_MAX && href.starts_with("data:"))
 }

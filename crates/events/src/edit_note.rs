@@ -1,4 +1,7 @@
-//! The note that tells a calendar's user the outcome of an edit. Only that calendar shows it, and inputs remove it.
+//! The note that tells a calendar's user the outcome of an edit, for example that it was undone or awaits approval.
+//!
+//! Calendar apps cannot show warnings, so the note is a line before the event's description. Only the calendar in which
+//! the edit was made shows it, and Fasti removes it from each event that it receives.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::{KEPT, formatted};
@@ -46,8 +49,15 @@ impl EditNote {
     ///
     /// Internal: outside the compatibility promise.
     pub fn new(uid: &str, event: &Object, text: String, time: i64) -> Self {
-        let (uid, version) = (uid.to_owned(), version(event));
-        Self { uid, text, time, is_undone: true, is_pending: false, cut: None, version }
+        Self {
+            uid: uid.to_owned(),
+            text,
+            time,
+            is_undone: true,
+            is_pending: false,
+            cut: None,
+            version: version(event),
+        }
     }
 
     /// The note on an applied edit. It outlasts all changes that keep the event's starts and rules.
@@ -89,13 +99,16 @@ pub fn remove_edit_notes(event: &mut Object) {
 }
 
 fn remove_from_plain_texts(event: &mut Object) {
-    if remove_from(event) && event["description"] == "" {
+    let had_note = remove_from(event);
+    if had_note && event["description"] == "" {
         event.shift_remove("description");
     }
     let patches = event.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten();
     for patch in patches.filter_map(|(_, patch)| patch.as_object_mut()) {
         remove_from(patch);
     }
+
+    // The iCalendar lines that are preserved as they were received may have the note too.
     if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
         lines.retain(|key, pair| {
             !(key.ends_with("#DESCRIPTION") && pair.to_string().contains(OPENING))
@@ -115,18 +128,20 @@ fn remove_from(event: &mut Object) -> bool {
 fn after_line(text: &str) -> &str {
     const BREAKS: [&str; 5] = ["\n", "\r", "<br>", "<br/>", "<br />"];
     let ends = BREAKS.iter().chain(&["</p>", "<p>", "</div>", "<div>"]);
-    let mut tail = ends.filter_map(|end| text.find(end)).min().map_or("", |end| &text[end..]);
+    let line_end = ends.filter_map(|end| text.find(end)).min();
+    let mut tail = line_end.map_or("", |end| &text[end..]);
     while let Some(rest) = BREAKS.iter().find_map(|end| tail.strip_prefix(end)) {
         tail = rest;
     }
     tail
 }
 
-/// `updated` alone misses a change within the same second.
+/// A version that changes with any edit. It includes the times, because `updated` misses a change within the same second.
 fn version(event: &Object) -> String {
     digest(event, event.get("updated"))
 }
 
+/// A version that changes only with the event's starts and rules.
 fn times(event: &Object) -> String {
     format!("{TIMES}{}", digest(event, None))
 }

@@ -46,7 +46,8 @@ pub trait LeafExt: Sized {
 
 impl LeafExt for Leaf {
     fn of(value: &Value) -> Option<Self> {
-        flatten_patch(&Object::from_iter([("v".to_owned(), value.clone())])).ok()?.remove("v")
+        let wrapped = Object::from_iter([("v".to_owned(), value.clone())]);
+        flatten_patch(&wrapped).ok()?.remove("v")
     }
 
     fn means(&self, other: &Self) -> bool {
@@ -67,9 +68,10 @@ pub fn join(prefix: &str, key: &str) -> String {
         path.push_str(prefix);
         path.push('/');
     }
-    match key.contains(['~', '/']) {
-        true => path.push_str(&key.replace('~', "~0").replace('/', "~1")),
-        false => path.push_str(key),
+    if key.contains(['~', '/']) {
+        path.push_str(&key.replace('~', "~0").replace('/', "~1"));
+    } else {
+        path.push_str(key);
     }
     path
 }
@@ -121,23 +123,26 @@ pub fn check_size(fields: &Flat, before: &Flat, capacity: Capacity) -> Result<()
 
 /// At least the size of these fields in an entry, and about their size in JSON. A cancellation adds nothing.
 pub fn stored_bytes(fields: &Flat) -> usize {
-    let escapes = |text: &str| -> usize {
-        let extra = |byte| match byte {
-            b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,
-            ..0x20 => 5,
-            _ => 0,
-        };
-        text.bytes().map(extra).sum()
-    };
-    let value_bytes = |leaf: &Leaf| match leaf {
-        Leaf::Text(text) => text.len() + escapes(text),
+    let marks_cancellation = |path: &str| Status::FIELDS.contains(&path) || path == "fasti:removed";
+    let counted = fields.iter().filter(|(path, _)| !marks_cancellation(path));
+    counted.map(|(path, leaf)| path.len() + value_bytes(leaf) + 8).sum()
+}
+
+fn value_bytes(leaf: &Leaf) -> usize {
+    match leaf {
+        Leaf::Text(text) => text.len() + text.bytes().map(escape_bytes).sum::<usize>(),
         Leaf::Json(json) => json.len(),
         Leaf::Bool(_) | Leaf::Int(_) | Leaf::Float(_) => 10,
-    };
-    let counted = fields
-        .iter()
-        .filter(|(path, _)| !Status::FIELDS.contains(&path.as_str()) && *path != "fasti:removed");
-    counted.map(|(path, leaf)| path.len() + value_bytes(leaf) + 8).sum()
+    }
+}
+
+/// The bytes that JSON adds to escape a byte, as in `\n` and `\u0001`.
+fn escape_bytes(byte: u8) -> usize {
+    match byte {
+        b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,
+        ..0x20 => 5,
+        _ => 0,
+    }
 }
 
 /// The approximate size of a series in iCalendar, which repeats it for each changed occurrence.
@@ -155,8 +160,8 @@ fn repeated_bytes(event: &Object) -> usize {
                 "recurrenceOverrides" | "timeZones" | "uid" | "created" | "updated"
             )
     });
-    overrides.values().filter(is_changed).count()
-        * repeated.map(|(_, value)| canonical(value).len()).sum::<usize>()
+    let series_bytes: usize = repeated.map(|(_, value)| canonical(value).len()).sum();
+    overrides.values().filter(is_changed).count() * series_bytes
 }
 
 fn flatten_into(
@@ -187,8 +192,9 @@ fn flatten_into(
 /// Whether a member is inside a PatchObject (RFC 8984, section 1.4.9) or an amendment, where null removes a property.
 fn is_patch(path: &str) -> bool {
     let mut parts = path.split('/');
-    matches!(parts.next(), Some("recurrenceOverrides" | "localizations")) && parts.count() >= 2
-        || path.strip_prefix(AMENDMENTS).is_some_and(|rest| rest.contains('/'))
+    let has_patches = matches!(parts.next(), Some("recurrenceOverrides" | "localizations"));
+    let is_in_patch = has_patches && parts.count() >= 2;
+    is_in_patch || path.strip_prefix(AMENDMENTS).is_some_and(|rest| rest.contains('/'))
 }
 
 fn checked_path(prefix: &str, key: &str, depth: usize) -> Result<String, CommandError> {
@@ -286,7 +292,7 @@ pub fn carried_over(present: &Flat, edits: &FieldEdits) -> FieldEdits {
             continue;
         };
         let above = path.match_indices('/').map(|(at, _)| &path[..at]);
-        let above = above.filter(|it| present.contains_key(*it)).map(str::to_owned);
+        let above = above.filter(|parent| present.contains_key(*parent)).map(str::to_owned);
         let beneath = under(present, path).map(|(path, _)| path.clone());
         for other in above.chain(beneath) {
             carried.entry(other).or_insert(None);
@@ -359,9 +365,39 @@ fn under<'a>(flat: &'a Flat, path: &str) -> impl Iterator<Item = (&'a String, &'
 /// # Errors
 /// [`CommandError::Invalid`] naming the first invalid property.
 pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandError> {
-    let changed = |name: &str| before.is_none_or(|before| before.get(name) != event.get(name));
+    let is_changed = |name: &str| before.is_none_or(|before| before.get(name) != event.get(name));
     let is_new = |name: &str| before.is_none_or(|before| !before.contains_key(name));
-    event.keys().filter(|name| is_new(name)).try_for_each(|name| property::check(name))?;
+
+    for name in event.keys().filter(|name| is_new(name)) {
+        property::check(name)?;
+    }
+    check_repeated_bytes(event, before)?;
+
+    let kind = Kind::of(event);
+    if is_changed("@type") && event.get("@type").is_none_or(|name| name != kind.name()) {
+        return Err(invalid(
+            "@type",
+            "expected \"Event\", \"Task\" or \"fasti:Journal\" (groups are not supported)",
+        ));
+    }
+    if is_changed("start") {
+        check_start(event, kind)?;
+    }
+
+    for (name, check, expected) in CHECKS {
+        if let Some(value) = event.get(*name)
+            && !value.is_null()
+            && is_changed(name)
+            && !check(value)
+        {
+            return Err(invalid(name, format!("expected {expected}")));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a series that grows beyond [`REPEATED_BYTES_MAX`].
+fn check_repeated_bytes(event: &Object, before: Option<&Object>) -> Result<(), CommandError> {
     let repeated = repeated_bytes(event);
     if repeated > REPEATED_BYTES_MAX
         && before.is_none_or(|before| repeated > repeated_bytes(before))
@@ -371,43 +407,26 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
         );
         return Err(invalid("recurrenceOverrides", problem));
     }
-    let kind = Kind::of(event);
-    if changed("@type") && event.get("@type").is_none_or(|it| it != kind.name()) {
-        return Err(invalid(
-            "@type",
-            "expected \"Event\", \"Task\" or \"fasti:Journal\" (groups are not supported)",
-        ));
-    }
-    if changed("start") {
-        match event.get("start") {
-            Some(Value::String(start)) if is_local_date_time(start) => {}
-            None if kind != Kind::Event => {}
-            None => {
-                return Err(invalid(
-                    "start",
-                    "missing: expected a local date-time such as \"2024-04-01T00:00:00\"",
-                ));
-            }
-            Some(_) => {
-                return Err(invalid(
-                    "start",
-                    "expected a local date-time such as \"2024-04-01T00:00:00\", without an offset (set the zone in timeZone)",
-                ));
-            }
-        }
-    }
-    for (name, check, expected) in CHECKS {
-        if let Some(value) = event.get(*name)
-            && !value.is_null()
-            && changed(name)
-            && !check(value)
-        {
-            return Err(invalid(name, format!("expected {expected}")));
-        }
-    }
     Ok(())
 }
 
+/// Tasks and journal entries need no start.
+fn check_start(event: &Object, kind: Kind) -> Result<(), CommandError> {
+    match event.get("start") {
+        Some(Value::String(start)) if is_local_date_time(start) => Ok(()),
+        None if kind != Kind::Event => Ok(()),
+        None => Err(invalid(
+            "start",
+            "missing: expected a local date-time such as \"2024-04-01T00:00:00\"",
+        )),
+        Some(_) => Err(invalid(
+            "start",
+            "expected a local date-time such as \"2024-04-01T00:00:00\", without an offset (set the zone in timeZone)",
+        )),
+    }
+}
+
+/// A property's name, the test of its value, and the expected value in words.
 type Check = (&'static str, fn(&Value) -> bool, &'static str);
 
 /// The properties of RFC 8984 in which a value of the wrong type would break clients.

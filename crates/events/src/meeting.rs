@@ -76,10 +76,11 @@ impl Meeting {
         &'a self,
         address: &'a str,
     ) -> impl Iterator<Item = (&'a str, &'a Participant)> {
-        let attends = self.find(None, address).is_some_and(|one| self.is_attendee(one));
-        let own =
+        let attends_series = self.find(None, address).is_some_and(|one| self.is_attendee(one));
+        let in_occurrences =
             self.occurrences().filter_map(move |id| Some((id, self.find(Some(id), address)?)));
-        own.filter(move |(_, one)| attends && one.response() != Response::Declined)
+        in_occurrences
+            .filter(move |(_, one)| attends_series && one.response() != Response::Declined)
     }
 
     /// Whether a participant responds: it is neither the organizer nor a bookable resource.
@@ -90,13 +91,15 @@ impl Meeting {
 
     /// The responses to the series, and to the occurrences that change participants.
     pub fn responses(&self) -> Responses {
-        let ids = std::iter::once(None).chain(self.occurrences().map(Some));
-        let all = ids.flat_map(|id| self.at(id).iter().map(move |one| (id, one)));
-        all.filter(|(_, one)| self.is_attendee(one))
-            .filter_map(|(id, one)| {
-                Some(((id.map(str::to_owned), one.address()?.to_owned()), one.response()))
-            })
-            .collect()
+        let mut responses = Responses::new();
+        for occurrence in std::iter::once(None).chain(self.occurrences().map(Some)) {
+            for attendee in self.at(occurrence).iter().filter(|one| self.is_attendee(one)) {
+                let Some(address) = attendee.address() else { continue };
+                let key = (occurrence.map(str::to_owned), address.to_owned());
+                responses.insert(key, attendee.response());
+            }
+        }
+        responses
     }
 
     /// The addresses of the bookable resources of any occurrence.

@@ -1,4 +1,7 @@
-//! The members that record that a meeting is organized in another calendar system.
+//! The members of an event that record that it is a meeting organized in another calendar system.
+//!
+//! Fasti imports such a meeting from connected calendars. Each has its own *copy*: the organizer's, an attendee's or a
+//! room's. Only the organizer's copy is authoritative, and Fasti may see it late or never.
 
 use fasti_base::error::Object;
 use serde_json::Value;

@@ -1,7 +1,8 @@
-//! Changes to single occurrences.
+//! *Overrides*: changes to single occurrences of a recurring event (RFC 8984, section 4.3.5).
 //!
-//! An override is *orphaned* when its occurrence no longer exists: a concurrent edit moved the series,
-//! or an edit removed that day. It is hidden until a user decides, or the occurrence would take place twice.
+//! An override is a patch, stored under its occurrence's original start, the *recurrence ID*. It is *orphaned* when its
+//! occurrence no longer exists: a concurrent edit moved the series, or an edit removed that day. It is hidden until a
+//! user decides, because the occurrence would otherwise take place twice.
 
 use std::collections::BTreeSet;
 
@@ -42,6 +43,7 @@ pub fn is_excluded(patch: &Value) -> bool {
 
 /// The recurrence IDs among `ids` that neither the event's start nor its rules generate.
 pub fn not_in_rules<'a>(event: &Object, ids: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
+    // Give each ID a dummy override, and see which ones are orphaned.
     let changes: Object = ids.map(|id| (id.to_owned(), json!({ "title": "" }))).collect();
     if changes.is_empty() {
         return BTreeSet::new();

@@ -63,20 +63,9 @@ impl Participant {
     /// Internal: outside the compatibility promise.
     pub fn of_overrides(event: &Object) -> BTreeMap<&str, Vec<Self>> {
         let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
-        let patched = |patch: &Value| {
-            let changes =
-                patch.as_object()?.iter().filter(|(path, _)| path.starts_with(PARTICIPANTS));
-            let patch: Object =
-                changes.map(|(path, value)| (path.clone(), value.clone())).collect();
-            if patch.is_empty() {
-                return None;
-            }
-            let series = event.get(PARTICIPANTS).map(|all| (PARTICIPANTS.to_owned(), all.clone()));
-            let mut occurrence = Object::from_iter(series);
-            fasti_calendar::apply_patch(&mut occurrence, &patch).ok()?;
-            Some(Self::all(&occurrence))
-        };
-        overrides.filter_map(|(id, patch)| Some((id.as_str(), patched(patch)?))).collect()
+        let patched = overrides
+            .filter_map(|(id, patch)| Some((id.as_str(), Self::of_override(event, patch)?)));
+        patched.collect()
     }
 
     /// Its key in the event's `participants`.
@@ -119,6 +108,20 @@ impl Participant {
     /// Whether it has the organizer's role.
     pub(crate) fn is_owner(&self) -> bool {
         self.is_owner
+    }
+
+    /// An occurrence's participants. `None` if its patch does not change them, or is invalid.
+    fn of_override(event: &Object, patch: &Value) -> Option<Vec<Self>> {
+        let changes = patch.as_object()?.iter().filter(|(path, _)| path.starts_with(PARTICIPANTS));
+        let changes: Object = changes.map(|(path, value)| (path.clone(), value.clone())).collect();
+        if changes.is_empty() {
+            return None;
+        }
+
+        let series = event.get(PARTICIPANTS).map(|all| (PARTICIPANTS.to_owned(), all.clone()));
+        let mut occurrence = Object::from_iter(series);
+        fasti_calendar::apply_patch(&mut occurrence, &changes).ok()?;
+        Some(Self::all(&occurrence))
     }
 
     fn parse(id: &str, fields: &Value) -> Self {

@@ -1,4 +1,8 @@
-//! Finds a person in an event, and removes them from its participants and preserved iCalendar lines.
+//! Finds a person in an event, and removes them from it when their data is erased.
+//!
+//! The person is removed from the participants and from the *preserved lines*: iCalendar lines that the event stores, in
+//! groups, as another program wrote them. An *override* is the patch for one occurrence. Its keys can be paths, such as
+//! `participants/1/name`.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::names::Names;
@@ -51,6 +55,7 @@ pub struct Search<'a> {
     person: &'a Names,
     /// The person's names, and those that this event gives them.
     aliases: Names,
+    /// The names of the event's other participants.
     others: Names,
 }
 
@@ -74,15 +79,9 @@ impl<'a> Search<'a> {
         match value {
             Value::String(text) => self.is_in(text),
             Value::Array(items) => items.iter().any(|item| self.mentions(item)),
-            Value::Object(object) => object.iter().any(|(key, inner)| match key.as_str() {
-                "keywords" | "categories" if inner.is_object() => inner
-                    .as_object()
-                    .into_iter()
-                    .flat_map(Object::keys)
-                    .any(|word| self.is_in(word)),
-                key if VOCABULARY.contains(&key) => false,
-                key => key.contains(['@', ' ']) && self.is_in(key) || self.mentions(inner),
-            }),
+            Value::Object(object) => {
+                object.iter().any(|(key, inner)| self.member_mentions(key, inner))
+            }
             _ => false,
         }
     }
@@ -106,6 +105,7 @@ impl<'a> Search<'a> {
     pub fn remove(&self, fields: &Flat) -> Result<Flat, CommandError> {
         let before = event::unflatten(fields);
         let mut event = before.clone();
+
         let ids = self.remove_participants(&mut event, &[]);
         for patch in members(&mut event, "recurrenceOverrides") {
             self.remove_participants(patch, &ids);
@@ -113,7 +113,23 @@ impl<'a> Search<'a> {
         if let Some(Value::Object(groups)) = event.get_mut(KEPT) {
             groups.retain(|_, group| !self.mentions(group) || self.remove_lines(group));
         }
+
         if event == before { Ok(fields.clone()) } else { event::flatten(&event) }
+    }
+
+    fn member_mentions(&self, key: &str, value: &Value) -> bool {
+        match (key, value) {
+            // These sets hold their words as keys.
+            ("keywords" | "categories", Value::Object(words)) => {
+                words.keys().any(|word| self.is_in(word))
+            }
+            _ if VOCABULARY.contains(&key) => false,
+            _ => {
+                let may_be_name_or_address = key.contains(['@', ' ']);
+                let key_mentions = may_be_name_or_address && self.is_in(key);
+                key_mentions || self.mentions(value)
+            }
+        }
     }
 
     fn is_person(&self, participant: &Value) -> bool {
@@ -128,15 +144,10 @@ impl<'a> Search<'a> {
             all.retain(|id, _| !ids.contains(id));
         }
         for other in members(object, "participants") {
-            other.retain(|key, value| {
-                key != "invitedBy" || !ids.iter().any(|id| value.as_str() == Some(id))
-            });
-            for key in ["delegatedTo", "delegatedFrom", "memberOf"] {
-                if let Some(Value::Object(references)) = other.get_mut(key) {
-                    references.retain(|id, _| !ids.contains(id));
-                }
-            }
+            remove_references(other, &ids);
         }
+
+        // Besides `replyTo`, this removes an override's paths that add the person or change their fields.
         object.retain(|key, value| match &event::keys(key).collect::<Vec<_>>()[..] {
             [first, ..] if first == "replyTo" => !self.mentions(value),
             [first, _] if first == "participants" && value.is_object() => !self.is_person(value),
@@ -146,7 +157,8 @@ impl<'a> Search<'a> {
         ids
     }
 
-    /// A group pairs the received lines with the generated ones. Returns whether the pair is still usable.
+    /// Removes the lines that name the person from a group, which pairs the received lines with those that Fasti generates
+    /// for them. Returns whether the pair is still usable.
     fn remove_lines(&self, group: &mut Value) -> bool {
         let Some([Value::Array(received), Value::Array(generated)]) =
             group.as_array_mut().map(Vec::as_mut_slice)
@@ -159,10 +171,25 @@ impl<'a> Search<'a> {
             before - lines.len()
         };
         let is_unknown_property = generated.is_empty();
-        (remove(received) == remove(generated) || is_unknown_property) && !received.is_empty()
+        let removed_received = remove(received);
+        let removed_generated = remove(generated);
+        let still_match = is_unknown_property || removed_received == removed_generated;
+        still_match && !received.is_empty()
     }
 }
 
+/// Removes a participant's references to the participants with these IDs.
+fn remove_references(participant: &mut Object, ids: &[String]) {
+    let is_removed = |value: &Value| ids.iter().any(|id| value.as_str() == Some(id));
+    participant.retain(|key, value| !(key == "invitedBy" && is_removed(value)));
+    for key in ["delegatedTo", "delegatedFrom", "memberOf"] {
+        if let Some(Value::Object(references)) = participant.get_mut(key) {
+            references.retain(|id, _| !ids.contains(id));
+        }
+    }
+}
+
+/// The objects in the map under `key`.
 fn members<'a>(object: &'a mut Object, key: &str) -> Vec<&'a mut Object> {
     let map = object.get_mut(key).and_then(Value::as_object_mut);
     map.into_iter().flat_map(Object::values_mut).filter_map(Value::as_object_mut).collect()

@@ -1,6 +1,10 @@
 //! The personal layer: one user's own data about an event or a calendar, which stays on their node.
 //!
 //! The shared values of these fields are defaults, which apply until a user sets their own.
+//!
+//! The fields are grouped into [`Aspect`]s, such as reminders. [`Aspect::take`] cuts an aspect out of an event, and [`put`]
+//! adds it to another. An aspect can be in three places: the event's own members, its *overrides* (the patches for single
+//! occurrences, by recurrence ID), and its *preserved lines* (iCalendar lines that are stored as an app wrote them).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,20 +57,13 @@ impl Aspect {
     /// The aspects that stay in a synced calendar.
     const LOCAL: [Self; 2] = [Self::Reminders, Self::Color];
 
+    /// The aspects that apply only in calendar apps.
     const OF_APPS: [Self; 2] = [Self::Labels, Self::Details];
 
     /// Moves this aspect's fields out of an event or a merge patch. Overrides stay, even if they become empty.
     pub fn take(self, event: &mut Object) -> Object {
         let mut part = extract(event, |name| Self::of_member(name) == Some(self));
-        let patches = event.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten();
-        let patches: Object = patches
-            .filter_map(|(id, patch)| {
-                let own = extract(patch.as_object_mut()?, |pointer| {
-                    pointer.split('/').next().and_then(Self::of_member) == Some(self)
-                });
-                (!own.is_empty()).then(|| (id.clone(), own.into()))
-            })
-            .collect();
+        let patches = self.take_from_overrides(event);
         let lines = event.get_mut(KEPT).and_then(Value::as_object_mut);
         let lines = lines.map(|lines| extract(lines, |key| Self::of_line(key) == Some(self)));
         for (name, members) in [(OVERRIDES, patches), (KEPT, lines.unwrap_or_default())] {
@@ -75,6 +72,23 @@ impl Aspect {
             }
         }
         part
+    }
+
+    /// Moves this aspect's fields out of the overrides, and returns them by recurrence ID.
+    fn take_from_overrides(self, event: &mut Object) -> Object {
+        let is_own =
+            |pointer: &str| pointer.split('/').next().and_then(Self::of_member) == Some(self);
+        let patches = event.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten();
+
+        let mut taken = Object::new();
+        for (id, patch) in patches {
+            let Some(patch) = patch.as_object_mut() else { continue };
+            let own = extract(patch, is_own);
+            if !own.is_empty() {
+                taken.insert(id.clone(), own.into());
+            }
+        }
+        taken
     }
 
     fn of_member(name: &str) -> Option<Self> {
@@ -123,13 +137,17 @@ pub fn keep_personal(event: &mut Object, mut copy: Object) {
 
 /// Replaces an event's reminders and color with the defaults. Returns whether that changed it.
 pub fn use_defaults(event: &mut Object, defaults: &Object) -> bool {
-    let (mut occurrences, mut is_changed) = (BTreeSet::new(), false);
+    // The occurrences that had their own values, and have no default ones.
+    let mut occurrences = BTreeSet::new();
+    let mut is_changed = false;
     for aspect in Aspect::LOCAL {
-        let (own, default) = (aspect.take(event), aspect.take(&mut defaults.clone()));
+        let own = aspect.take(event);
+        let default = aspect.take(&mut defaults.clone());
         put(event, &default);
         occurrences.extend(&occurrences_in(&own) - &occurrences_in(&default));
         is_changed |= own != default;
     }
+
     occurrences.retain(|id| overrides::all(defaults).all(|(other, _)| other != id));
     remove_empty_overrides(event, &occurrences);
     is_changed
@@ -147,15 +165,13 @@ impl LocalFields {
 
     /// Adds the fields that an edit in the calendar changed.
     pub fn add_changed(&mut self, before: &Object, after: &Object) {
-        let is_changed = |aspect: &Aspect| {
+        let values = |aspect: Aspect, event: &Object| {
+            let mut part = aspect.take(&mut event.clone());
             // Servers reformat the preserved lines.
-            let [old, new] = [before, after].map(|event| {
-                let mut part = aspect.take(&mut event.clone());
-                part.shift_remove(KEPT);
-                part
-            });
-            old != new
+            part.shift_remove(KEPT);
+            part
         };
+        let is_changed = |aspect: &Aspect| values(*aspect, before) != values(*aspect, after);
         self.0.extend(Aspect::LOCAL.into_iter().filter(is_changed));
     }
 
@@ -211,16 +227,9 @@ impl Personal {
             if self.hides(&event, addresses) {
                 return None;
             }
-            let meeting = Meeting::of(&event);
-            let address = meeting.address_among(addresses);
-            for id in &self.deleted_occurrences {
-                if has_declined(&meeting, Some(id), address)
-                    && let Some(patch) = event.get_mut(OVERRIDES).and_then(|all| all.get_mut(id))
-                {
-                    *patch = json!({ "excluded": true });
-                }
-            }
+            self.exclude_deleted_occurrences(&mut event, addresses);
         }
+
         self.apply(&mut event);
         for (aspect, part) in
             self.aspects.iter().filter(|(aspect, _)| Aspect::OF_APPS.contains(aspect))
@@ -236,12 +245,17 @@ impl Personal {
         if !self.is_deleted {
             return false;
         }
+        if Status::of(event) == Status::Canceled {
+            return true;
+        }
+
+        // The user must have declined the series and each occurrence to which they are invited.
         let meeting = Meeting::of(event);
         let address = meeting.address_among(addresses);
-        let places = std::iter::once(None).chain(meeting.occurrences().map(Some));
-        let mut invited = places.filter(|id| meeting.find(*id, address).is_some()).peekable();
-        Status::of(event) == Status::Canceled
-            || invited.peek().is_some() && invited.all(|id| has_declined(&meeting, id, address))
+        let series_and_occurrences = std::iter::once(None).chain(meeting.occurrences().map(Some));
+        let mut invited =
+            series_and_occurrences.filter(|id| meeting.find(*id, address).is_some()).peekable();
+        invited.peek().is_some() && invited.all(|id| has_declined(&meeting, id, address))
     }
 
     /// The ETag of a version with this data.
@@ -252,35 +266,57 @@ impl Personal {
         let object = Object::from_iter([(String::new(), json!(self))]);
         format!("{shared}{ETAG_SEPARATOR}{}", &event::etag(&object)[..8])
     }
+
+    /// Excludes the occurrences that the user deleted, for as long as they are declined.
+    fn exclude_deleted_occurrences(&self, event: &mut Object, addresses: &[String]) {
+        let meeting = Meeting::of(event);
+        let address = meeting.address_among(addresses);
+        for id in &self.deleted_occurrences {
+            if has_declined(&meeting, Some(id), address)
+                && let Some(patch) = event.get_mut(OVERRIDES).and_then(|all| all.get_mut(id))
+            {
+                *patch = json!({ "excluded": true });
+            }
+        }
+    }
 }
 
 /// Adds the result of [`Aspect::take`] to an event, except for occurrences that it no longer has.
 pub fn put(event: &mut Object, part: &Object) {
     let ids = occurrences_in(part);
     let unknown = overrides::not_in_rules(event, ids.iter().map(String::as_str));
+
     let mut gone = BTreeSet::new();
     for id in &ids {
         let existing = event.get(OVERRIDES).and_then(|all| all.get(id));
-        if existing.map_or_else(|| unknown.contains(id), overrides::is_excluded) {
+        let is_gone = match existing {
+            Some(patch) => overrides::is_excluded(patch),
+            None => unknown.contains(id),
+        };
+        if is_gone {
             gone.insert(id.as_str());
             continue;
         }
         let patch = child(child(event, OVERRIDES), id);
         let own = part.get(OVERRIDES).and_then(|all| all.get(id)).and_then(Value::as_object);
         patch.extend(own.cloned().unwrap_or_default());
+        // Without this mark, a patch for an occurrence that no rule generates would look orphaned.
         if unknown.contains(id) && !patch.is_empty() {
             patch.insert(ADDED.into(), json!(true));
         }
     }
+
     for (key, value) in lines(part) {
-        match occurrence_of(key) {
-            Some(id) if gone.contains(id) => continue,
+        if let Some(id) = occurrence_of(key) {
+            if gone.contains(id) {
+                continue;
+            }
             // This key makes the occurrence a component of its own.
-            Some(id) => drop(child(event, KEPT).insert(format!("{id}#"), json!([[], []]))),
-            None => {}
+            child(event, KEPT).insert(format!("{id}#"), json!([[], []]));
         }
         child(event, KEPT).insert(key.clone(), value.clone());
     }
+
     let members = part.iter().filter(|(name, _)| ![OVERRIDES, KEPT].contains(&name.as_str()));
     event.extend(members.map(|(name, value)| (name.clone(), value.clone())));
 }
@@ -291,9 +327,8 @@ pub fn remove_empty_overrides(event: &mut Object, ids: &BTreeSet<String>) {
     for id in ids.iter().filter(|id| !added.contains(*id)) {
         let patch = event.get(OVERRIDES).and_then(|all| all.get(id)).and_then(Value::as_object);
         let is_here = |key: &str| occurrence_of(key) == Some(id);
-        if patch.is_some_and(|patch| patch.keys().all(|name| name == "sequence"))
-            && !custom_lines(event).keys().any(|key| is_here(key))
-        {
+        let is_empty = patch.is_some_and(|patch| patch.keys().all(|name| name == "sequence"));
+        if is_empty && !custom_lines(event).keys().any(|key| is_here(key)) {
             child(event, OVERRIDES).shift_remove(id);
             if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
                 lines.retain(|key, _| !is_here(key));

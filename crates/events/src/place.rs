@@ -42,7 +42,7 @@ const WHEN: [&str; 14] = [
 
 /// Whether a field belongs to a member that determines when or whether the event takes place.
 pub fn says_when(path: &str) -> bool {
-    event::keys(path).next().is_some_and(|it| WHEN.contains(&it.as_str()))
+    event::keys(path).next().is_some_and(|member| WHEN.contains(&member.as_str()))
 }
 
 /// The member that holds the UID that apps see, if an event in another calendar already has that UID. CalDAV requires
@@ -76,8 +76,9 @@ impl Place {
         if is_removed || is_calendar(uid) {
             return None;
         }
-        let calendar = text(CALENDAR).filter(|it| is_name(it)).unwrap_or(DEFAULT_CALENDAR);
-        let name = text(NAME).filter(|it| is_name(it));
+
+        let calendar = text(CALENDAR).filter(|id| is_name(id)).unwrap_or(DEFAULT_CALENDAR);
+        let name = text(NAME).filter(|name| is_name(name));
         Some(Self {
             calendar: calendar.to_owned(),
             name: name.map_or_else(|| Self::name_of(uid), str::to_owned),
@@ -109,8 +110,9 @@ impl Place {
     ///
     /// Internal: outside the compatibility promise.
     pub fn members(&self, uid: &str) -> Object {
-        let calendar = Some(&self.calendar).filter(|it| *it != DEFAULT_CALENDAR);
-        let name = Some(&self.name).filter(|it| **it != Self::name_of(uid));
+        // A default is stored as an absent member, which a merge patch writes as null.
+        let calendar = (self.calendar != DEFAULT_CALENDAR).then_some(&self.calendar);
+        let name = (self.name != Self::name_of(uid)).then_some(&self.name);
         Object::from_iter([
             (CALENDAR.to_owned(), json!(calendar)),
             (NAME.to_owned(), json!(name)),
@@ -128,7 +130,7 @@ pub fn is_calendar(uid: &str) -> bool {
 pub fn content(event: &Object) -> Object {
     let content = event.iter().filter(|(name, _)| !PLACING.contains(&name.as_str()));
     let mut content: Object = content.map(|(name, value)| (name.clone(), value.clone())).collect();
-    if let Some(uid) = event.get(KNOWN_AS).filter(|it| it.is_string()) {
+    if let Some(uid) = event.get(KNOWN_AS).filter(|uid| uid.is_string()) {
         content.insert("uid".into(), uid.clone());
     }
     content

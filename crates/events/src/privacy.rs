@@ -1,4 +1,7 @@
 //! How much of an event other offices may see.
+//!
+//! An *office* is one member of the network. Of a private event, other offices see only the *shared* fields, which say
+//! when it takes place. A *mark* is the privacy setting of a single occurrence.
 
 use fasti_base::error::Object;
 use fasti_calendar::ADDED;
@@ -79,7 +82,9 @@ impl Privacy {
             return Self::parse(leaf.as_str());
         }
         // Fasti 0.1 stored the mark only as a preserved line: [lines as read, lines as written].
-        if !event::is_kept(path) || !path.ends_with("#CLASS") || path.ends_with("/#CLASS") {
+        let is_class_line = event::is_kept(path) && path.ends_with("#CLASS");
+        let is_of_series = path.ends_with("/#CLASS");
+        if !is_class_line || is_of_series {
             return Self::Public;
         }
         let lines = leaf.to_json();
@@ -113,8 +118,11 @@ pub fn is_shared(path: &str) -> bool {
     let is_of_occurrence = keys.first().is_some_and(|key| key == OVERRIDES);
     let is_detail = is_of_occurrence
         && keys.get(2).is_some_and(|key| !SHARED_OF_OCCURRENCE.contains(&key.as_str()));
+    if is_detail {
+        return false;
+    }
     let is_source = keys.first().is_some_and(|key| key == UNVERIFIED);
-    (says_when(path) || SHARED.contains(&path) || is_source) && !is_detail
+    says_when(path) || SHARED.contains(&path) || is_source
 }
 
 /// Whether an event looks like the stand-in that [`redact`] makes. A user can give a private event the same title,

@@ -1,4 +1,7 @@
-//! The title prefix of an event that does not have its room. Outputs add it, and inputs remove it.
+//! The prefix, such as `[Room taken]`, in the title of an event that does not have its room.
+//!
+//! Calendar apps cannot show warnings, so Fasti adds the label to the events that it sends, and removes it from those that
+//! it receives.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::KEPT;
@@ -32,7 +35,9 @@ pub fn remove_room_labels(event: &mut Object) {
 /// character that iCalendar escapes.
 pub fn label(opening: &str, days: &[Date]) -> String {
     let mut listed: Vec<String> = days.iter().take(DAYS_LISTED).map(Date::to_string).collect();
-    listed.extend((days.len() > DAYS_LISTED).then(|| format!("{} more", days.len() - DAYS_LISTED)));
+    if days.len() > DAYS_LISTED {
+        listed.push(format!("{} more", days.len() - DAYS_LISTED));
+    }
     let on = if days.is_empty() { "" } else { " on " };
     format!("{opening}{on}{}]", listed.join(" and "))
 }
@@ -65,17 +70,23 @@ fn retitle(event: &mut Object, change: &dyn Fn(&str) -> String) {
     {
         set(patch.get_mut("title"));
     }
+
+    // A group of preserved lines has two versions: as received, and as Fasti generates them.
     let groups = event.get_mut(KEPT).and_then(Value::as_object_mut).into_iter().flatten();
     let titles = groups.filter(|(key, _)| key.ends_with("#SUMMARY") && !key.contains('/'));
     let versions = titles.filter_map(|(_, versions)| versions.as_array_mut()).flatten();
     for line in versions.filter_map(Value::as_array_mut).flatten() {
-        let mut is_quoted = false;
-        let starts_value = |letter: char| {
-            is_quoted ^= letter == '"';
-            letter == ':' && !is_quoted
-        };
-        if let Some((name, title)) = line.as_str().and_then(|text| text.split_once(starts_value)) {
+        if let Some((name, title)) = line.as_str().and_then(split_line) {
             *line = json!(format!("{name}:{}", change(title)));
         }
     }
+}
+
+/// Splits an iCalendar line at the colon before its value. A quoted parameter may contain other colons.
+fn split_line(line: &str) -> Option<(&str, &str)> {
+    let mut is_quoted = false;
+    line.split_once(|letter: char| {
+        is_quoted ^= letter == '"';
+        letter == ':' && !is_quoted
+    })
 }

@@ -13,6 +13,8 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
     if written.is_empty() {
         return Ok(());
     }
+
+    // Build the series' schedule as it is after the edit, and normalize that.
     let is_relevant = |path: &String| says_when(path) && !path.starts_with("recurrenceOverrides/");
     let unchanged = before.iter().filter(|(path, _)| !edits.contains_key(*path));
     let edited = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
@@ -20,12 +22,17 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
         event::unflatten(unchanged.chain(edited).filter(|(path, _)| is_relevant(path)));
     fasti_calendar::normalize(&mut schedule);
     schedule.retain(|name, _| written.contains(&name.as_str()));
-    for (path, leaf) in event::flatten(&schedule)? {
-        if edits.get(&path).is_some_and(|edit| edit.as_ref() != Some(&leaf)) {
-            match before.get(&path) == Some(&leaf) {
-                true => edits.remove(&path),
-                false => edits.insert(path, Some(leaf)),
-            };
+
+    for (path, normalized) in event::flatten(&schedule)? {
+        let needs_rewrite = edits.get(&path).is_some_and(|edit| edit.as_ref() != Some(&normalized));
+        if !needs_rewrite {
+            continue;
+        }
+        if before.get(&path) == Some(&normalized) {
+            // The edit only respelled the stored value.
+            edits.remove(&path);
+        } else {
+            edits.insert(path, Some(normalized));
         }
     }
     Ok(())

@@ -49,23 +49,30 @@ pub fn awaits_occurrence_response(event: &Object, address: &str) -> bool {
 /// The quoted schedule tag of an event that has an organizer. It changes with everything except
 /// responses and personal data (section 3.2.10).
 pub fn schedule_tag(event: &Object) -> Option<String> {
-    event.get("replyTo")?;
+    if !event.contains_key("replyTo") {
+        return None;
+    }
+
     let mut shared = event.clone();
     remove_room_labels(&mut shared);
-    Aspect::COMMON.into_iter().for_each(|aspect| drop(aspect.take(&mut shared)));
+    for aspect in Aspect::COMMON {
+        aspect.take(&mut shared);
+    }
+
     let mut fields = event::flatten(&shared).ok()?;
-    fields.retain(|path, leaf| {
-        if path.starts_with(ical::KEPT) {
-            // Keeps only the lines that no other field represents.
-            let lines = leaf.to_json();
-            lines[0] != json!([])
-                && lines[1] == json!([])
-                && !STAMPS.iter().any(|stamp| path.ends_with(stamp))
-        } else {
-            // An override without content held only personal data.
-            !RESPONSE_FIELDS.iter().any(|field| path.ends_with(field))
-                && leaf.to_json() != json!({})
-        }
-    });
+    fields.retain(|path, leaf| affects_schedule_tag(path, leaf));
     Some(format!("\"{}\"", event::etag(&event::unflatten(&fields))))
+}
+
+fn affects_schedule_tag(path: &str, leaf: &event::Leaf) -> bool {
+    if path.starts_with(ical::KEPT) {
+        // Preserved iCalendar lines are a pair: as received, and as Fasti generates them. Only those count that no
+        // other field represents, so that Fasti generates none.
+        let lines = leaf.to_json();
+        let is_only_preserved = lines[0] != json!([]) && lines[1] == json!([]);
+        return is_only_preserved && !STAMPS.iter().any(|stamp| path.ends_with(stamp));
+    }
+    let changes_with_response = RESPONSE_FIELDS.iter().any(|field| path.ends_with(field));
+    // An override without content held only personal data.
+    !changes_with_response && leaf.to_json() != json!({})
 }

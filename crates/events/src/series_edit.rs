@@ -1,4 +1,8 @@
 //! The changes to overrides that an edit of their series implies.
+//!
+//! An *override* is the patch for one occurrence of a recurring event, stored under that occurrence's original start. If
+//! the series moves from 9:00 to 10:00, the overrides for 9:00 must move too. One that is left behind is an *orphan*,
+//! which is hidden until a user keeps or discards it.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +26,7 @@ pub fn complete(before: &Flat, after: &mut Object, edits: &mut FieldEdits) {
     if follow_move(before, edits) {
         *after = event::unflatten(&event::edited(before.clone(), edits));
     }
+
     for id in fasti_calendar::added(&event::unflatten(before), after) {
         after[OVERRIDES][&id][ADDED] = Value::Bool(true);
         let path = overrides::prefix(&id) + ADDED;
@@ -50,28 +55,33 @@ pub fn follow_move(before: &Flat, edits: &mut FieldEdits) -> bool {
 /// changed something else. Merged as concurrent edits, they would leave changed occurrences behind.
 pub fn combine(base: &Flat, current: &Flat, edits: &FieldEdits) -> Option<FieldEdits> {
     let (base, edits) = match Move::between(base, current) {
-        // These answer the old time.
+        // Responses answer the old time.
         Some(_) if edits.keys().any(|path| is_response(path)) => return None,
         Some(moved) => (event::edited(base.clone(), &moved.follow(base)), moved.rebase(edits)),
         None => {
-            Move::between(base, &event::edited(base.clone(), edits))?;
+            let edited = event::edited(base.clone(), edits);
+            let edits_move_series = Move::between(base, &edited).is_some();
+            if !edits_move_series {
+                return None;
+            }
             (base.clone(), edits.clone())
         }
     };
-    let sides = [&event::replace(&base, current), &edits];
-    // These change the meaning of the other side's edits.
-    let is_decisive = |name: &&str| sides.iter().any(|side| side.contains_key(*name));
-    let [ours, theirs] = sides.map(subjects);
-    let is_independent = ours.is_disjoint(&theirs)
-        && ours.union(&theirs).any(|subject| subject.starts_with(OVERRIDES))
-        && !Status::FIELDS.iter().chain(&[TIME_ZONE, ALL_DAY]).any(is_decisive);
-    is_independent.then_some(edits)
+    let since_base = event::replace(&base, current);
+    can_combine(&since_base, &edits).then_some(edits)
 }
 
 /// A warning if an edit leaves changed occurrences that the series no longer has.
 pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<String> {
-    edits.keys().find(|path| time_fields::is_of_series(path))?;
-    before.keys().chain(edits.keys()).find(|path| path.starts_with(OVERRIDES))?;
+    let changes_schedule = edits.keys().any(|path| time_fields::is_of_series(path));
+    if !changes_schedule {
+        return None;
+    }
+    let has_overrides = before.keys().chain(edits.keys()).any(|path| path.starts_with(OVERRIDES));
+    if !has_overrides {
+        return None;
+    }
+
     let mut after = event::edited(before.clone(), edits);
     after.retain(|path, _| !is_response(path));
     let orphans = fasti_calendar::lost(&event::unflatten(&after));
@@ -80,6 +90,20 @@ pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<String> {
         orphans.len(),
         orphans.first()?
     ))
+}
+
+/// Whether two sets of edits are independent, and one of them changes an occurrence.
+fn can_combine(ours: &FieldEdits, theirs: &FieldEdits) -> bool {
+    let our_subjects = subjects(ours);
+    let their_subjects = subjects(theirs);
+    let changes_occurrence =
+        our_subjects.union(&their_subjects).any(|subject| subject.starts_with(OVERRIDES));
+
+    // These fields change the meaning of the other side's edits.
+    let mut decisive = Status::FIELDS.iter().chain(&[TIME_ZONE, ALL_DAY]);
+    let changes_meaning =
+        decisive.any(|name| ours.contains_key(*name) || theirs.contains_key(*name));
+    our_subjects.is_disjoint(&their_subjects) && changes_occurrence && !changes_meaning
 }
 
 /// The subjects of edits: the series' schedule, single occurrences, and other members.

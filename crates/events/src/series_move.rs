@@ -1,6 +1,8 @@
 //! Keeps changed and dropped occurrences with their series when it moves.
 //!
-//! An override names its occurrence by start time, so it would stop matching after a move.
+//! An *override* is the patch for one occurrence. It is stored under the occurrence's original start, its *recurrence ID*,
+//! so it would stop matching after a move. For example, if a weekly meeting moves from 9:00 to 10:00, the override for
+//! `2026-03-02T09:00:00` must become the one for `2026-03-02T10:00:00`.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +32,8 @@ impl Move {
         if before.get(START) == after.get(START) {
             return None;
         }
-        let (before, after) = (Series::of(before)?, Series::of(after)?);
+        let before = Series::of(before)?;
+        let after = Series::of(after)?;
         let capacity = LOOKUPS_MAX / before.rules.len().max(after.rules.len());
         Some(Self { before, after, capacity })
     }
@@ -42,9 +45,10 @@ impl Move {
         if !occurs(&self.before, old) || occurs(&self.after, old) {
             return None;
         }
-        let (old_start, new_start) = (self.before.start, self.after.start);
-        let same_day = old.date().to_datetime(new_start.time());
-        let shifted = old.checked_add(new_start.duration_since(old_start)).ok()?;
+
+        // It either stays on its day at the series' new time, or shifts as far as the series' start did.
+        let same_day = old.date().to_datetime(self.after.start.time());
+        let shifted = old.checked_add(self.after.start.duration_since(self.before.start)).ok()?;
         // A move past another occurrence is a later or earlier beginning of the series.
         let is_successor = |new: &DateTime| {
             occurs(&self.after, *new)
@@ -55,41 +59,31 @@ impl Move {
 
     /// The old and new recurrence IDs of those of these fields' overrides that move.
     fn new_ids<'a>(&self, paths: impl Iterator<Item = &'a String>) -> Vec<(&'a str, String)> {
-        let id = |path: &'a String| {
-            let line = || path.strip_prefix(ical::KEPT)?.strip_prefix('/')?.strip_suffix('#');
-            overrides::recurrence_id(path).or_else(line)
-        };
-        let ids = BTreeSet::from_iter(paths.filter_map(id)).into_iter().take(self.capacity);
+        let ids = BTreeSet::from_iter(paths.filter_map(|path| occurrence_of(path)));
+        let ids = ids.into_iter().take(self.capacity);
         ids.filter_map(|old| Some((old, self.new_id(old)?))).collect()
     }
 
     /// The edits that move the overrides which these fields still have at the old times.
     pub(crate) fn follow(&self, fields: &Flat) -> FieldEdits {
-        let (mut removals, mut additions) = (FieldEdits::new(), FieldEdits::new());
-        let has = |id: &str, name: &str| fields.contains_key(&time_fields::path(id, name));
+        let mut removals = FieldEdits::new();
+        let mut additions = FieldEdits::new();
         // Responses alone answer the old time, and need not follow.
-        for (old, new) in self.new_ids(fields.keys().filter(|path| !is_response(path))) {
-            let own_time = (time_fields::path(&new, START), Leaf::Text(old.to_owned()));
-            let moved: Vec<(&String, (String, Leaf))> = prefixes(old)
-                .iter()
-                .zip(prefixes(&new))
-                .flat_map(|(from, to)| {
-                    let own = fields.range(from.clone()..);
-                    own.map_while(move |(path, leaf)| {
-                        Some((path, (to.clone() + path.strip_prefix(from)?, leaf.clone())))
-                    })
-                })
-                .collect();
-            let collides = moved.iter().any(|(_, (path, leaf))| {
-                !event::is_kept(path) && fields.get(path).is_some_and(|other| other != leaf)
-            });
-            if collides || has(old, ADDED) || has(&new, EXCLUDED) && !has(old, EXCLUDED) {
+        for (old_id, new_id) in self.new_ids(fields.keys().filter(|path| !is_response(path))) {
+            let moved = moved_fields(fields, old_id, &new_id);
+            if !can_move(fields, &moved, old_id, &new_id) {
                 continue;
             }
-            for (path, field) in moved {
-                removals.insert(path.clone(), None);
+
+            let start_path = time_fields::path(&new_id, START);
+            for MovedField { from, to, value } in moved {
+                removals.insert(from.clone(), None);
                 // A start that only repeats the recurrence ID is no time of its own.
-                additions.extend((field != own_time).then_some((field.0, Some(field.1))));
+                let repeats_id =
+                    to == start_path && matches!(value, Leaf::Text(start) if start == old_id);
+                if !repeats_id {
+                    additions.insert(to, Some(value.clone()));
+                }
             }
         }
         removals.extend(event::carried_over(fields, &additions));
@@ -111,6 +105,41 @@ impl Move {
     }
 }
 
+/// A field of an occurrence, with its paths before and after a move.
+struct MovedField<'a> {
+    from: &'a String,
+    to: String,
+    value: &'a Leaf,
+}
+
+fn moved_fields<'a>(fields: &'a Flat, old_id: &str, new_id: &str) -> Vec<MovedField<'a>> {
+    let mut moved = Vec::new();
+    for (old_prefix, new_prefix) in prefixes(old_id).into_iter().zip(prefixes(new_id)) {
+        for (path, value) in fields.range(old_prefix.clone()..) {
+            let Some(rest) = path.strip_prefix(&old_prefix) else { break };
+            moved.push(MovedField { from: path, to: new_prefix.clone() + rest, value });
+        }
+    }
+    moved
+}
+
+/// False if the override adds its own occurrence, or if it would contradict an override at the new recurrence ID.
+fn can_move(fields: &Flat, moved: &[MovedField<'_>], old_id: &str, new_id: &str) -> bool {
+    let has = |id: &str, name: &str| fields.contains_key(&time_fields::path(id, name));
+    let collides = moved.iter().any(|field| {
+        let existing = fields.get(&field.to);
+        !event::is_kept(&field.to) && existing.is_some_and(|other| other != field.value)
+    });
+    let would_be_excluded = has(new_id, EXCLUDED) && !has(old_id, EXCLUDED);
+    !collides && !has(old_id, ADDED) && !would_be_excluded
+}
+
+/// The recurrence ID in the path of an override's field, or of an occurrence's preserved iCalendar component.
+fn occurrence_of(path: &str) -> Option<&str> {
+    let of_component = || path.strip_prefix(ical::KEPT)?.strip_prefix('/')?.strip_suffix('#');
+    overrides::recurrence_id(path).or_else(of_component)
+}
+
 /// The prefixes of an occurrence's fields, and of its preserved iCalendar lines.
 fn prefixes(id: &str) -> [String; 2] {
     [overrides::prefix(id), format!("{}/{id}", ical::KEPT)]
@@ -125,10 +154,11 @@ struct Series {
 
 impl Series {
     fn of(fields: &Flat) -> Option<Self> {
-        let (start, rules) =
-            (fields.get(START)?.as_str()?.parse().ok()?, fields.get(RULES)?.to_json());
+        let start = fields.get(START)?.as_str()?.parse().ok()?;
+        let rules = fields.get(RULES)?.to_json();
         let rules = rules.as_array()?.iter().filter_map(|rule| Rule::from_json(rule, "").ok());
-        Some(Self { start, rules: rules.collect() }).filter(|series| !series.rules.is_empty())
+        let rules = Vec::from_iter(rules);
+        if rules.is_empty() { None } else { Some(Self { start, rules }) }
     }
 
     /// Up to two recurrence IDs of each rule in an inclusive range.

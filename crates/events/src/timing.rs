@@ -1,5 +1,9 @@
 //! Compares when two versions of an event, or of one occurrence, take place.
+//!
+//! An `occurrence` argument is a recurrence ID, and `None` stands for the series. Apps write the same time in many ways,
+//! so most functions compare its meaning: 9:00 in Denver is the same time as 11:00 in New York.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use fasti_base::error::Object;
@@ -25,23 +29,36 @@ pub fn is_time_of_occurrence(series: &Object, id: &str, event: &Object) -> bool 
     are_same(&times(series, Some(id)), &times(event, None))
 }
 
+/// Compares two results of [`times`].
 fn are_same(old: &Object, new: &Object) -> bool {
-    let [old, new] = [old, new].map(Schedule::of);
-    let moments = |schedule: &Schedule| {
-        let (zone, (start, end)) = (schedule.zone()?, schedule.local_span()?);
-        schedule.time_zone().and(zone.to_timestamp(start).zip(zone.to_timestamp(end)))
-    };
-    old.is_all_day() == new.is_all_day()
-        && ((old.local_span(), old.time_zone()) == (new.local_span(), new.time_zone())
-            || moments(&old).is_some() && moments(&old) == moments(&new))
+    let old = Schedule::of(old);
+    let new = Schedule::of(new);
+    if old.is_all_day() != new.is_all_day() {
+        return false;
+    }
+    if old.local_span() == new.local_span() && old.time_zone() == new.time_zone() {
+        return true;
+    }
+    let old_moments = moments(&old);
+    old_moments.is_some() && old_moments == moments(&new)
+}
+
+/// The start and end. `None` for a floating time or an unknown zone.
+fn moments(schedule: &Schedule) -> Option<(Timestamp, Timestamp)> {
+    if schedule.is_floating() {
+        return None;
+    }
+    let zone = schedule.zone()?;
+    let (start, end) = schedule.local_span()?;
+    zone.to_timestamp(start).zip(zone.to_timestamp(end))
 }
 
 /// Whether attendees must respond again (RFC 6638, section 3.2.8). Ending a series earlier does not count.
 pub(crate) fn is_rescheduled(old: &Object, new: &Object) -> bool {
-    let end = |event| last_second(event).unwrap_or(i64::MAX);
-    !is_same_time(old, new, None)
-        || pattern(old) != pattern(new)
-        || old.get(RULES) != new.get(RULES) && end(new) > end(old)
+    if !is_same_time(old, new, None) || pattern(old) != pattern(new) {
+        return true;
+    }
+    old.get(RULES) != new.get(RULES) && ends_before(old, new)
 }
 
 /// Whether the rules of two series give the same occurrences, however they are written.
@@ -49,33 +66,43 @@ pub fn has_same_occurrences(old: &Object, new: &Object) -> bool {
     if old.get(RULES) == new.get(RULES) {
         return true;
     }
-    let expand = |event: &Object| {
-        let series = without_exceptions(event)?;
-        let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), COMPARED_MAX);
-        // Beyond the limit, only the ends can be compared.
-        Some((found.is_partial.then(|| series.last_second()), found.occurrences))
-    };
-    expand(old).zip(expand(new)).is_some_and(|((old_end, old), (new_end, new))| {
-        (old_end, old.len()) == (new_end, new.len())
-            && old
-                .iter()
-                .zip(&new)
-                .all(|(old, new)| old.start == new.start || old.starts_at == new.starts_at)
-    })
+    let Some(old_series) = without_exceptions(old) else { return false };
+    let Some(new_series) = without_exceptions(new) else { return false };
+    let all_time = Timestamp::MIN..Timestamp::MAX;
+    let old = old_series.occurrences(all_time.clone(), &Zone::utc(), COMPARED_MAX);
+    let new = new_series.occurrences(all_time, &Zone::utc(), COMPARED_MAX);
+
+    // Beyond the limit, only the ends can be compared.
+    let old_end = old.is_partial.then(|| old_series.last_second());
+    let new_end = new.is_partial.then(|| new_series.last_second());
+    if old_end != new_end || old.occurrences.len() != new.occurrences.len() {
+        return false;
+    }
+
+    let mut pairs = old.occurrences.iter().zip(&new.occurrences);
+    pairs.all(|(old, new)| old.start == new.start || old.starts_at == new.starts_at)
 }
 
 /// Whether new rules end a series earlier and with fewer occurrences, as "this and following" does.
 pub fn is_shortened(old: &Object, new: &Object) -> bool {
+    if old.get(RULES) == new.get(RULES) || !ends_before(new, old) {
+        return false;
+    }
+    let Some(before) = occurrence_count(old) else { return true };
+    occurrence_count(new).is_some_and(|after| after < before)
+}
+
+/// Whether one series' rules end before another's. A series without an end ends last.
+fn ends_before(one: &Object, other: &Object) -> bool {
     let end = |event| last_second(event).unwrap_or(i64::MAX);
-    // `None` if there are too many to count.
-    let count = |event: &Object| {
-        let series = without_exceptions(event)?;
-        let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), COMPARED_MAX);
-        (!found.is_partial).then_some(found.occurrences.len())
-    };
-    old.get(RULES) != new.get(RULES)
-        && end(new) < end(old)
-        && count(old).is_none_or(|before| count(new).is_some_and(|after| after < before))
+    end(one) < end(other)
+}
+
+/// The number of occurrences that the rules give. `None` if there are too many to count, or the event has no usable time.
+fn occurrence_count(event: &Object) -> Option<usize> {
+    let series = without_exceptions(event)?;
+    let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), COMPARED_MAX);
+    (!found.is_partial).then_some(found.occurrences.len())
 }
 
 /// Undoes an app's rewording of a rule, which would count as rescheduling. A new end stays.
@@ -88,10 +115,12 @@ pub fn keep_wording(old: &Object, new: &mut Object) {
     if stored == saved || !is_same_time(old, new, None) {
         return;
     }
+
     let is_end = |name: &str| matches!(name, "until" | "count");
     let mut with_new_end = stored.clone();
     with_new_end.retain(|name, _| !is_end(name));
     with_new_end.extend(saved.into_iter().filter(|(name, _)| is_end(name)));
+
     for rule in [stored, with_new_end] {
         let mut candidate = times(new, None);
         candidate.insert(RULES.into(), json!([rule]));
@@ -116,36 +145,50 @@ pub fn last_second(event: &Object) -> Option<i64> {
 
 /// Whether a series ends, and has no occurrence from another one's start on.
 pub fn follows(earlier: &Object, later: &Object) -> bool {
-    let is_over = || {
-        let (series, schedule) = (without_exceptions(earlier)?, Schedule::of(later));
-        let zone = schedule.zone().unwrap_or_else(Zone::utc);
-        let from = zone.to_timestamp(schedule.local_span()?.0)?;
-        series.last_second()?;
-        let rest = series.occurrences(from..Timestamp::MAX, &zone, 2).occurrences;
-        Some(rest.iter().all(|occurrence| occurrence.starts_at < from))
-    };
-    is_over().unwrap_or(false)
+    let Some(series) = without_exceptions(earlier) else { return false };
+    let schedule = Schedule::of(later);
+    let zone = schedule.zone().unwrap_or_else(Zone::utc);
+    let Some((start, _)) = schedule.local_span() else { return false };
+    let Some(later_start) = zone.to_timestamp(start) else { return false };
+    if series.last_second().is_none() {
+        return false;
+    }
+
+    let rest = series.occurrences(later_start..Timestamp::MAX, &zone, 2).occurrences;
+    rest.iter().all(|occurrence| occurrence.starts_at < later_start)
 }
 
 /// Whether a series with the same pattern starts during an occurrence that an earlier one would have without its end.
 pub fn resumes(earlier: &Object, later: &Object) -> bool {
-    let overlaps = || {
-        let mut endless = earlier.clone();
-        for rule in endless.get_mut(RULES)?.as_array_mut()? {
-            rule.as_object_mut()?.retain(|name, _| name != "until" && name != "count");
-        }
-        let schedule = Schedule::of(later);
-        let (zone, (start, end)) =
-            (schedule.zone().unwrap_or_else(Zone::utc), schedule.local_span()?);
-        let (start, end) = (zone.to_timestamp(start)?, zone.to_timestamp(end)?);
-        let end = end.max(Timestamp::from_second(start.as_second() + 1).ok()?);
-        Some(
-            !without_exceptions(&endless)?.occurrences(start..end, &zone, 1).occurrences.is_empty(),
-        )
-    };
-    pattern(earlier) == pattern(later) && overlaps().unwrap_or(false)
+    if pattern(earlier) != pattern(later) {
+        return false;
+    }
+    let Some(endless) = without_end(earlier) else { return false };
+    let schedule = Schedule::of(later);
+    let zone = schedule.zone().unwrap_or_else(Zone::utc);
+    let Some(first_occurrence) = nonempty_span(&schedule, &zone) else { return false };
+    !endless.occurrences(first_occurrence, &zone, 1).occurrences.is_empty()
 }
 
+/// The time of the first occurrence, extended to at least the next second.
+fn nonempty_span(schedule: &Schedule, zone: &Zone) -> Option<Range<Timestamp>> {
+    let (start, end) = schedule.local_span()?;
+    let start = zone.to_timestamp(start)?;
+    let end = zone.to_timestamp(end)?;
+    let next_second = Timestamp::from_second(start.as_second() + 1).ok()?;
+    Some(start..end.max(next_second))
+}
+
+/// Like [`without_exceptions`], as if the rules never ended. `None` if the event has no rules.
+fn without_end(event: &Object) -> Option<Series> {
+    let mut endless = event.clone();
+    for rule in endless.get_mut(RULES)?.as_array_mut()? {
+        rule.as_object_mut()?.retain(|name, _| name != "until" && name != "count");
+    }
+    without_exceptions(&endless)
+}
+
+/// The series that an event's start and rules give, without its added, changed and excluded occurrences.
 fn without_exceptions(event: &Object) -> Option<Series> {
     let mut rules = times(event, None);
     rules.extend(event.get(RULES).map(|value| (RULES.to_owned(), value.clone())));
@@ -170,11 +213,16 @@ pub(crate) fn moved_occurrences(event: &Object) -> impl Iterator<Item = &str> {
     overrides::all(event).filter(move |(_, patch)| is_moved(patch)).map(|(id, _)| id.as_str())
 }
 
+/// Only the members that give the time of the series or of one occurrence. An occurrence starts at its recurrence ID,
+/// unless its patch says otherwise.
 fn times(event: &Object, occurrence: Option<&str>) -> Object {
     let patch = occurrence.and_then(|id| event.get(OVERRIDES)?.get(id));
     let start = occurrence.map(|id| json!(id));
     let member = |name: &str| {
-        let inherited = start.as_ref().filter(|_| name == START).or(event.get(name));
+        let inherited = match &start {
+            Some(start) if name == START => Some(start),
+            _ => event.get(name),
+        };
         let value = patch.and_then(|patch| patch.get(name)).or(inherited)?;
         (!value.is_null()).then(|| (name.to_owned(), value.clone()))
     };

@@ -1,7 +1,11 @@
 //! The mark by which an edit of a text leaves that text's conflict open, from feature level 5 on.
 //!
-//! It names the conflict's *origins*: the two edits whose values clash, or the one edit of an amendment that conflicts with
-//! an earlier period. Like an [overwrite mark](crate::overwrite), it removes a field that never exists.
+//! A *conflict* is a field with concurrent values, of which a user must choose one. An ordinary edit of the field settles
+//! it, but an edit with this mark does not.
+//!
+//! The mark names the conflict's *origins*: the two edits whose values clash, or the one edit of an amendment that conflicts
+//! with an earlier period. Like an [overwrite mark](crate::overwrite), it is the removal of a field that never exists:
+//! `fasti:undecided/HASH-ORIGIN-ORIGIN`, where the hash is that of the text's path.
 
 use fasti_base::level::Level;
 use hex::FromHex as _;
