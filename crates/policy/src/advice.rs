@@ -1,4 +1,8 @@
 //! Warnings about an edit of a policy that may do less than its author expects.
+//!
+//! The *working copy* is the policy's latest version, including changes that await approval. An *amendment* changes terms
+//! from a given day, and so begins a *period*. A *stay* is an amendment that suspends the policy. A *publication* is a
+//! request that changes some of its fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +21,12 @@ use super::{PolicyEvent, carry, parse_day, parts};
 
 /// Warns if a publication's undated stay is not in the working copy `after`.
 pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<String> {
-    Dated::of(publication, Some(after)).ok()?.stay.filter(|stay| !stay.is_null())?;
-    amendments::values(after, &SUSPENDED).all(|(day, _)| day != today).then(|| {
+    let stay = Dated::of(publication, Some(after)).ok()?.stay?;
+    if stay.is_null() {
+        return None;
+    }
+    let is_recorded = amendments::values(after, &SUSPENDED).any(|(day, _)| day == today);
+    (!is_recorded).then(|| {
         format!(
             "{} repeats today's value and was not recorded; to record it, publish it without the first day",
             SUSPENDED.name
@@ -26,6 +34,7 @@ pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option
     })
 }
 
+/// Warns if the amendment from a day begins after the policy's last day.
 fn after_last_day(timeline: &Timeline, from: Date) -> Option<String> {
     timeline.last.filter(|last| *last < from).map(|last| {
         format!(
@@ -50,16 +59,17 @@ fn overridden(
 /// Warns about the overridden fields of a publication with `fasti:from`. [`on_edit`] misses those that it only repeats.
 pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
     let from = publication.terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
-    let dated = Dated::of(publication, Some(after)).map(|dated| dated.amendments);
-    let (given, all) = (dated.unwrap_or_default(), amendments::all(after));
-    let Some((from, Some(fields))) = from.and_then(|from| given.get_key_value(&from)) else {
-        return BTreeSet::new();
-    };
+    let Some(from) = from else { return BTreeSet::new() };
+    let dated = Dated::of(publication, Some(after));
+    let given = dated.map(|dated| dated.amendments).unwrap_or_default();
+    let Some(Some(fields)) = given.get(&from) else { return BTreeSet::new() };
+
+    let all = amendments::all(after);
     let warning = |path: String| {
         let is_new = |day: &Date| {
             given.get(day).into_iter().flatten().any(|fields| amendments::sets(fields, &path))
         };
-        overridden(&all, *from, &path, &is_new)
+        overridden(&all, from, &path, &is_new)
     };
     let paths = event::flatten(fields).unwrap_or_default().into_keys();
     paths.filter(|path| path != DUE.name).filter_map(warning).collect()
@@ -67,16 +77,16 @@ pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
 
 /// The warnings about field edits. `before` and `after` are the working copy.
 pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<String> {
-    let (all, timeline, mut warnings) =
-        (amendments::all(after), Timeline::of(after), BTreeSet::new());
+    let all = amendments::all(after);
+    let timeline = Timeline::of(after);
+    let mut warnings = BTreeSet::new();
+
     let mut changes_terms = false;
     for (period, path) in edits.keys().filter_map(|path| locate(path)) {
         let name = path.split('/').next().unwrap_or(path);
         let is_removal = period != ORIGINAL && !all.contains_key(&period);
-        if is_removal
-            || name == DUE.name
-            || Term::named(name).is_some_and(|term| term.kind == Kind::Internal)
-        {
+        let is_internal = Term::named(name).is_some_and(|term| term.kind == Kind::Internal);
+        if is_removal || is_internal || name == DUE.name {
             continue;
         }
         changes_terms |= name != SUSPENDED.name;
@@ -84,40 +94,55 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
         warnings.extend(overridden(&all, period, path, &is_new));
         warnings.extend(after_last_day(&timeline, period));
     }
+
     let previous = Timeline::of(before);
     warnings.extend(on_delay(previous.first, timeline.first, after));
     if previous.last != timeline.last {
         warnings.extend(all.keys().find_map(|day| after_last_day(&timeline, *day)));
-        warnings.extend(on_earlier_end(previous.last, timeline.last, [before, after]));
+        warnings.extend(on_earlier_end(previous.last, timeline.last, before, after));
     }
-    let ids =
-        |event| BTreeSet::from_iter(Request::all(event).into_iter().map(|request| request.id));
-    if changes_terms && !ids(after).is_empty() && ids(after).is_subset(&ids(before)) {
+
+    if changes_terms && has_only_old_requests(before, after) {
         warnings.insert(format!(
             "no new sign-off was requested, and existing ones stay; to request one, change the terms together with a new {}",
             DUE.name
         ));
     }
+
     let is_about_meetings = |path: &String| {
         Term::at(path).is_some_and(|term| [MEETING.name, MOVES.name].contains(&term.name))
     };
     if edits.keys().any(is_about_meetings) {
-        let stray = parts::stray_moves(after).into_iter();
-        warnings.extend(
-            stray.map(|day| format!("there is no meeting on {day}, so moving it has no effect")),
-        );
-        let (old, has_meeting) = (parts::moves(before), parts::meeting_days(after));
-        let lost = parts::moves(after).into_iter().filter(|(day, start)| {
-            old.get(day) != Some(start)
-                && timeline.excludes_all_offices(start.date())
-                && has_meeting(*day)
-        });
-        warnings.extend(lost.map(|(day, start)| {
-            format!(
+        warnings.extend(on_moved_meetings(before, after, &timeline));
+    }
+    warnings
+}
+
+/// Whether the policy has sign-off requests, and the edit opens none.
+fn has_only_old_requests(before: &Object, after: &Object) -> bool {
+    let ids =
+        |event| BTreeSet::from_iter(Request::all(event).into_iter().map(|request| request.id));
+    let remaining = ids(after);
+    !remaining.is_empty() && remaining.is_subset(&ids(before))
+}
+
+/// Names the moves of meetings that do not exist, and the new moves to a day on which the policy is not in force.
+fn on_moved_meetings(before: &Object, after: &Object, timeline: &Timeline) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for day in parts::stray_moves(after) {
+        warnings.push(format!("there is no meeting on {day}, so moving it has no effect"));
+    }
+
+    let old_moves = parts::moves(before);
+    let has_meeting = parts::meeting_days(after);
+    for (day, start) in parts::moves(after) {
+        let is_new = old_moves.get(&day) != Some(&start);
+        if is_new && timeline.excludes_all_offices(start.date()) && has_meeting(day) {
+            warnings.push(format!(
                 "the policy is not in force on {}, so the meeting of {day} does not take place",
                 start.date()
-            )
-        }));
+            ));
+        }
     }
     warnings
 }
@@ -135,6 +160,7 @@ pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<String>
         )),
         _ => None,
     };
+
     let is_set =
         |term: &&Term| term.value(before).is_some_and(|value| *value != publication.policy);
     let kept = nulls(publication).filter(is_set).map(|term| match term.kind {
@@ -167,12 +193,19 @@ fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
     due.into_iter().chain(amendment).collect()
 }
 
-/// Names the deadlines that the last day passes in moving from `old` to `new`. `sides` is the working copy before and after.
-fn on_earlier_end(old: Option<Date>, new: Option<Date>, sides: [&Object; 2]) -> Vec<String> {
+/// Names the deadlines that the last day passes in moving from `old` to `new`.
+fn on_earlier_end(
+    old: Option<Date>,
+    new: Option<Date>,
+    before: &Object,
+    after: &Object,
+) -> Vec<String> {
     let Some(new) = new else { return Vec::new() };
-    let [existing, mut deadlines] = sides.map(parts::deadlines);
+    let existing = parts::deadlines(before);
+    let mut deadlines = parts::deadlines(after);
     deadlines.retain(|deadline @ (_, day)| {
-        existing.contains(deadline) && *day > new && old.is_none_or(|old| *day <= old)
+        let was_within_term = old.is_none_or(|old| *day <= old);
+        existing.contains(deadline) && was_within_term && *day > new
     });
     let warning = |(name, day)| {
         format!(
@@ -185,19 +218,26 @@ fn on_earlier_end(old: Option<Date>, new: Option<Date>, sides: [&Object; 2]) -> 
 /// Names the first later amendment whose text or documents keep a change that a removed one made. From level 4, the
 /// write itself carries the removal into later amendments.
 pub fn on_removal(before: &Object, after: &Object) -> Vec<String> {
-    let (mut removed, kept) = (amendments::all(before), amendments::all(after));
+    let kept = amendments::all(after);
+    let mut removed = amendments::all(before);
     removed.retain(|day, _| !kept.contains_key(day));
     if removed.is_empty() {
         return Vec::new();
     }
-    let fields = [before, after].map(|content| event::flatten(content).unwrap_or_default());
+
+    let old_fields = event::flatten(before).unwrap_or_default();
+    let new_fields = event::flatten(after).unwrap_or_default();
     let mut warnings = Vec::new();
     for name in carry::FIELDS {
-        let [old, new] = fields.each_ref().map(|fields| carry::periods(fields, name));
+        let old = carry::periods(&old_fields, name);
+        let new = carry::periods(&new_fields, name);
         for gone in removed.keys().filter(|day| old.contains_key(*day)) {
             let unedited = new.range(*gone..).find(|(day, leaf)| old.get(*day) == Some(*leaf));
             let Some((&day, leaf)) = unedited else { continue };
-            let [base, preceding] = [&old, &new].map(|periods| carry::preceding(periods, day));
+
+            // The later amendment keeps the change unless carrying the removal into it would leave it as it is.
+            let base = carry::preceding(&old, day);
+            let preceding = carry::preceding(&new, day);
             let own = leaf.to_json();
             if !own.is_null() && carry::apply(name, &base, &preceding, &own) != Some(own) {
                 warnings.push(format!(

@@ -1,5 +1,8 @@
 //! Amendments: the terms on a day, and the period that each edit belongs to.
 //!
+//! A policy's *terms* are its fields, which a publisher sends as a *payload*. An *amendment* changes some of them from a
+//! given day, and so begins a *period*. A *correction* has no day: it changes the period that supplies a field today.
+//!
 //! `fasti:policy/amendments` maps a day to a JSON Merge Patch (RFC 7396) for the payload. Its fields merge one by one.
 
 use std::collections::BTreeMap;
@@ -43,25 +46,35 @@ pub fn values<'a>(
 pub fn on(event: &Object, day: Date) -> Object {
     let mut result = event.clone();
     for fields in begun(event, day).into_values() {
-        let (mut patch, mut terms, mut custom) = (Object::new(), Object::new(), Object::new());
-        for (name, value) in fields {
-            let (part, name) = match Term::named(name) {
-                Some(term) if term.scope != Scope::Dated => continue,
-                Some(term) if term.member.is_empty() => (&mut patch, term.name),
-                Some(term) => (&mut terms, term.member),
-                None => (&mut custom, name.as_str()),
-            };
-            part.insert(name.to_owned(), value.clone());
-        }
-        text::publish(Some(&result), &mut custom, &mut patch);
-        if !custom.is_empty() {
-            terms.insert(VERBATIM.into(), null_marks(&custom).into());
-            terms.insert("payload".into(), custom.into());
-        }
-        patch.insert(Policy::FIELD.into(), terms.into());
+        let patch = event_patch(&result, fields);
         merge(&mut result, &patch);
     }
     result
+}
+
+/// Turns an amendment's fields, which have their names in a payload, into a merge patch for the policy's event.
+fn event_patch(event: &Object, fields: &Object) -> Object {
+    // A field is stored in the event itself, in `fasti:policy`, or among the publisher's own fields there.
+    let mut patch = Object::new();
+    let mut terms = Object::new();
+    let mut custom = Object::new();
+    for (name, value) in fields {
+        let (part, name) = match Term::named(name) {
+            Some(term) if term.scope != Scope::Dated => continue,
+            Some(term) if term.member.is_empty() => (&mut patch, term.name),
+            Some(term) => (&mut terms, term.member),
+            None => (&mut custom, name.as_str()),
+        };
+        part.insert(name.to_owned(), value.clone());
+    }
+
+    text::publish(Some(event), &mut custom, &mut patch);
+    if !custom.is_empty() {
+        terms.insert(VERBATIM.into(), null_marks(&custom).into());
+        terms.insert("payload".into(), custom.into());
+    }
+    patch.insert(Policy::FIELD.into(), terms.into());
+    patch
 }
 
 /// The event without the amendments from these days.
@@ -90,18 +103,13 @@ pub(crate) fn last_correctable(first: Option<Date>, today: Date) -> Date {
 /// Turns edits of a day's terms into edits of the periods that supply each field on that day.
 pub fn correct(event: &Object, edits: FieldEdits, day: Date) -> FieldEdits {
     let begun = begun(event, day);
-    let redirect = |(path, leaf): (String, Option<Leaf>)| {
-        let target = name_of(&path).and_then(|name| {
-            let (from, _) = begun.iter().rfind(|(_, fields)| sets(fields, name))?;
-            Some(path_in(*from, name))
-        });
-        match target {
-            Some(target) => (target, Some(leaf.unwrap_or_else(null))),
-            None => (path, leaf),
-        }
-    };
     let mut corrected = FieldEdits::new();
-    for (path, leaf) in edits.into_iter().map(redirect) {
+    for (path, leaf) in edits {
+        let (path, leaf) = match supplying_path(&begun, &path) {
+            // An amendment removes a field by storing null.
+            Some(amended) => (amended, Some(leaf.unwrap_or_else(null))),
+            None => (path, leaf),
+        };
         // The text has two paths, and a value under either one wins over a removal.
         if leaf != Some(null()) || !corrected.contains_key(&path) {
             corrected.insert(path, leaf);
@@ -110,16 +118,28 @@ pub fn correct(event: &Object, edits: FieldEdits, day: Date) -> FieldEdits {
     without_replaced_nulls(corrected)
 }
 
+/// A field's path in the latest of these amendments that sets it. `None` if the original terms supply it.
+fn supplying_path(amendments: &BTreeMap<Date, &Object>, path: &str) -> Option<String> {
+    let name = name_of(path)?;
+    let (from, _) = amendments.iter().rfind(|(_, fields)| sets(fields, name))?;
+    Some(path_in(*from, name))
+}
+
 /// Adds the edits that open a sign-off request for each new due date that comes with an amendment or other changed terms.
 pub fn open_requests(before: &Flat, edits: &mut FieldEdits) {
     let is_request =
-        |path: &str| [DUE.name, REQUEST.name].contains(&locate(path).map_or("", |(_, name)| name));
+        |path: &str| locate(path).is_some_and(|(_, name)| [DUE.name, REQUEST.name].contains(&name));
     let has_other_terms = edits.keys().any(|path| is_substantive(path) && !is_request(path));
-    let dates = edits.iter().filter(|(_, leaf)| matches!(leaf, Some(Leaf::Text(_))));
-    let periods = dates.filter_map(|(path, _)| locate(path)).filter(|(_, name)| *name == DUE.name);
-    for period in Vec::from_iter(periods.map(|(period, _)| period)) {
+    if !has_other_terms {
+        return;
+    }
+
+    let texts = edits.iter().filter(|(_, leaf)| matches!(leaf, Some(Leaf::Text(_))));
+    let due_dates =
+        texts.filter_map(|(path, _)| locate(path)).filter(|(_, name)| *name == DUE.name);
+    for period in Vec::from_iter(due_dates.map(|(period, _)| period)) {
         let path = if period == ORIGINAL { REQUEST.path() } else { path_in(period, REQUEST.name) };
-        if has_other_terms && !edits.contains_key(&path) {
+        if !edits.contains_key(&path) {
             // Offices that make the same edit concurrently open the same request.
             let input = postcard::to_stdvec(&(before.get(&path), &*edits)).unwrap_or_default();
             edits.insert(path, Some(Leaf::Text(hex::encode(&Sha256::digest(input)[..4]))));
@@ -151,7 +171,7 @@ pub fn null() -> Leaf {
     Leaf::Json(b"null".to_vec())
 }
 
-/// The amendments that apply on a day.
+/// The amendments that apply on a day, or on the policy's first day if that is later.
 pub fn begun(event: &Object, day: Date) -> BTreeMap<Date, &Object> {
     let mut all = all(event);
     if !all.is_empty() {

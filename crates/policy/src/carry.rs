@@ -1,5 +1,11 @@
-//! The values of one field in each period. An amendment stores its value whole, so a change to an earlier period has to be
-//! carried into it. From level 4, [`fasti_events::merge`] does that. [`apply`] has the rules of level 3.
+//! Carries a change to a policy's field into its later amendments.
+//!
+//! An *amendment* changes fields from a given day, and so begins a *period*. It stores each value whole. If an amendment
+//! rewrites one paragraph of a text, and a user later fixes a typo in another paragraph of the original, the amendment's
+//! copy needs the fix too. That is a three-way merge: `before` and `after` are the earlier period's values, and `own` is
+//! the amendment's.
+//!
+//! From feature level 4, [`fasti_events::merge`] does the merge. [`apply`] has the rules of level 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +58,7 @@ pub fn path_of(name: &str) -> String {
 /// How the field with this name in an amendment merges.
 pub fn shape(name: &str) -> Option<Shape> {
     let is_dated = Term::named(&paths::name(name)).is_none_or(|term| term.scope == Scope::Dated);
-    Shape::of(&path_of(name)).filter(|_| is_dated)
+    if is_dated { Shape::of(&path_of(name)) } else { None }
 }
 
 /// The fields that an amendment sets and whose value has parts in some period, with their shapes.
@@ -60,11 +66,19 @@ pub fn with_parts(fields: &Flat) -> BTreeMap<String, Shape> {
     let located = || fields.iter().filter_map(|(path, leaf)| Some((locate(path)?, leaf)));
     let amended = located().filter(|((day, _), _)| *day != ORIGINAL);
     let amended = BTreeSet::from_iter(amended.map(|((_, name), _)| name));
-    let with_shape = |((_, name), leaf): ((Date, &str), &Leaf)| {
-        let shape = amended.contains(name).then(|| shape(name))??;
-        (name == text::FIELD || shape.has_parts(&leaf.to_json())).then(|| (name.to_owned(), shape))
-    };
-    located().filter_map(with_shape).collect()
+
+    let mut shapes = BTreeMap::new();
+    for ((_, name), leaf) in located() {
+        if amended.contains(name)
+            && let Some(shape) = shape(name)
+        {
+            let has_parts = name == text::FIELD || shape.has_parts(&leaf.to_json());
+            if has_parts {
+                shapes.insert(name.to_owned(), shape);
+            }
+        }
+    }
+    shapes
 }
 
 /// `own` with the change from `before` to `after`: the result in which its passages win the clashes, and the one in which
@@ -91,47 +105,70 @@ pub fn apply(name: &str, before: &Value, after: &Value, own: &Value) -> Option<V
         return Some(own.clone());
     }
     if name == SUSPENDED.name {
-        return keep_stays(before, after, own);
+        keep_stays(before, after, own)
+    } else if name == text::FIELD {
+        apply_to_text(before, after, own)
+    } else {
+        apply_to_documents(before, after, own)
     }
-    if name == text::FIELD {
-        let [before, after, own] =
-            [before, after, own].map(|text| text.as_str().unwrap_or_default());
-        return merge_lines(([0; 16], before), &[([1; 16], after), ([2; 16], own)])
-            .map(Value::from);
-    }
-    let [old, new, listed] =
-        [before, after, own].map(|list| Vec::from_iter(documents::listed(list)));
-    let (mut seen, mut merged) = (BTreeSet::new(), Vec::<Document>::new());
-    for Document { name, .. } in listed.iter().chain(&new) {
-        let [old, new, own] =
-            [&old, &new, &listed].map(|list| list.iter().find(|file| file.name == *name));
-        if own != old && new != old && new != own {
+}
+
+fn apply_to_text(before: &Value, after: &Value, own: &Value) -> Option<Value> {
+    // The authors are placeholders.
+    let base = ([0; 16], before.as_str().unwrap_or_default());
+    let changed = ([1; 16], after.as_str().unwrap_or_default());
+    let amended = ([2; 16], own.as_str().unwrap_or_default());
+    merge_lines(base, &[changed, amended]).map(Value::from)
+}
+
+/// Merges the lists by the documents' names.
+fn apply_to_documents(before: &Value, after: &Value, own: &Value) -> Option<Value> {
+    let old_list = Vec::from_iter(documents::listed(before));
+    let new_list = Vec::from_iter(documents::listed(after));
+    let own_list = Vec::from_iter(documents::listed(own));
+
+    let mut seen = BTreeSet::new();
+    let mut merged: Vec<Document> = Vec::new();
+    for Document { name, .. } in own_list.iter().chain(&new_list) {
+        let has_name = |document: &&Document| document.name == *name;
+        let old = old_list.iter().find(has_name);
+        let new = new_list.iter().find(has_name);
+        let amended = own_list.iter().find(has_name);
+
+        let both_changed = amended != old && new != old;
+        if both_changed && new != amended {
             return None;
         }
         if seen.insert(name) {
-            merged.extend(if own == old { new.cloned() } else { own.cloned() });
+            let chosen = if amended == old { new } else { amended };
+            merged.extend(chosen.cloned());
         }
     }
-    Some(if merged == listed { own.clone() } else { json!(merged) })
+    Some(if merged == own_list { own.clone() } else { json!(merged) })
 }
 
 /// `own` with the offices that `after` newly suspends. `None` if that is all of them, and `own` ends the stay of some.
 fn keep_stays(before: &Value, after: &Value, own: &Value) -> Option<Value> {
+    // A stay is a list of offices, or `true` for all of them.
     if before == true || own == true {
         return Some(own.clone());
     }
-    let [old, new, mut offices] = [before, after, own].map(|stay| {
-        let listed = stay.as_array().into_iter().flatten();
-        BTreeMap::from_iter(listed.map(|office| (office["office"].as_str(), office)))
-    });
+    let old = offices_by_key(before);
+    let mut offices = offices_by_key(own);
     if after == true {
-        return old.keys().all(|key| offices.contains_key(key)).then(|| after.clone());
+        let ends_a_stay = old.keys().any(|key| !offices.contains_key(key));
+        return if ends_a_stay { None } else { Some(after.clone()) };
     }
+
     let count = offices.len();
-    offices.extend(new.into_iter().filter(|(key, _)| !old.contains_key(key)));
-    Some(if offices.len() == count {
-        own.clone()
-    } else {
-        offices.into_values().cloned().collect()
-    })
+    offices.extend(offices_by_key(after).into_iter().filter(|(key, _)| !old.contains_key(key)));
+    if offices.len() == count {
+        return Some(own.clone());
+    }
+    Some(offices.into_values().cloned().collect())
+}
+
+fn offices_by_key(stay: &Value) -> BTreeMap<Option<&str>, &Value> {
+    let listed = stay.as_array().into_iter().flatten();
+    listed.map(|office| (office["office"].as_str(), office)).collect()
 }

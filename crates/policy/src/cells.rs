@@ -1,4 +1,7 @@
 //! Compares a policy's values with spreadsheet cells.
+//!
+//! An exported row carries a hash (a *tag*) of each value. On import, a cell whose tag is unchanged was not edited, so an
+//! old spreadsheet does not undo newer changes.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -19,7 +22,8 @@ pub const UNADOPTED_MARK: &str = "Not adopted (read-only)";
 
 /// Whether a value is equivalent to an empty cell.
 pub fn is_unset(name: &str, value: &Value) -> bool {
-    value.is_null() || value == "" || *value == json!([]) || name == "end_date" && value == NO_END
+    let is_open_end = name == "end_date" && value == NO_END;
+    value.is_null() || value == "" || *value == json!([]) || is_open_end
 }
 
 /// A hash that is equal for values that look the same in a cell.
@@ -41,7 +45,8 @@ pub fn tag(name: &str, value: &Value) -> Tag {
 /// Replaces an amendment's nulls and an empty audience with [`REMOVED`].
 pub fn mark_removals(fields: &mut Object) {
     for (name, value) in fields {
-        if value.is_null() || name == OFFICES.name && *value == json!([]) {
+        let is_empty_audience = name == OFFICES.name && *value == json!([]);
+        if value.is_null() || is_empty_audience {
             *value = json!(REMOVED);
         }
     }
@@ -71,6 +76,7 @@ pub fn is_marked_canceled(digests: &str) -> bool {
     digests.contains(&label(CANCELED_MARK))
 }
 
+/// The prefix of a field's item in [`cell_digests`]: a short hash of its name, and `=`.
 fn label(name: &str) -> String {
     hex::encode(&Tag::of(name).0[..6]) + "="
 }

@@ -1,4 +1,8 @@
 //! Divides a publication into a correction and amendments.
+//!
+//! A *publication* is a request that changes some of a policy's fields. An *amendment* changes them from a given day, and
+//! a *correction* has no day. A publication can list amendments in `fasti:amendments`, or date its own fields with
+//! `fasti:from`. A *stay* suspends the policy.
 
 use std::collections::BTreeMap;
 
@@ -29,33 +33,25 @@ impl Dated {
         let mut take = |term: &Term| {
             correction.terms.shift_remove(term.member).filter(|value| !value.is_null())
         };
-        let (from, listed, review) = (take(&FROM), take(&AMENDMENTS), take(&REVIEW));
-        let review = match review {
-            None => None,
-            Some(value) if value == DRAFT => Some(DRAFT),
-            Some(value) if value == PROPOSAL => Some(PROPOSAL),
-            Some(value) => {
-                return Err(invalid(
-                    REVIEW.name,
-                    format!("expected \"draft\" or \"proposal\", found {value}"),
-                ));
-            }
+        let from = take(&FROM);
+        let listed = take(&AMENDMENTS);
+        let review = take(&REVIEW).map(|value| parse_review(&value)).transpose()?;
+
+        let mut amendments = match listed {
+            Some(list) => parse_list(list)?,
+            None => BTreeMap::new(),
         };
-        let mut amendments = listed.map_or_else(|| Ok(BTreeMap::new()), parse_list)?;
         if let Some(from) = from {
             let from = day(FROM.name, &from)?;
             let mut fields = take_dated(&mut correction, present)?;
-            let before = present.map(|event| amendments::on(event, from));
-            if before.as_ref().and_then(|event| DUE.value(event))
-                == fields.get(DUE.name).filter(|due| !due.is_null())
-            {
-                fields.shift_remove(DUE.name);
-            }
-            let amendment = amendments.entry(from).or_insert_with(|| Some(Object::new())).as_mut();
-            amendment
-                .ok_or_else(|| invalid(FROM.name, "the publication also removes this amendment"))?
-                .extend(fields);
+            drop_repeated_due_date(&mut fields, present, from);
+            let Some(amendment) = amendments.entry(from).or_insert_with(|| Some(Object::new()))
+            else {
+                return Err(invalid(FROM.name, "the publication also removes this amendment"));
+            };
+            amendment.extend(fields);
         }
+
         let stay = correction.terms.shift_remove(SUSPENDED.member);
         Ok(Self { correction, amendments, stay, review })
     }
@@ -64,6 +60,26 @@ impl Dated {
 /// Whether a publication asks for approval in the same request.
 pub fn is_proposal(publication: &PolicyEvent) -> bool {
     publication.terms.get(REVIEW.member).is_some_and(|review| review == PROPOSAL)
+}
+
+fn parse_review(value: &Value) -> Result<&'static str, CommandError> {
+    match value.as_str() {
+        Some(DRAFT) => Ok(DRAFT),
+        Some(PROPOSAL) => Ok(PROPOSAL),
+        _ => {
+            Err(invalid(REVIEW.name, format!("expected \"draft\" or \"proposal\", found {value}")))
+        }
+    }
+}
+
+/// Removes a sign-off due date that already applies on the amendment's day, so that it opens no new request.
+fn drop_repeated_due_date(fields: &mut Object, present: Option<&Object>, from: Date) {
+    let terms = present.map(|event| amendments::on(event, from));
+    let current = terms.as_ref().and_then(|event| DUE.value(event));
+    let given = fields.get(DUE.name).filter(|due| !due.is_null());
+    if given == current {
+        fields.shift_remove(DUE.name);
+    }
 }
 
 /// Moves the fields that can be dated out of a publication.
@@ -79,41 +95,53 @@ fn take_dated(
     if present.is_none() && publication.kind == PolicyKind::Start {
         return Err(invalid(FROM.name, "publish the policy's original terms before an amendment"));
     }
-    let mut fields: Object;
-    (publication.data, fields) = std::mem::take(&mut publication.data)
-        .into_iter()
-        .partition(|(name, _)| Term::named(name).is_some());
+
+    // Custom fields are dated. Those with the name of one of Fasti's terms stay.
+    let data = std::mem::take(&mut publication.data);
+    let (undated, mut fields): (Object, Object) =
+        data.into_iter().partition(|(name, _)| Term::named(name).is_some());
+    publication.data = undated;
     publication
         .verbatim
         .retain(|name, _| Term::named(name).is_some_and(|term| term.scope == Scope::Undated));
-    fields.extend(publication.title.take().map(|title| ("title".to_owned(), title.into())));
+
+    if let Some(title) = publication.title.take() {
+        fields.insert("title".to_owned(), title.into());
+    }
     for term in TERMS.iter().filter(|term| term.scope == Scope::Dated) {
-        fields.extend(
-            publication.terms.shift_remove(term.member).map(|value| (term.name.to_owned(), value)),
-        );
+        if let Some(value) = publication.terms.shift_remove(term.member) {
+            fields.insert(term.name.to_owned(), value);
+        }
     }
     Ok(fields)
 }
 
+/// Parses the value of `fasti:amendments`.
 fn parse_list(list: Value) -> Result<BTreeMap<Date, Option<Object>>, CommandError> {
     let expected = || {
         invalid(AMENDMENTS.name, "expected fields or null by day, such as {\"2027-07-01\": null}")
     };
-    let stored = |(name, value): (String, Value)| match Term::named(&name) {
+    let Value::Object(list) = list else { return Err(expected()) };
+
+    let mut amendments = BTreeMap::new();
+    for (from, fields) in list {
+        let fields = match fields {
+            Value::Null => None,
+            Value::Object(fields) => Some(fields.into_iter().filter_map(stored_field).collect()),
+            _ => return Err(expected()),
+        };
+        amendments.insert(day(AMENDMENTS.name, &from.into())?, fields);
+    }
+    Ok(amendments)
+}
+
+/// An amendment's field in its stored form. `None` for one that only Fasti sets.
+fn stored_field((name, value): (String, Value)) -> Option<(String, Value)> {
+    match Term::named(&name) {
         Some(term) if term.kind == Kind::Internal => None,
         Some(term) => Some((name, term.stored(value))),
         None => Some((name, value)),
-    };
-    let Value::Object(list) = list else { return Err(expected()) };
-    let parse = |(from, fields): (String, Value)| {
-        let fields = match fields {
-            Value::Null => None,
-            Value::Object(fields) => Some(fields.into_iter().filter_map(stored).collect()),
-            _ => return Err(expected()),
-        };
-        Ok((day(AMENDMENTS.name, &from.into())?, fields))
-    };
-    list.into_iter().map(parse).collect()
+    }
 }
 
 /// Reads a day. `path` names it in the error.

@@ -62,7 +62,8 @@ pub(super) fn schedule_patch(
     last: Option<Date>,
     previous_last: Option<Date>,
 ) -> Object {
-    let (start, last) = (start_of(event), finite(last));
+    let start = start_of(event);
+    let last = finite(last);
     let mut patch = Object::new();
     match (Shape::of(event), start) {
         (Shape::Series, Some(start)) => {
@@ -100,35 +101,57 @@ pub fn complete_edit(before: &Object, after: &Object) -> Result<Object, CommandE
     };
     let sets_first = sets_day(before, after, "start", new.start());
     let sets_last = sets_day(before, after, "end", new.end());
-    let moved_first = new_first_day(before, after).filter(|_| !sets_first);
-    let moved_last = moved_last_day(before, after, finite(old.end())).filter(|_| !sets_last);
-    let (first, last) = (moved_first.or(new.start()), moved_last.or(new.end()));
-    if (first, last) != (old.start(), old.end()) {
+    // A day that the edit sets in the terms takes precedence over one that it moves in the calendar.
+    let moved_first = if sets_first { None } else { new_first_day(before, after) };
+    let moved_last =
+        if sets_last { None } else { moved_last_day(before, after, finite(old.end())) };
+    let first = moved_first.or(new.start());
+    let last = moved_last.or(new.end());
+    if first != old.start() || last != old.end() {
         check_order(first, last, if sets_last { Policy::END_PATH } else { "start" })?;
     }
 
-    let is_edited = |field: &str| before.get(field) != after.get(field);
+    // The schedule follows the terms.
+    let sets_any_day = sets_first || sets_last;
+    let changes_rules = before.get(RULES) != after.get(RULES);
     let mut patch = Object::new();
-    if sets_first || sets_last || is_edited(RULES) || Shape::of(before) != Shape::of(after) {
-        patch = schedule_patch(after, first.filter(|_| sets_first), last, old.end());
+    if sets_any_day || changes_rules || Shape::of(before) != Shape::of(after) {
+        let new_first = if sets_first { first } else { None };
+        patch = schedule_patch(after, new_first, last, old.end());
     }
-    let is_overruled = |field: &&str| {
-        is_edited(field) && patch.get(*field).is_some_and(|value| Some(value) != after.get(*field))
-    };
-    if (sets_first || sets_last)
-        && let Some(field) = ["start", "duration"].into_iter().find(is_overruled)
-    {
-        let problem =
-            "does not match the days in fasti:policy; change only one, and the other follows";
-        return Err(invalid(field, problem));
+    if sets_any_day {
+        check_not_overruled(before, after, &patch)?;
     }
-    let moved = [("start", moved_first), ("end", moved_last)].into_iter();
-    let moved: Object =
-        moved.filter_map(|(name, day)| Some((name.into(), json!(day?.to_string())))).collect();
+
+    // The terms follow the schedule.
+    let mut moved = Object::new();
+    for (name, day) in [("start", moved_first), ("end", moved_last)] {
+        if let Some(day) = day {
+            moved.insert(name.into(), json!(day.to_string()));
+        }
+    }
     if !moved.is_empty() {
         patch.insert(Policy::FIELD.into(), Value::Object(moved));
     }
     Ok(patch)
+}
+
+/// Refuses an edit of the start or the duration that the patch for the new days would replace.
+fn check_not_overruled(
+    before: &Object,
+    after: &Object,
+    patch: &Object,
+) -> Result<(), CommandError> {
+    for field in ["start", "duration"] {
+        let is_edited = before.get(field) != after.get(field);
+        let is_replaced = patch.get(field).is_some_and(|value| Some(value) != after.get(field));
+        if is_edited && is_replaced {
+            let problem =
+                "does not match the days in fasti:policy; change only one, and the other follows";
+            return Err(invalid(field, problem));
+        }
+    }
+    Ok(())
 }
 
 /// The first day that an edit gives a policy, in its terms or by moving it in the calendar.
@@ -154,23 +177,30 @@ pub enum Authority {
 
 /// Whether calendars and reports show different days for a policy, or it ends before it starts.
 pub fn disagree(uid: &str, event: &Object) -> bool {
-    let Some(policy) = Policy::of(event).filter(|_| super::candidate_id(uid).is_some()) else {
+    if super::candidate_id(uid).is_none() {
         return false;
-    };
-    let (Some(first), Some(start)) = (policy.start(), start_of(event)) else { return false };
-    let (last, shape) = (finite(policy.end()), Shape::of(event));
-    let differs =
+    }
+    let Some(policy) = Policy::of(event) else { return false };
+    let Some(first) = policy.start() else { return false };
+    let Some(start) = start_of(event) else { return false };
+    let last = finite(policy.end());
+    if last.is_some_and(|last| last < first) {
+        return true;
+    }
+
+    let would_change =
         |field: &str| schedule_patch(event, None, last, None).get(field) != event.get(field);
-    last.is_some_and(|last| last < first)
-        || match shape {
-            Shape::Span if start.date() == first => {
-                states_last_day(event)
-                    && shown_last_day(event) != last.or(Some(first))
-                    && differs(DURATION)
-            }
-            Shape::Span | Shape::Timed => start.date() != first,
-            Shape::Series => start.date() < first || last.is_some() && differs(RULES),
+    match Shape::of(event) {
+        Shape::Span if start.date() == first => {
+            // Without a last day, the event covers only the first.
+            let shows_other_end = shown_last_day(event) != last.or(Some(first));
+            states_last_day(event) && shows_other_end && would_change(DURATION)
         }
+        Shape::Span | Shape::Timed => start.date() != first,
+        // The first meeting may be after the first day.
+        Shape::Series if start.date() < first => true,
+        Shape::Series => last.is_some() && would_change(RULES),
+    }
 }
 
 /// The fields with both forms of a policy's days equal. `None` if that would end it before it starts.
@@ -186,8 +216,12 @@ pub fn repair(uid: &str, fields: &Flat, authority: Authority) -> Option<Flat> {
 
 /// The merge patch that gives both forms the same days. `None` if the last would be before the first.
 fn repair_patch(event: &Object, authority: Authority) -> Option<Object> {
-    let (policy, shape) = (Policy::of(event)?, Shape::of(event));
-    let (stated, shown) = (policy.start()?, start_of(event)?.date());
+    let policy = Policy::of(event)?;
+    let shape = Shape::of(event);
+
+    // The terms state a day, and the calendar shows one.
+    let stated = policy.start()?;
+    let shown = start_of(event)?.date();
     let first = match authority {
         Authority::Terms => stated,
         _ if shape == Shape::Series => stated.min(shown),
@@ -203,6 +237,7 @@ fn repair_patch(event: &Object, authority: Authority) -> Option<Object> {
         _ => stated_last,
     };
     check_order(Some(first), last, "").ok()?;
+
     let mut terms = json!({ "start": first.to_string() });
     if last != stated_last {
         terms["end"] = json!(last.map(|last| last.to_string()));
@@ -245,17 +280,21 @@ fn states_last_day(event: &Object) -> bool {
 /// Whether an edit sets or removes a day in `fasti:policy`. `parsed` is its new value.
 /// Text that is not a date is stored as it is, and does not change the schedule.
 fn sets_day(before: &Object, after: &Object, name: &str, parsed: Option<Date>) -> bool {
-    let [old, new] = [before, after].map(|event| event[Policy::FIELD].get(name));
-    old != new && new.is_some() == parsed.is_some()
+    let old = before[Policy::FIELD].get(name);
+    let new = after[Policy::FIELD].get(name);
+    let is_day_or_absent = new.is_some() == parsed.is_some();
+    old != new && is_day_or_absent
 }
 
 /// The new last day, if an edit of the schedule gives the policy one.
 fn moved_last_day(before: &Object, after: &Object, last: Option<Date>) -> Option<Date> {
-    let (day, shape) = (shown_last_day(after)?, Shape::of(after));
+    let day = shown_last_day(after)?;
+    let shape = Shape::of(after);
     let keeps_shape = Shape::of(before) == shape;
     let is_one_day = shape == Shape::Span && Some(day) == start_of(after).map(DateTime::date);
     // A single day also stands for "no end", and is what remains when a series loses its rule.
-    let is_marker = is_one_day && (last.is_none() || !keeps_shape);
+    let may_be_leftover = last.is_none() || !keeps_shape;
+    let is_marker = is_one_day && may_be_leftover;
     let is_unchanged = keeps_shape && shown_last_day(before) == Some(day);
     (!is_marker && !is_unchanged).then_some(day)
 }
@@ -277,10 +316,9 @@ fn shown_last_day(event: &Object) -> Option<Date> {
 
 /// A rule that ends by the last day. An end that came from the previous last day follows it.
 fn bound(json: &Value, start: DateTime, last: Option<Date>, previous: Option<Date>) -> Value {
-    let (Ok(rule), Some(mut object)) = (Rule::from_json(json, ""), json.as_object().cloned())
-    else {
-        return json.clone();
-    };
+    let Ok(rule) = Rule::from_json(json, "") else { return json.clone() };
+    let Some(mut object) = json.as_object().cloned() else { return json.clone() };
+
     let until = rule.until().map(DateTime::date);
     let runs_past = |last: Date| match (until, rule.count()) {
         (Some(until), _) => until > last,
@@ -305,6 +343,7 @@ fn postpone(event: &Object, start: DateTime, first: Date) -> Object {
         let is_rules = |name: &str| name == RULES || name == "excludedRecurrenceRules";
         patch.extend(rest.into_iter().filter(|(name, _)| is_rules(name)));
     }
+
     let ids = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flat_map(Object::keys);
     let is_earlier = |id: &&String| id.parse().is_ok_and(|at: DateTime| at.date() < first);
     let earlier: Object = ids.filter(is_earlier).map(|id| (id.clone(), Value::Null)).collect();

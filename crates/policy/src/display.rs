@@ -1,4 +1,7 @@
-//! A policy's terms as text, by the table of terms.
+//! A policy's terms as text for people: the labels of fields, and their values.
+//!
+//! A *term* is a field that Fasti interprets, and [`super::fields`] has their table. An *audience* lists the offices that a
+//! policy applies to, and a *stay* lists those at which it is suspended.
 
 use std::borrow::Cow;
 
@@ -20,22 +23,28 @@ const ABSENT: &str = "none";
 
 /// The paragraphs that only the old text has, and those that only the new one has.
 pub(super) fn changed_paragraphs(old: &str, new: &str) -> Option<[String; 2]> {
+    let has_paragraphs = old.contains('\n') || new.contains('\n');
     let changes = paragraphs::changed(old, new);
-    let side = |added: bool| {
+    if !has_paragraphs || changes.is_empty() {
+        return None;
+    }
+
+    let quote = |added: bool| {
         let own = changes.iter().filter(|change| change.added == added);
         own.fold("[...]".to_owned(), |all, change| all + " " + &change.text + " [...]")
     };
-    ((old.contains('\n') || new.contains('\n')) && !changes.is_empty())
-        .then(|| [false, true].map(side))
+    Some([quote(false), quote(true)])
 }
 
 /// The fields that an approval covers beside the terms, such as a location or a time of day, by path.
 pub(super) fn other_fields(event: &Object) -> Vec<(String, Value)> {
-    let (is_policy, schedule) = (event.contains_key(Policy::FIELD), Schedule::of(event));
+    let is_policy = event.contains_key(Policy::FIELD);
+    let schedule = Schedule::of(event);
+    let only_shows_days = is_policy && schedule.is_all_day() && !schedule.has_rules();
     let rest = event.iter().filter(|(name, _)| match name.as_str() {
         "status" | "uid" | "created" | "updated" | "fasti:icalendar" | Policy::FIELD => false,
         "title" | text::FIELD => !is_policy,
-        "start" | "duration" => !is_policy || !schedule.is_all_day() || schedule.has_rules(),
+        "start" | "duration" => !only_shows_days,
         _ => true,
     });
     let rest = Object::from_iter(rest.map(|(name, value)| (name.clone(), value.clone())));
@@ -50,8 +59,9 @@ pub fn describe_term(event: &Object, path: &str) -> Option<String> {
     let term = Term::at(path).filter(|term| {
         matches!(term.kind, Kind::Meeting | Kind::Offices | Kind::Stay | Kind::Documents)
     })?;
-    let (first, rest) = path.split_once('/')?;
-    Some(describe(term.name, term.in_payload(event.get(first)?.pointer(&format!("/{rest}"))?)))
+    let (member, rest) = path.split_once('/')?;
+    let stored = event.get(member)?.pointer(&format!("/{rest}"))?;
+    Some(describe(term.name, term.in_payload(stored)))
 }
 
 /// A policy with other names for the offices in its audiences and stays. `name_of` gets an office's first key, and returns
@@ -83,7 +93,11 @@ pub fn with_office_names(
 
 /// The label of a payload field.
 pub fn label(name: &str) -> &str {
-    Term::named(name).map_or(if name == text::FIELD { "Text" } else { name }, |term| term.label)
+    match Term::named(name) {
+        Some(term) => term.label,
+        None if name == text::FIELD => "Text",
+        None => name,
+    }
 }
 
 /// The label of a field path. `None` if it is no term.

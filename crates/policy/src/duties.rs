@@ -1,4 +1,8 @@
 //! Sign-off requests, and their state at an office.
+//!
+//! A due date in a policy's terms *requests* that each office *sign off*: record that it has implemented them. An amendment,
+//! which begins a new *period* of the policy, can make another request. An office's *duty* is one request as it applies to
+//! that office. It gets more time if it was added later, or if a *stay* suspended the policy there.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -104,11 +108,13 @@ impl Request {
         office: &OfficeIdentity,
         added: Option<Date>,
     ) -> Self {
-        self.stays(timeline, office)
-            .into_iter()
-            .fold(self.extended(added), |request, (from, lifted)| {
-                request.extended(lifted.filter(|_| from <= request.due))
-            })
+        let mut request = self.extended(added);
+        for (from, lifted) in self.stays(timeline, office) {
+            if from <= request.due {
+                request = request.extended(lifted);
+            }
+        }
+        request
     }
 
     /// The state on a day of a request from [`Self::for_office`]. `signed` is the day of the office's first answer.
@@ -138,11 +144,13 @@ impl Request {
             Some(_) => DutyState::Signed,
             None if binds(day) && day > self.due => DutyState::Overdue,
             None if binds(day) => DutyState::Open,
-            None if day > self.due && (binds(self.due) || resumed()) => DutyState::Missed,
+            None if day <= self.due => DutyState::NotRequired,
+            None if binds(self.due) || resumed() => DutyState::Missed,
             None => DutyState::NotRequired,
         }
     }
 
+    /// The first day of each stay that can extend the request, and the day on which it is lifted.
     fn stays(&self, timeline: &Timeline, office: &OfficeIdentity) -> Vec<(Date, Option<Date>)> {
         if timeline.has_stay_grace { timeline.stays_of(office, self.period) } else { Vec::new() }
     }
@@ -150,21 +158,26 @@ impl Request {
 
 /// Whether an office can sign off: the policy binds it now or later, or ran until its last day.
 pub fn may_sign(timeline: &Timeline, office: &OfficeIdentity, today: Date) -> bool {
-    timeline.nearest_standing(office, today) <= Standing::Suspended
-        || timeline
-            .periods(office)
-            .iter()
-            .any(|period| period.from > today && period.standing.binds())
+    // Standings sort from the most binding, so this is "in force or suspended".
+    if timeline.nearest_standing(office, today) <= Standing::Suspended {
+        return true;
+    }
+    timeline.periods(office).iter().any(|period| period.from > today && period.standing.binds())
 }
 
 /// Whether a version has a new due date together with other changes. Below feature level 3, only this shows a new request.
 pub fn renews_request(before: &Object, after: &Object) -> bool {
-    let [before, after] = [before, after].map(|event| {
-        let mut rest = comparable(event);
-        let terms = rest.get_mut(Policy::FIELD).and_then(Value::as_object_mut);
-        (terms.and_then(|terms| terms.shift_remove(DUE.member)), rest)
-    });
-    after.0.is_some() && before.0 != after.0 && before.1 != after.1
+    let (old_due, old_rest) = split_off_due_date(before);
+    let (new_due, new_rest) = split_off_due_date(after);
+    new_due.is_some() && old_due != new_due && old_rest != new_rest
+}
+
+/// A version's due date, and the rest of it in a form for comparing.
+fn split_off_due_date(event: &Object) -> (Option<Value>, Object) {
+    let mut rest = comparable(event);
+    let terms = rest.get_mut(Policy::FIELD).and_then(Value::as_object_mut);
+    let due = terms.and_then(|terms| terms.shift_remove(DUE.member));
+    (due, rest)
 }
 
 fn name(period: Date) -> String {

@@ -1,4 +1,7 @@
 //! The effects of a change to a policy: each term, standing and duty in which two states differ.
+//!
+//! A *term* is a field of the policy. Its *standing* tells whether it binds an office on a day. A *duty* is a request that
+//! an office sign off the terms. Pairs in these modules, such as `sides`, hold the state before a change and the one after.
 
 mod offices;
 mod surprises;
@@ -96,7 +99,9 @@ impl Effects {
     /// Appends another list, as far as it fits.
     pub fn append(&mut self, other: Self) {
         self.omitted_effects += other.omitted_effects;
-        other.effects.into_iter().for_each(|effect| self.push(|| effect));
+        for effect in other.effects {
+            self.push(|| effect);
+        }
     }
 
     /// One line for each effect, and one for the omitted ones.
@@ -117,6 +122,7 @@ impl Effects {
         self
     }
 
+    /// Adds an effect, or only counts it if the list is full.
     fn push(&mut self, effect: impl FnOnce() -> PolicyEffect) {
         if self.effects.len() < EFFECTS_MAX {
             self.effects.push(effect());
@@ -172,8 +178,11 @@ pub fn effects(before: Option<&Facts>, after: Option<&Facts>, today: Date) -> Ef
 /// shortened, because approvers review them.
 #[doc(hidden)]
 pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> {
-    let [before, after] = [old, new]
-        .map(|version| version.get("status").and_then(Value::as_str).unwrap_or("none").to_owned());
+    let status_of = |version: &Object| {
+        version.get("status").and_then(Value::as_str).unwrap_or("none").to_owned()
+    };
+    let before = status_of(old);
+    let after = status_of(new);
     let status = (before != after).then(|| ("Status".to_owned(), before, after));
     let changes = terms::changes([Some(old), Some(new)]);
     status.into_iter().chain(changes.iter().map(terms::Change::difference)).collect()
@@ -181,9 +190,12 @@ pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> 
 
 /// Whether two versions differ in a term or in their cancellation.
 pub fn differs(old: &Object, new: &Object) -> bool {
-    AMENDMENTS.value(old) != AMENDMENTS.value(new)
-        || Status::has_cancellation(old) != Status::has_cancellation(new)
-        || old != new && !terms::changes([Some(old), Some(new)]).is_empty()
+    let amendments_differ = AMENDMENTS.value(old) != AMENDMENTS.value(new);
+    let cancellation_differs = Status::has_cancellation(old) != Status::has_cancellation(new);
+    if amendments_differ || cancellation_differs {
+        return true;
+    }
+    old != new && !terms::changes([Some(old), Some(new)]).is_empty()
 }
 
 /// Two states of a policy, and their differences at each office.
@@ -202,30 +214,29 @@ impl<'a> Comparison<'a> {
 
     /// Lists the changed terms, then the standings, then the duties.
     pub fn effects(&self, detail: Detail) -> Effects {
-        let ([before, after], mut list) = (self.sides, Effects::default());
+        let [before, after] = self.sides;
+        let mut list = Effects::default();
         let Some(policy) = after.or(before).map(|facts| &facts.id) else { return list };
+        let mut budget = ValuesBudget { detail, bytes: 0 };
+
         // A draft's terms first apply with its approval.
-        let before =
-            before.filter(|old| old.has_applied || after.is_none_or(|new| !new.has_applied));
-        let mut size = 0;
-        let mut detailed = |effect: PolicyEffect, values: &dyn Fn() -> [Value; 2]| {
-            let values = (detail == Detail::Values && size <= VALUES_BYTES_MAX).then(values);
-            size += values.iter().flatten().map(|value| value.to_string().len()).sum::<usize>();
-            PolicyEffect {
-                values: values.filter(|_| size <= VALUES_BYTES_MAX).map(Vec::from),
-                ..effect
-            }
-        };
-        for change in terms::changes([before, after].map(|side| side.map(|facts| &facts.content))) {
-            list.push(|| detailed(change.effect(policy), &|| change.values.clone()));
+        let is_adoption =
+            before.is_some_and(|old| !old.has_applied) && after.is_some_and(|new| new.has_applied);
+        let old_terms = if is_adoption { None } else { before.map(|facts| &facts.content) };
+        let new_terms = after.map(|facts| &facts.content);
+        for change in terms::changes([old_terms, new_terms]) {
+            list.push(|| budget.attach(change.effect(policy), || change.values.clone()));
         }
+
         for (change, offices) in &self.offices.standings {
             let values = || change.standings.map(|standing| json!(standing));
-            list.push(|| detailed(self.offices.standing_effect(change, policy, offices), &values));
+            list.push(|| {
+                budget.attach(self.offices.standing_effect(change, policy, offices), values)
+            });
         }
         for (change, offices) in &self.offices.duties {
             let values = || change.duties.map(|duty| duty.map_or(Value::Null, Duty::value));
-            list.push(|| detailed(change.effect(policy, self.offices.names(offices)), &values));
+            list.push(|| budget.attach(change.effect(policy, self.offices.names(offices)), values));
         }
         list
     }
@@ -233,6 +244,30 @@ impl<'a> Comparison<'a> {
     /// A warning for each effect that does not follow from the request.
     pub fn surprises(&self, named: &Named) -> Vec<String> {
         surprises::find(self.sides, &self.offices, named, self.today)
+    }
+}
+
+/// Counts the whole values in a list of effects against [`VALUES_BYTES_MAX`].
+struct ValuesBudget {
+    detail: Detail,
+    bytes: usize,
+}
+
+impl ValuesBudget {
+    /// Gives an effect its old and new value, if they were requested and still fit.
+    fn attach(
+        &mut self,
+        mut effect: PolicyEffect,
+        values: impl FnOnce() -> [Value; 2],
+    ) -> PolicyEffect {
+        if self.detail == Detail::Values && self.bytes <= VALUES_BYTES_MAX {
+            let values = values();
+            self.bytes += values.iter().map(|value| value.to_string().len()).sum::<usize>();
+            if self.bytes <= VALUES_BYTES_MAX {
+                effect.values = Some(Vec::from(values));
+            }
+        }
+        effect
     }
 }
 
@@ -265,13 +300,16 @@ impl Days {
     }
 
     fn intersection(self, other: Self) -> Option<Self> {
-        let (from, until) = (self.from.max(other.from), self.until.min(other.until));
+        let from = self.from.max(other.from);
+        let until = self.until.min(other.until);
         (from <= until).then_some(Self { from, until })
     }
 
+    /// The first and the last day as text. Each is `None` if there is no limit.
     fn limits(self) -> [Option<String>; 2] {
-        [(self.from, Date::MIN), (self.until, Date::MAX)]
-            .map(|(day, unlimited)| (day != unlimited).then(|| day.to_string()))
+        let from = (self.from != Date::MIN).then(|| self.from.to_string());
+        let until = (self.until != Date::MAX).then(|| self.until.to_string());
+        [from, until]
     }
 }
 

@@ -1,5 +1,8 @@
-//! The table of the payload fields that Fasti interprets. Parsing, validation, warnings, the schema, spreadsheet headers
-//! and display all read it.
+//! The table of a policy's *terms*: the fields that Fasti interprets. Any other field is the publisher's own.
+//!
+//! A publisher sends fields in a *payload*, and the policy's event stores them in its member `fasti:policy`. An
+//! *amendment* changes fields from a given day. Parsing, validation, warnings, the schema, spreadsheet headers and display
+//! all read this table.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;
@@ -105,6 +108,7 @@ macro_rules! terms {
     };
 }
 
+// Each row has the fields of a `Term`: name, member, label, kind, scope and level, then its columns, then its description.
 terms! {
     ID: "policy_id", "id", "Policy ID", Id, Undated, level 1,
         "policyid policynumber policyno id number policy nummer numéro número ordinancenumber ordinanceno resolutionnumber resolutionno documentnumber documentno ordernumber orderno nr",
@@ -271,8 +275,13 @@ fn resembles(found: &str, &Term { name, member, .. }: &Term) -> bool {
         letters
     };
     let known = plain(name);
+    // As in "start" for "start_date".
     let is_short = name.split_once('_').is_some_and(|(word, _)| found == word || found == member);
-    is_short
-        || found.len().abs_diff(known.len()) <= 1
-            && (typos(found, &known) <= 1 || sorted(found) == sorted(&known))
+    if is_short {
+        return true;
+    }
+    if found.len().abs_diff(known.len()) > 1 {
+        return false;
+    }
+    typos(found, &known) <= 1 || sorted(found) == sorted(&known)
 }

@@ -197,16 +197,9 @@ impl PolicyEvent {
         };
         let is_cloud_event = envelope.contains_key("specversion");
         if is_cloud_event {
-            if envelope.get("specversion") != Some(&json!("1.0")) {
-                return Err(invalid("specversion", "only CloudEvents 1.0 is supported"));
-            }
-            for required in ["id", "source"] {
-                let text = envelope.get(required).and_then(Value::as_str);
-                if text.is_none_or(str::is_empty) {
-                    return Err(invalid(required, "CloudEvents require a non-empty string"));
-                }
-            }
+            check_cloud_event(&envelope)?;
         }
+
         let payload_key = if is_cloud_event { "data" } else { "payload" };
         let kind = match envelope.get("type") {
             Some(Value::String(kind)) => kind.parse()?,
@@ -218,17 +211,8 @@ impl PolicyEvent {
                 "expected an object such as {\"policy_id\": \"YSP-2024\", \"start_date\": \"2024-04-01\"}",
             ));
         };
-        if let Some(base) = envelope.remove("base").filter(|base| !base.is_null())
-            && let Some(other) = payload.insert(BASE.into(), base.clone())
-            && !other.is_null()
-            && other != base
-        {
-            return Err(invalid("base", "differs from the payload's fasti:base; send only one"));
-        }
-        let has_base = payload.get(BASE).is_some_and(Value::is_string);
-        if has_base {
-            write_back::Copies::carry(&mut envelope, &mut payload);
-        }
+        move_base(&mut envelope, &mut payload)?;
+
         let mut publication = Self::new(kind, payload).map_err(|error| match error {
             CommandError::Invalid { path, problem } => {
                 invalid(&format!("{payload_key}/{path}"), problem)
@@ -238,15 +222,10 @@ impl PolicyEvent {
         let source = envelope.get("source").and_then(Value::as_str);
         let is_delivery = source.is_some_and(|source| source.starts_with("/fasti/"));
         sender_time::Sent::attach(&envelope, is_delivery, &mut publication);
-        let is_ignored = |(name, value): &(&String, &Value)| match name.as_str() {
-            "event" | "amendments" if is_delivery => false,
-            // No CloudEvent attribute is an object.
-            _ if is_cloud_event => value.is_object(),
-            name => !value.is_null() && !ENVELOPE.contains(&name),
-        };
+
+        let ignored = ignored_members(&envelope, is_cloud_event, is_delivery);
         let reason = format!("ignored; a policy's fields belong in {payload_key:?}");
-        let ignored = envelope.iter().filter(is_ignored);
-        let ignored = ignored.map(|(name, _)| OutcomeKind::NotApplied.of(name, Some(&reason)));
+        let ignored = ignored.map(|name| OutcomeKind::NotApplied.of(name, Some(&reason)));
         publication.warnings.extend(outcomes::warnings(&Vec::from_iter(ignored)));
         Ok(publication)
     }
@@ -259,13 +238,17 @@ impl PolicyEvent {
         payload.shift_remove(STATUS);
         payload.shift_remove(fields::REQUEST.name);
         match payload.get(BASE) {
-            None | Some(Value::Null) => drop(payload.shift_remove(BASE)),
+            None | Some(Value::Null) => {
+                payload.shift_remove(BASE);
+            }
+            // A write-back keeps its payload unparsed, until the node has compared it with the base.
             Some(Value::String(_)) => {
                 let id = Object::from_iter(payload.shift_remove_entry(fields::ID.name));
                 return Ok(Self { kind, data: payload, ..Self::parse(PolicyKind::Update, id)? });
             }
             Some(_) => return Err(invalid(BASE, "expected the string that was delivered")),
         }
+
         let misses = fields::near_misses(&payload);
         if is(Mutation::DropTitleWithWarning) && !misses.is_empty() {
             payload.shift_remove(fields::TITLE.name);
@@ -288,18 +271,8 @@ impl PolicyEvent {
     fn parse(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
         let terms = Box::new(payload::take_terms(&mut payload));
         let mut verbatim = payload::null_marks(&payload);
-        let policy = match payload.shift_remove("policy_id") {
-            Some(Value::String(id)) if id::is_valid(&id) => id,
-            Some(_) => {
-                return Err(invalid(
-                    "policy_id",
-                    format!(
-                        "expected a string of 1 to {ID_BYTES_MAX} bytes, without control characters or surrounding spaces"
-                    ),
-                ));
-            }
-            None => return Err(invalid("policy_id", "missing; for example \"YSP-2024\"")),
-        };
+        let policy = take_id(&mut payload)?;
+
         let start = take_date(&mut payload, "start_date")?;
         let open_ended = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
         if payload.get("end_date").is_some_and(|end| end == "") {
@@ -312,6 +285,7 @@ impl PolicyEvent {
             Some(Value::String(title)) => Some(title),
             Some(_) => return Err(invalid("title", "expected a string")),
         };
+
         if kind == PolicyKind::Start && start.is_none() {
             return Err(invalid(
                 "start_date",
@@ -329,6 +303,8 @@ impl PolicyEvent {
         {
             return Err(invalid("end_date", format!("{end} is before the start, {start}")));
         }
+
+        // The ID is the default title, so this records that the publisher gave it.
         if title.as_ref() == Some(&policy) {
             verbatim.insert("title".into(), json!(policy));
         }
@@ -336,19 +312,18 @@ impl PolicyEvent {
         if kind == PolicyKind::End && open_ended {
             warnings.push("this policy_end has an end_date that means \"no end\", so the policy stays in effect".into());
         }
-        let (data, condition) = (payload, Condition::Always);
         Ok(Self {
             kind,
             policy,
             start,
             end,
             title,
-            data,
+            data: payload,
             terms,
             open_ended,
             verbatim,
             warnings,
-            condition,
+            condition: Condition::Always,
         })
     }
 
@@ -399,28 +374,15 @@ impl PolicyEvent {
         if self.base().is_some() {
             return Err(invalid(BASE, "only a publication can return a base; remove this field"));
         }
-        let mut patch = Object::new();
-        match present {
-            None if self.kind != PolicyKind::Start => {
-                return Err(CommandError::UnknownEvent(self.uid()));
-            }
-            None => {
-                patch.insert("@type".into(), json!("Event"));
-                patch.insert("title".into(), json!(self.title.as_deref().unwrap_or(&self.policy)));
-                patch.insert("showWithoutTime".into(), json!(true));
-                patch.insert("fasti:calendar".into(), json!(POLICIES));
-                patch
-                    .extend(id::resource_name(&self.policy).map(|name| (NAME.into(), json!(name))));
-            }
+        let mut patch = match present {
+            None if self.kind == PolicyKind::Start => self.new_event(),
+            None => return Err(CommandError::UnknownEvent(self.uid())),
             Some(_) => {
-                if let Some(title) = &self.title {
-                    patch.insert("title".into(), json!(title));
-                }
+                Object::from_iter(self.title.iter().map(|title| ("title".into(), json!(title))))
             }
-        }
-        let known = present.and_then(Policy::of);
-        let start = self.start.or_else(|| known.as_ref()?.start());
-        let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));
+        };
+
+        // The patch for the member `fasti:policy`.
         let mut policy = sender_time::terms_only(&self.terms);
         policy.insert("id".into(), json!(self.policy));
         policy.insert("type".into(), json!(self.kind.as_str()));
@@ -429,15 +391,14 @@ impl PolicyEvent {
         }
         let mut data = self.data.clone();
         text::publish(present, &mut data, &mut patch);
-        if self.end.is_some() || self.open_ended {
+        let sets_end = self.end.is_some() || self.open_ended;
+        if sets_end {
             data.entry("end_date").or_insert(Value::Null);
             policy.insert("end".into(), json!(self.end.map(|end| end.to_string())));
         }
-        if self.start.is_some() || self.end.is_some() || self.open_ended {
-            days::check_order(start, end, "end_date")?;
-            let previous_end = known.as_ref().and_then(Policy::end);
-            let event = present.unwrap_or(&patch);
-            patch.extend(days::schedule_patch(event, self.start, end, previous_end));
+        if self.start.is_some() || sets_end {
+            let schedule = self.schedule_patch(present, &patch)?;
+            patch.extend(schedule);
         }
         if !data.is_empty() {
             policy.insert("payload".into(), Value::Object(data));
@@ -446,12 +407,44 @@ impl PolicyEvent {
             policy.insert(payload::VERBATIM.into(), Value::Object(self.verbatim.clone()));
         }
         patch.insert(Policy::FIELD.into(), Value::Object(policy));
-        let status = if self.kind == PolicyKind::Cancel { "cancelled" } else { "confirmed" };
+
         // Only a start reinstates a canceled policy. An update does not.
-        if matches!(self.kind, PolicyKind::Start | PolicyKind::Cancel) {
+        let status = match self.kind {
+            PolicyKind::Start => Some("confirmed"),
+            PolicyKind::Cancel => Some("cancelled"),
+            PolicyKind::Update | PolicyKind::End => None,
+        };
+        if let Some(status) = status {
             patch.insert("status".into(), json!(status));
         }
         Ok(patch)
+    }
+
+    /// The members of a new policy's event, without its terms and schedule.
+    fn new_event(&self) -> Object {
+        let mut event = Object::new();
+        event.insert("@type".into(), json!("Event"));
+        event.insert("title".into(), json!(self.title.as_deref().unwrap_or(&self.policy)));
+        event.insert("showWithoutTime".into(), json!(true));
+        event.insert("fasti:calendar".into(), json!(POLICIES));
+        if let Some(name) = id::resource_name(&self.policy) {
+            event.insert(NAME.into(), json!(name));
+        }
+        event
+    }
+
+    /// The merge patch that makes calendars show the new days. `new_event` stands in for a policy that does not exist yet.
+    fn schedule_patch(
+        &self,
+        present: Option<&Object>,
+        new_event: &Object,
+    ) -> Result<Object, CommandError> {
+        let known = present.and_then(Policy::of);
+        let previous_end = known.as_ref().and_then(Policy::end);
+        let start = self.start.or(known.as_ref().and_then(Policy::start));
+        let end = if self.open_ended { self.end } else { self.end.or(previous_end) };
+        days::check_order(start, end, "end_date")?;
+        Ok(days::schedule_patch(present.unwrap_or(new_event), self.start, end, previous_end))
     }
 }
 
@@ -474,7 +467,63 @@ pub fn published_fields(event: &Object) -> Option<Object> {
 
 /// Reads exactly `YYYY-MM-DD`.
 pub fn parse_day(text: &str) -> Option<Date> {
-    text.parse().ok().filter(|_| text.len() == "YYYY-MM-DD".len())
+    if text.len() == "YYYY-MM-DD".len() { text.parse().ok() } else { None }
+}
+
+/// Checks the attributes that CloudEvents 1.0 requires.
+fn check_cloud_event(envelope: &Object) -> Result<(), CommandError> {
+    if envelope.get("specversion") != Some(&json!("1.0")) {
+        return Err(invalid("specversion", "only CloudEvents 1.0 is supported"));
+    }
+    for required in ["id", "source"] {
+        let text = envelope.get(required).and_then(Value::as_str);
+        if text.is_none_or(str::is_empty) {
+            return Err(invalid(required, "CloudEvents require a non-empty string"));
+        }
+    }
+    Ok(())
+}
+
+/// Moves a write-back's base, and the delivered copies that come with it, from the envelope into the payload.
+fn move_base(envelope: &mut Object, payload: &mut Object) -> Result<(), CommandError> {
+    if let Some(base) = envelope.remove("base").filter(|base| !base.is_null()) {
+        let in_payload = payload.insert(BASE.into(), base.clone());
+        if in_payload.is_some_and(|other| !other.is_null() && other != base) {
+            return Err(invalid("base", "differs from the payload's fasti:base; send only one"));
+        }
+    }
+    if payload.get(BASE).is_some_and(Value::is_string) {
+        write_back::Copies::carry(envelope, payload);
+    }
+    Ok(())
+}
+
+/// The names of the envelope's members that were probably meant for the payload.
+fn ignored_members(
+    envelope: &Object,
+    is_cloud_event: bool,
+    is_delivery: bool,
+) -> impl Iterator<Item = &String> {
+    let is_ignored = move |(name, value): &(&String, &Value)| match name.as_str() {
+        "event" | "amendments" if is_delivery => false,
+        // No CloudEvent attribute is an object.
+        _ if is_cloud_event => value.is_object(),
+        name => !value.is_null() && !ENVELOPE.contains(&name),
+    };
+    envelope.iter().filter(is_ignored).map(|(name, _)| name)
+}
+
+fn take_id(payload: &mut Object) -> Result<String, CommandError> {
+    match payload.shift_remove("policy_id") {
+        Some(Value::String(id)) if id::is_valid(&id) => Ok(id),
+        Some(_) => Err(invalid(
+            "policy_id",
+            format!(
+                "expected a string of 1 to {ID_BYTES_MAX} bytes, without control characters or surrounding spaces"
+            ),
+        )),
+        None => Err(invalid("policy_id", "missing; for example \"YSP-2024\"")),
+    }
 }
 
 fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandError> {

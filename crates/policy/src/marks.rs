@@ -1,5 +1,8 @@
 //! Stored fields that describe edits of a policy, and are no part of its content.
 //!
+//! The *visible* fields are the stored ones without these *marks*. An *amendment* is a group of fields that apply from a
+//! given day, under `fasti:policy/amendments/DAY/`.
+//!
 //! Removing an amendment deletes only its mark [`EDITED`], which every edit of it writes. A concurrent edit therefore keeps
 //! the whole amendment, and the remaining mark [`REMOVED`] shows the conflict.
 
@@ -38,9 +41,10 @@ pub fn is_bookkeeping(path: &str) -> bool {
 
 /// Whether clearing a term removes this field. An amendment stores null instead, and the days belong to the schedule.
 pub fn is_clearable(path: &str) -> bool {
+    let is_deadline = DEADLINES.rest_of(path).is_some();
     let is_original = locate(path).is_some_and(|(period, _)| period == ORIGINAL);
-    DEADLINES.rest_of(path).is_some()
-        || is_original && path != text::COPY_PATH && !is_bookkeeping(path)
+    let is_original_term = is_original && path != text::COPY_PATH && !is_bookkeeping(path);
+    is_deadline || is_original_term
 }
 
 /// The stored fields without marks and removed amendments.
@@ -74,7 +78,8 @@ pub fn store(stored: &Flat, edits: &mut FieldEdits) {
     let after = event::edited(visible(stored.clone()), edits);
     for day in days {
         let prefix = path_in(day, "");
-        let mark = if under(&after, &prefix).next().is_some() {
+        let remains = under(&after, &prefix).next().is_some();
+        let mark = if remains {
             // A new amendment inherits nothing from a removed one.
             let stale = under(stored, &prefix).filter(|path| !after.contains_key(*path));
             edits.extend(stale.map(|path| (path.clone(), None)));
@@ -85,6 +90,7 @@ pub fn store(stored: &Flat, edits: &mut FieldEdits) {
             }
             EDITED
         } else {
+            // The amendment's fields stay stored, in case a concurrent edit keeps it.
             edits.retain(|path, _| !path.starts_with(&prefix));
             edits.insert(path_in(day, EDITED), None);
             REMOVED
@@ -101,9 +107,12 @@ pub fn under<'a>(fields: &'a Flat, prefix: &'a str) -> impl Iterator<Item = &'a 
         .take_while(move |path| path.starts_with(prefix))
 }
 
+/// The day of the amendment that a stored path is in, and the rest of the path.
 fn amendment_of(path: &str) -> Option<(Date, &str)> {
-    locate(Some(path).filter(|path| path.starts_with(AMENDMENTS))?)
-        .filter(|(day, _)| *day != ORIGINAL)
+    if !path.starts_with(AMENDMENTS) {
+        return None;
+    }
+    locate(path).filter(|(day, _)| *day != ORIGINAL)
 }
 
 /// The amendments that have a mark.

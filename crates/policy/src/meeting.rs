@@ -2,6 +2,10 @@
 //!
 //! The meeting is the only item of a list. Lists merge as a whole, so concurrent edits never combine
 //! one office's time with another's zone.
+//!
+//! An *amendment* can replace the meeting from a given day, which begins a *period*. A meeting's *anchor* is the day from
+//! which its rule counts. For example, a meeting every other week keeps its anchor, and so its weeks, if an amendment
+//! changes only its room. A meeting's *regular day* is the one that the rule gives it, even if it was moved.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -53,11 +57,12 @@ pub(crate) struct Room {
 impl Meeting {
     const MEMBERS: [&str; 7] = ["title", "time", "timeZone", "duration", "rule", "except", "room"];
 
-    /// Each period's meeting, with the day from which its rule counts. A change that keeps the rule keeps its rhythm.
+    /// Each period's meeting with its anchor, or `None` if the period has no meeting. `first` is the policy's first day.
     pub(crate) fn by_period(event: &Object, first: Date) -> BTreeMap<Date, Option<(Self, Date)>> {
         let mut all: BTreeMap<Date, Option<(Self, Date)>> = BTreeMap::new();
         for (from, list) in amendments::values(event, &MEETING) {
-            let (from, previous) = (from.max(first), all.values().next_back().cloned().flatten());
+            let from = from.max(first);
+            let previous = all.values().next_back().cloned().flatten();
             let anchored = Self::deserialize(&list[0]).ok().map(|meeting| {
                 let anchor = meeting.anchor_after(previous.as_ref(), from);
                 (meeting, anchor)
@@ -69,12 +74,18 @@ impl Meeting {
 
     /// The day from which its rule counts, in a period that begins on `from`.
     pub(super) fn anchor_after(&self, previous: Option<&(Self, Date)>, from: Date) -> Date {
-        previous.filter(|(other, _)| other.rule == self.rule).map_or(from, |(_, anchor)| *anchor)
+        match previous {
+            Some((other, anchor)) if other.rule == self.rule => *anchor,
+            _ => from,
+        }
     }
 
     /// The same meeting with an event's time of day, zone and length.
     pub(super) fn at_time_of(&self, event: &Schedule) -> Option<Self> {
-        let (start, end) = event.local_span().filter(|_| !event.is_all_day())?;
+        if event.is_all_day() {
+            return None;
+        }
+        let (start, end) = event.local_span()?;
         Some(Self {
             time: start.strftime("%H:%M").to_string(),
             time_zone: event.time_zone()?.to_owned(),
@@ -106,6 +117,7 @@ impl Meeting {
         let meeting = Self::deserialize(value).map_err(|error| {
             invalid(path, format!("{error}; a meeting needs time, timeZone, duration and rule"))
         })?;
+
         let refuse = |name: &str, found: &str, expected: &str| {
             Err(invalid(&format!("{path}/{name}"), format!("{found:?} is not {expected}")))
         };
@@ -143,12 +155,17 @@ impl Meeting {
         (first, mut last): (Date, Option<Date>),
         moves: &BTreeMap<Date, Option<DateTime>>,
     ) -> Option<Object> {
-        Zone::iana(&self.time_zone).filter(|_| self.has_valid_length())?;
+        if !self.has_valid_length() {
+            return None;
+        }
         let time = self.start_time()?;
         let (rule, json) = self.recurrence(anchor.to_datetime(time))?;
+
+        // Unlike `occurrences`, `exclusions` yields the anchor only if it matches the rule.
         let starts = || rule.exclusions(anchor.to_datetime(time)).take(OCCURRENCES_MAX);
         // A series always includes its start, so the start must match the rule.
         let start = starts().find(|start| start.date() >= first)?;
+        // A count would begin again at the new start, so the day of the last occurrence ends the series instead.
         if anchor < first && rule.count().is_some() {
             last = starts().last().map(DateTime::date).into_iter().chain(last).min();
         }
@@ -156,6 +173,7 @@ impl Meeting {
         if !is_inside(&start.date()) {
             return None;
         }
+
         let mut schedule = Object::from_iter([
             ("start".to_owned(), json!(start.to_string())),
             ("duration".to_owned(), json!(self.duration)),
@@ -163,24 +181,38 @@ impl Meeting {
             ("recurrenceRules".to_owned(), json!([json])),
         ]);
         schedule.extend(schedule_patch(&schedule, None, last, None));
+
         let last_move = moves.keys().copied().rfind(is_inside);
-        let days = starts()
-            .map(DateTime::date)
-            .take_while(|day| Some(*day) <= last_move)
-            .filter(is_inside);
-        let moved = days.filter_map(|day| match moves.get(&day)? {
-            Some(start) => Some((day, json!({ "start": start.to_string() }))),
-            None => Some((day, json!({ "excluded": true }))),
-        });
-        let skipped =
-            self.except.iter().take(SKIPPED_DAYS_MAX).filter_map(|day| super::parse_day(day));
-        let overrides = moved.chain(skipped.map(|day| (day, json!({ "excluded": true }))));
-        let overrides: Object =
-            overrides.map(|(day, patch)| (day.to_datetime(time).to_string(), patch)).collect();
+        let regular_days = starts().map(DateTime::date).take_while(|day| Some(*day) <= last_move);
+        let overrides = self.overrides(regular_days.filter(is_inside), time, moves);
         if !overrides.is_empty() {
             schedule.insert(OVERRIDES.into(), Value::Object(overrides));
         }
         Some(schedule)
+    }
+
+    /// The JSCalendar overrides for the moved meetings among some regular days, and for all skipped days.
+    fn overrides(
+        &self,
+        regular_days: impl Iterator<Item = Date>,
+        time: Time,
+        moves: &BTreeMap<Date, Option<DateTime>>,
+    ) -> Object {
+        let recurrence_id = |day: Date| day.to_datetime(time).to_string();
+        let mut overrides = Object::new();
+        for day in regular_days {
+            let patch = match moves.get(&day) {
+                Some(Some(start)) => json!({ "start": start.to_string() }),
+                Some(None) => json!({ "excluded": true }),
+                None => continue,
+            };
+            overrides.insert(recurrence_id(day), patch);
+        }
+        for day in self.except.iter().take(SKIPPED_DAYS_MAX).filter_map(|day| super::parse_day(day))
+        {
+            overrides.insert(recurrence_id(day), json!({ "excluded": true }));
+        }
+        overrides
     }
 
     /// Whether any meeting of [`Self::schedule`] takes place. Servers refuse a series without occurrences.
@@ -190,16 +222,14 @@ impl Meeting {
         (first, last): (Date, Option<Date>),
         moves: &BTreeMap<Date, Option<DateTime>>,
     ) -> bool {
-        let Some(start) = self.start_time().map(|time| anchor.to_datetime(time)) else {
-            return false;
-        };
-        self.recurrence(start).is_some_and(|(rule, _)| {
-            let all = rule.exclusions(start).take(OCCURRENCES_MAX).map(DateTime::date);
-            all.take_while(|day| last.is_none_or(|last| *day <= last)).any(|day| {
-                day >= first
-                    && moves.get(&day) != Some(&None)
-                    && !self.except.contains(&day.to_string())
-            })
+        let Some(time) = self.start_time() else { return false };
+        let start = anchor.to_datetime(time);
+        let Some((rule, _)) = self.recurrence(start) else { return false };
+
+        let days = rule.exclusions(start).take(OCCURRENCES_MAX).map(DateTime::date);
+        days.take_while(|day| last.is_none_or(|last| *day <= last)).any(|day| {
+            let is_moved_away = moves.get(&day) == Some(&None);
+            day >= first && !is_moved_away && !self.except.contains(&day.to_string())
         })
     }
 
@@ -211,12 +241,24 @@ impl Meeting {
         let [old, new] = sides.map(|side| {
             side.and_then(|(meeting, anchor)| meeting.days(*anchor, &days)).unwrap_or_default()
         });
-        let [old_details, new_details] = sides.map(|side| {
-            side.map(|(it, _)| (&it.title, &it.time, &it.time_zone, &it.duration, &it.room))
-        });
-        if old_details == new_details { &old ^ &new } else { &old | &new }
+        let has_same_details = match sides {
+            [Some((old, _)), Some((new, _))] => old.has_same_details(new),
+            _ => false,
+        };
+        // With the same details, only added and dropped days differ. Otherwise all do.
+        if has_same_details { &old ^ &new } else { &old | &new }
     }
 
+    /// Whether two meetings differ at most in their days.
+    fn has_same_details(&self, other: &Self) -> bool {
+        self.title == other.title
+            && self.time == other.time
+            && self.time_zone == other.time_zone
+            && self.duration == other.duration
+            && self.room == other.room
+    }
+
+    /// The regular days in a range, without the skipped ones.
     fn days(&self, anchor: Date, days: &RangeInclusive<Date>) -> Option<BTreeSet<Date>> {
         let start = anchor.to_datetime(self.start_time()?);
         let (rule, _) = self.recurrence(start)?;
@@ -226,15 +268,20 @@ impl Meeting {
     }
 
     fn start_time(&self) -> Option<Time> {
-        Time::strptime("%H:%M", &self.time).ok().filter(|_| self.time.len() == "HH:MM".len())
+        if self.time.len() != "HH:MM".len() {
+            return None;
+        }
+        Time::strptime("%H:%M", &self.time).ok()
     }
 
     fn has_valid_length(&self) -> bool {
-        let span = self.duration.parse::<Span>().ok().filter(|_| self.duration.starts_with('P'));
-        let length =
-            span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
-        length.is_some_and(|length| length.is_positive() && length <= LENGTH_MAX)
-            && self.duration.bytes().all(|byte| byte.is_ascii_digit() || b"PDTHM".contains(&byte))
+        let is_allowed = |byte: u8| byte.is_ascii_digit() || b"PDTHM".contains(&byte);
+        if !self.duration.starts_with('P') || !self.duration.bytes().all(is_allowed) {
+            return false;
+        }
+        let Ok(span) = self.duration.parse::<Span>() else { return false };
+        let length = span.to_duration(SpanRelativeTo::days_are_24_hours());
+        length.is_ok_and(|length| length.is_positive() && length <= LENGTH_MAX)
     }
 
     /// The rule, also in its JSCalendar form. The iCalendar reader converts an UNTIL in UTC.
@@ -243,7 +290,9 @@ impl Meeting {
         if !self.rule.bytes().all(is_rule) {
             return None;
         }
-        let (zone, start) = (Zone::iana(&self.time_zone)?, start.strftime("%Y%m%dT%H%M%S"));
+
+        let zone = Zone::iana(&self.time_zone)?;
+        let start = start.strftime("%Y%m%dT%H%M%S");
         let text = format!(
             "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nUID:meeting\r\nDTSTART;TZID={}:{start}\r\n\
              RRULE:{}\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n",
@@ -274,6 +323,9 @@ impl fmt::Display for Meeting {
         if !self.except.is_empty() {
             write!(out, " except {}", self.except.join(" "))?;
         }
-        self.room.iter().try_for_each(|room| write!(out, " in {}", room.name))
+        if let Some(room) = &self.room {
+            write!(out, " in {}", room.name)?;
+        }
+        Ok(())
     }
 }

@@ -1,6 +1,15 @@
 //! Reads an edit of a policy's meeting in a calendar as a change to the policy's terms.
 //!
-//! Series are compared by their upcoming occurrences, so the way in which an app words a rule does not matter.
+//! A policy can require a recurring meeting, which calendars show as a derived *series*. A calendar app saves the whole
+//! series, so this module compares the event `before` and `after` the edit:
+//!
+//! | The edit | Becomes |
+//! |---|---|
+//! | Moves one occurrence | A *move*, stored under the meeting's *regular day*: the day that the rule gives it |
+//! | Changes the time or rule | An *amendment*, which sets a new meeting from a given day |
+//! | Does anything else | A reason why it was [`Dropped`] |
+//!
+//! Series are compared by their upcoming occurrences (*slots*), so the way in which an app words a rule does not matter.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -166,29 +175,50 @@ impl MeetingSeries {
             (false, true) => return MeetingEdit::dropped(Dropped::Deletion),
             (false, false) => {}
         }
+
         if let Some((cut, following)) = as_split(after) {
             let edit = self.continuation(cut, before, &following);
             return edit.unwrap_or_else(|| MeetingEdit::dropped(Dropped::Schedule));
         }
-        let [old, new, current] =
-            [before, after, &self.event].map(|event| self.slots(event, self.today));
-        let is_same = timing::is_same_time(before, after, None)
+
+        let keeps_schedule = timing::is_same_time(before, after, None)
             && timing::has_same_occurrences(before, after);
-        let mut edit = match () {
-            () if is_same || new == current && new != old => MeetingEdit::default(),
-            () if new == old || old.is_empty() => MeetingEdit::dropped(Dropped::Past),
-            () if current.is_empty() || !is_prefix(&old, &current) => {
-                MeetingEdit::dropped(Dropped::Outdated)
-            }
-            () if old.starts_with(&new) => MeetingEdit {
-                cut: Some(old[new.len()].day),
-                ..MeetingEdit::dropped(Dropped::Deletion)
-            },
-            () if new.starts_with(&old) => MeetingEdit::dropped(Dropped::Count),
-            () => self.reschedule(self.today, after),
+        let mut edit = if keeps_schedule {
+            MeetingEdit::default()
+        } else {
+            self.change_schedule(before, after)
         };
-        self.compare_days(before, after, is_same, &mut edit);
+        self.compare_days(before, after, keeps_schedule, &mut edit);
         edit
+    }
+
+    /// Interprets a new time or rule for the whole series, by comparing the upcoming occurrences.
+    fn change_schedule(&self, before: &Object, after: &Object) -> MeetingEdit {
+        let old = self.slots(before, self.today);
+        let new = self.slots(after, self.today);
+        let current = self.slots(&self.event, self.today);
+
+        let is_already_applied = new == current && new != old;
+        if is_already_applied {
+            return MeetingEdit::default();
+        }
+        if new == old || old.is_empty() {
+            return MeetingEdit::dropped(Dropped::Past);
+        }
+        if current.is_empty() || !is_prefix(&old, &current) {
+            return MeetingEdit::dropped(Dropped::Outdated);
+        }
+
+        let is_shortened = old.starts_with(&new);
+        if is_shortened {
+            let cut = Some(old[new.len()].day);
+            return MeetingEdit { cut, ..MeetingEdit::dropped(Dropped::Deletion) };
+        }
+        let is_extended = new.starts_with(&old);
+        if is_extended {
+            return MeetingEdit::dropped(Dropped::Count);
+        }
+        self.reschedule(self.today, after)
     }
 
     /// "This and following": the series was ended before `cut`. `None` if `following` cannot take its place.
@@ -198,18 +228,25 @@ impl MeetingSeries {
         before: &Object,
         following: &Object,
     ) -> Option<MeetingEdit> {
-        let (lost, wanted) = (self.slots(&self.event, cut), self.slots(following, self.today));
+        let lost = self.slots(&self.event, cut);
+        let wanted = self.slots(following, self.today);
         let from = wanted.first()?.day.min(cut).max(self.today);
+
         if !following.contains_key(RULES) {
             // Apps save the last meeting of a series as a single event.
-            let [_] = lost[..] else { return None };
+            if lost.len() != 1 || Schedule::of(following).is_all_day() {
+                return None;
+            }
             let mut edit = MeetingEdit::default();
-            edit.dropped
-                .extend((details(following) != details(before)).then_some(Dropped::Details));
+            if details(following) != details(before) {
+                edit.dropped.insert(Dropped::Details);
+            }
             self.move_to(cut, wanted[0], &mut edit);
-            return (!Schedule::of(following).is_all_day()).then_some(edit);
+            return Some(edit);
         }
-        if self.slots(&self.event, from).first()?.day < cut {
+
+        let replaces_kept_meeting = self.slots(&self.event, from).first()?.day < cut;
+        if replaces_kept_meeting {
             return None;
         }
         let mut edit = self.reschedule(from, following);
@@ -224,6 +261,7 @@ impl MeetingSeries {
             return None;
         }
         let wanted = *self.slots(&pasted::schedule(event), Date::MIN).first()?;
+
         let skipped = Days::of(&self.event, &self.zone()).deleted;
         let has_meeting = parts::meeting_days(&self.shown);
         let days = edit.deleted.iter().filter(|day| !skipped.contains(day) && has_meeting(**day));
@@ -240,30 +278,37 @@ impl MeetingSeries {
 
     /// Moves the meeting of a regular day. Returns whether it may move there.
     fn move_to(&self, day: Date, wanted: Slot, edit: &mut MeetingEdit) -> bool {
-        let (start, span) =
-            (self.zone().to_local(wanted.start), Schedule::of(&self.event).local_span());
-        let is_regular = span.is_some_and(|(first, _)| day.to_datetime(first.time()) == start);
+        let start = self.zone().to_local(wanted.start);
+        let span = Schedule::of(&self.event).local_span();
         let length = span.map(|(first, end)| end.duration_since(first));
-        let is_resized = length != Some(wanted.end.duration_since(wanted.start));
-        edit.dropped.extend(is_resized.then_some(Dropped::Details));
-        edit.moves.insert(day, (!is_regular).then_some(start));
+        if length != Some(wanted.end.duration_since(wanted.start)) {
+            edit.dropped.insert(Dropped::Details);
+        }
+
+        let is_regular = span.is_some_and(|(first, _)| day.to_datetime(first.time()) == start);
+        edit.moves.insert(day, if is_regular { None } else { Some(start) });
         self.check_moves(edit);
         Period::is_in_force(&self.periods, wanted.day)
     }
 
     /// Removes the moves that change nothing or would cancel a meeting, and notes those that replace a pending one.
     fn check_moves(&self, edit: &mut MeetingEdit) {
-        let (stored, working) = (parts::moves(&self.shown), parts::moves(&self.working));
-        edit.moves.retain(|day, start| stored.get(day) != start.as_ref());
+        let shown = parts::moves(&self.shown);
+        edit.moves.retain(|day, start| shown.get(day) != start.as_ref());
+
         let count = edit.moves.len();
         edit.moves.retain(|day, start| {
             Period::is_in_force(&self.periods, start.map_or(*day, DateTime::date))
         });
-        edit.dropped.extend((edit.moves.len() < count).then_some(Dropped::Standing));
-        edit.replaces_pending |= edit
-            .moves
-            .iter()
-            .any(|(day, start)| ![stored.get(day), start.as_ref()].contains(&working.get(day)));
+        if edit.moves.len() < count {
+            edit.dropped.insert(Dropped::Standing);
+        }
+
+        let working = parts::moves(&self.working);
+        edit.replaces_pending |= edit.moves.iter().any(|(day, start)| {
+            let pending = working.get(day);
+            pending != shown.get(day) && pending != start.as_ref()
+        });
     }
 
     /// Finds the amendment that gives the meeting the edited series' occurrences, as early as possible.
@@ -272,43 +317,34 @@ impl MeetingSeries {
         let earliest = earliest.max(parts::series_day(&self.uid).unwrap_or(first_day));
         let wanted = self.slots(edited, earliest);
         let Some(next) = wanted.first() else { return MeetingEdit::dropped(Dropped::Deletion) };
-        let periods = Meeting::by_period(&self.working, first_day);
-        let shown = Meeting::by_period(&self.shown, first_day);
+
         let last_day = self.event.get(RULES).and_then(|rules| rules[0]["until"].as_str());
-        let last_day = last_day.and_then(|until| until.parse().ok());
-        let attempt = |from: Date| {
-            // A pending change may have removed the meeting that calendars show.
-            let (meeting, anchor) = [&periods, &shown]
-                .into_iter()
-                .find_map(|version| version.range(..=from).next_back()?.1.as_ref())?;
-            let previous = periods.range(..from).next_back().and_then(|(_, one)| one.as_ref());
-            let retimed = meeting.at_time_of(&Schedule::of(edited))?;
-            let reworded = pattern(edited).and_then(|rule| retimed.repeating(&rule, *anchor, from));
-            [Some(retimed), reworded].into_iter().flatten().find_map(|candidate| {
-                let anchor = candidate.anchor_after(previous, from);
-                let series = candidate.schedule(anchor, (from, last_day), &BTreeMap::new())?;
-                let slots = self.slots(&series, from);
-                (!slots.is_empty() && is_prefix(&slots, &wanted))
-                    .then_some((from, candidate, slots))
-            })
+        let search = AmendmentSearch {
+            series: self,
+            edited,
+            wanted: &wanted,
+            working: Meeting::by_period(&self.working, first_day),
+            shown: Meeting::by_period(&self.shown, first_day),
+            last_day: last_day.and_then(|until| until.parse().ok()),
         };
         let days = earliest.series(1.day()).take_while(|day| *day < next.day).take(FIRST_DAYS_MAX);
-        let Some((from, meeting, slots)) = days.chain([next.day]).find_map(attempt) else {
+        let found = days.chain([next.day]).find_map(|from| search.attempt(from));
+        let Some(Amendment { from, meeting, slots }) = found else {
             return MeetingEdit::dropped(Dropped::Schedule);
         };
+
         let mut edit = MeetingEdit::default();
         if self.slots(&self.event, earliest).first().is_some_and(|slot| slot.day < from) {
             edit.dropped.insert(Dropped::Deletion);
         }
-        edit.dropped.extend((slots.len() != wanted.len()).then_some(Dropped::Count));
+        if slots.len() != wanted.len() {
+            edit.dropped.insert(Dropped::Count);
+        }
         if slots != self.slots(&self.event, from) {
             let start = Schedule::of(edited).local_span();
             edit.reaches_back = start.is_some_and(|(start, _)| start.date() < from);
-            let old = shown.range(..=from).next_back().map(|(_, period)| period);
-            let later = periods.iter().filter(|(day, _)| **day > from);
-            edit.repeats =
-                later.take_while(|(_, one)| Some(*one) == old).map(|(day, _)| *day).collect();
-            edit.replaces_pending = periods.get(&from) != shown.get(&from);
+            edit.repeats = search.repeats_after(from);
+            edit.replaces_pending = search.working.get(&from) != search.shown.get(&from);
             edit.amendment = Some((from, meeting));
         }
         edit
@@ -323,35 +359,61 @@ impl MeetingSeries {
         edit: &mut MeetingEdit,
     ) {
         let zone = self.zone();
-        let [old, new, current] = [before, after, &self.event].map(|event| Days::of(event, &zone));
-        let is_edited = ![before, &self.event].map(details).contains(&details(after));
+        let old = Days::of(before, &zone);
+        let new = Days::of(after, &zone);
+        let current = Days::of(&self.event, &zone);
+
+        let new_details = details(after);
+        let edits_series = new_details != details(before) && new_details != details(&self.event);
+        let resizes_meeting = keeps_schedule && new.has_lengths;
+        if edits_series || new.has_details || resizes_meeting {
+            edit.dropped.insert(Dropped::Details);
+        }
+
         let deleted = &new.deleted - &(&old.deleted | &current.deleted);
-        let checks = [
-            (is_edited || new.has_details || keeps_schedule && new.has_lengths, Dropped::Details),
-            (!deleted.is_empty(), Dropped::Deletion),
-            (keeps_schedule && new.has_additions, Dropped::Count),
-            (
-                keeps_schedule && !(&old.deleted & &current.deleted).is_subset(&new.deleted),
-                Dropped::Count,
-            ),
-        ];
-        edit.dropped.extend(checks.into_iter().filter(|(is, _)| *is).map(|(_, reason)| reason));
+        if !deleted.is_empty() {
+            edit.dropped.insert(Dropped::Deletion);
+        }
         if keeps_schedule {
+            let restores_meeting = !(&old.deleted & &current.deleted).is_subset(&new.deleted);
+            if new.has_additions || restores_meeting {
+                edit.dropped.insert(Dropped::Count);
+            }
             edit.deleted = deleted;
         }
-        let (stored, has_meeting) = (parts::moves(&self.shown), parts::meeting_days(&self.shown));
+
+        self.compare_moves([&old, &new, &current], after, keeps_schedule, edit);
+        self.check_moves(edit);
+    }
+
+    /// Adds the meetings that the edit moves, or moves back. `current` has the exceptions that calendars show now.
+    fn compare_moves(
+        &self,
+        [old, new, current]: [&Days; 3],
+        after: &Object,
+        keeps_schedule: bool,
+        edit: &mut MeetingEdit,
+    ) {
+        let stored = parts::moves(&self.shown);
+        let has_meeting = parts::meeting_days(&self.shown);
+        // The moves from the amendment's day on, which must be fitted to the new rule.
         let from = edit.amendment.as_ref().map_or(Date::MAX, |(from, _)| *from);
         let mut amended = current.moved.clone().split_off(&from);
+
         let moved_back =
             old.moved.keys().filter(|day| keeps_schedule && !new.deleted.contains(day));
         for day in BTreeSet::from_iter(new.moved.keys().chain(moved_back)) {
-            let [was, wanted, now] = [&old.moved, &new.moved, &stored].map(|all| all.get(day));
-            if wanted == was || wanted == now || current.deleted.contains(day) {
+            let seen = old.moved.get(day);
+            let wanted = new.moved.get(day);
+            let now = stored.get(day);
+            if wanted == seen || wanted == now || current.deleted.contains(day) {
                 continue;
             }
-            if was == now && *day >= from {
+
+            let is_up_to_date = seen == now;
+            if is_up_to_date && *day >= from {
                 amended.extend(wanted.map(|start| (*day, *start)));
-            } else if was == now && has_meeting(*day) {
+            } else if is_up_to_date && has_meeting(*day) {
                 edit.moves.insert(*day, wanted.copied());
             } else {
                 edit.dropped.insert(Dropped::Outdated);
@@ -360,7 +422,6 @@ impl MeetingSeries {
         if !amended.is_empty() {
             self.carry_moves(amended, after, from, edit);
         }
-        self.check_moves(edit);
     }
 
     /// A moved meeting keeps its moment under a new zone or rule. It stands in for the new meeting that is nearest to its old day.
@@ -371,13 +432,16 @@ impl MeetingSeries {
         from: Date,
         edit: &mut MeetingEdit,
     ) {
-        let (old, new) = (self.slots(&self.event, from), self.slots(edited, from));
+        let old = self.slots(&self.event, from);
+        let new = self.slots(edited, from);
         let nearest = |slots: &[Slot], day: Date| {
             slots.iter().map(|slot| slot.day).min_by_key(|other| other.duration_since(day).abs())
         };
-        let zones = (self.zone(), Schedule::of(edited).zone().unwrap_or_else(Zone::utc));
+        let old_zone = self.zone();
+        let new_zone = Schedule::of(edited).zone().unwrap_or_else(Zone::utc);
+
         for (day, start) in moves {
-            let start = zones.0.to_timestamp(start).map(|at| zones.1.to_local(at));
+            let start = old_zone.to_timestamp(start).map(|at| new_zone.to_local(at));
             match nearest(&new, day) {
                 Some(next) if next == day => {
                     edit.moves.insert(day, start);
@@ -401,7 +465,8 @@ impl MeetingSeries {
 
     /// The regular occurrences from a day on.
     fn slots(&self, event: &Object, from: Date) -> Vec<Slot> {
-        let (zone, mut plain) = (self.zone(), event.clone());
+        let zone = self.zone();
+        let mut plain = event.clone();
         plain.shift_remove(OVERRIDES);
         plain.insert("@type".into(), json!("Event"));
         let from = zone.to_timestamp(from.into()).unwrap_or(Timestamp::MIN);
@@ -417,44 +482,104 @@ impl MeetingSeries {
     }
 }
 
+/// Each period's meeting with the day from which its rule counts, by the period's first day.
+type MeetingsByPeriod = BTreeMap<Date, Option<(Meeting, Date)>>;
+
+/// The inputs of the search for an amendment that gives the meeting an edited series' occurrences.
+struct AmendmentSearch<'a> {
+    series: &'a MeetingSeries,
+    edited: &'a Object,
+    /// The upcoming occurrences of `edited`.
+    wanted: &'a [Slot],
+    /// The meetings of [`MeetingSeries::working`].
+    working: MeetingsByPeriod,
+    /// The meetings of [`MeetingSeries::shown`].
+    shown: MeetingsByPeriod,
+    /// The day on which the series ends.
+    last_day: Option<Date>,
+}
+
+/// A new meeting from a day on, with the occurrences that it has.
+struct Amendment {
+    from: Date,
+    meeting: Meeting,
+    slots: Vec<Slot>,
+}
+
+impl AmendmentSearch<'_> {
+    /// Tries an amendment from one day: first with only the edited time, and then also with the edited rule.
+    fn attempt(&self, from: Date) -> Option<Amendment> {
+        // A pending change may have removed the meeting that calendars show.
+        let (meeting, anchor) = [&self.working, &self.shown]
+            .into_iter()
+            .find_map(|version| version.range(..=from).next_back()?.1.as_ref())?;
+        let previous = self.working.range(..from).next_back().and_then(|(_, one)| one.as_ref());
+        let retimed = meeting.at_time_of(&Schedule::of(self.edited))?;
+        let with_new_rule =
+            pattern(self.edited).and_then(|rule| retimed.repeating(&rule, *anchor, from));
+
+        [Some(retimed), with_new_rule].into_iter().flatten().find_map(|meeting| {
+            let anchor = meeting.anchor_after(previous, from);
+            let event = meeting.schedule(anchor, (from, self.last_day), &BTreeMap::new())?;
+            let slots = self.series.slots(&event, from);
+            let fits = !slots.is_empty() && is_prefix(&slots, self.wanted);
+            fits.then_some(Amendment { from, meeting, slots })
+        })
+    }
+
+    /// The days of the amendments directly after a day that only repeat the meeting that calendars show on it.
+    fn repeats_after(&self, from: Date) -> Vec<Date> {
+        let old = self.shown.range(..=from).next_back().map(|(_, meeting)| meeting);
+        let later = self.working.iter().filter(|(day, _)| **day > from);
+        later.take_while(|(_, meeting)| Some(*meeting) == old).map(|(day, _)| *day).collect()
+    }
+}
+
 /// A series' exceptions, by regular day.
 #[derive(Default)]
 struct Days {
     moved: BTreeMap<Date, DateTime>,
     deleted: BTreeSet<Date>,
+    /// Whether an exception adds a meeting that the rule does not have.
     has_additions: bool,
+    /// Whether an exception changes more than its time.
     has_details: bool,
+    /// Whether an exception has another length than the series.
     has_lengths: bool,
 }
 
 impl Days {
     fn of(event: &Object, zone: &Zone) -> Self {
-        let (mut days, schedule) = (Self::default(), Schedule::of(event));
+        let mut days = Self::default();
         let Ok(series) = Series::new(Arc::new(event.clone())) else { return days };
-        let local = |schedule: &Schedule, time: DateTime| {
-            let own = schedule.zone().filter(|_| !schedule.is_floating());
-            own.and_then(|own| own.to_timestamp(time)).map_or(time, |at| zone.to_local(at))
-        };
+        let schedule = Schedule::of(event);
+        let dropped = overrides::dropped(event);
+        let added = overrides::not_in_rules(event, overrides::all(event).map(|(id, _)| &**id));
+        let series_details = details(event);
         let length =
             |one: &Schedule| one.local_span().map(|(start, end)| end.duration_since(start));
-        let (dropped, shared) = (overrides::dropped(event), details(event));
-        let added = overrides::not_in_rules(event, overrides::all(event).map(|(id, _)| &**id));
+
         for (id, _) in overrides::all(event) {
-            let Ok(regular) = id.parse::<DateTime>() else { continue };
-            let instance = series.instance(regular);
-            let (regular, own) = (local(&schedule, regular), Schedule::of(&instance));
+            let Ok(recurrence_id) = id.parse::<DateTime>() else { continue };
+            let regular = in_zone(recurrence_id, &schedule, zone);
             if dropped.contains(id) {
                 days.deleted.insert(regular.date());
                 continue;
             }
-            days.has_additions |= added.contains(id);
+
+            let instance = series.instance(recurrence_id);
+            let own = Schedule::of(&instance);
             // Some apps leave the series' other properties out of an exception.
-            let is_own = |(name, value): (&str, Value)| shared.get(name) != Some(&value);
+            let is_own = |(name, value): (&str, Value)| series_details.get(name) != Some(&value);
+            days.has_additions |= added.contains(id);
             days.has_details |= own.is_all_day() || details(&instance).into_iter().any(is_own);
             days.has_lengths |= length(&own) != length(&schedule);
-            let start = own.local_span().map(|(start, _)| local(&own, start));
-            let start = start.filter(|start| *start != regular && !own.is_all_day());
-            days.moved.extend(start.map(|start| (regular.date(), start)));
+
+            let Some((start, _)) = own.local_span() else { continue };
+            let start = in_zone(start, &own, zone);
+            if start != regular && !own.is_all_day() {
+                days.moved.insert(regular.date(), start);
+            }
         }
         days
     }
@@ -464,6 +589,15 @@ impl Days {
 pub fn has_same_meetings(one: &Object, other: &Object) -> bool {
     let terms = |policy| (Meeting::by_period(policy, Date::MIN), parts::moves(policy));
     terms(one) == terms(other)
+}
+
+/// Converts a local time of a schedule to another zone. It stays as it is if the schedule has no known zone.
+fn in_zone(time: DateTime, schedule: &Schedule, zone: &Zone) -> DateTime {
+    if schedule.is_floating() {
+        return time;
+    }
+    let moment = schedule.zone().and_then(|own| own.to_timestamp(time));
+    moment.map_or(time, |at| zone.to_local(at))
 }
 
 /// Whether the shorter list begins the longer one.
@@ -493,8 +627,11 @@ fn details(event: &Object) -> BTreeMap<&str, Value> {
 /// The value of the series' only RRULE, without its end. It names the day that the start implies.
 fn pattern(event: &Object) -> Option<String> {
     let [Value::Object(rule)] = event.get(RULES)?.as_array()?.as_slice() else { return None };
-    let (mut rule, (start, _)) = (rule.clone(), Schedule::of(event).local_span()?);
+    let (start, _) = Schedule::of(event).local_span()?;
+    let mut rule = rule.clone();
     rule.retain(|name, _| name != "until" && name != "count");
+
+    // Write the rule as iCalendar, and read its line.
     let plain = [(START.to_owned(), json!(start.to_string())), (RULES.to_owned(), json!([rule]))];
     let text = ical::write(&[Object::from_iter(plain)]).replace("\r\n ", "");
     let rule = text.lines().find_map(|line| line.strip_prefix("RRULE:"))?;
@@ -514,7 +651,9 @@ fn as_split(event: &Object) -> Option<(Date, Object)> {
     let regular: DateTime = id.parse().ok()?;
     let mut following = Series::new(Arc::new(event.clone())).ok()?.instance(regular);
     following.retain(|name, _| !name.starts_with("recurrence"));
-    let (mut rules, mut others) = (event.get(RULES)?.clone(), event[OVERRIDES].clone());
+
+    let mut rules = event.get(RULES)?.clone();
+    let mut others = event[OVERRIDES].clone();
     others.as_object_mut()?.shift_remove(id);
     // The shift also applies to the weekday.
     if rules[0]["frequency"] == "weekly" && rules[0]["byDay"][1].is_null() {

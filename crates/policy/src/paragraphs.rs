@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::iter::Peekable;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -37,35 +38,60 @@ const HEADING_CHARS_MAX: usize = 80;
 /// The paragraphs that were removed or added. Each line is a paragraph. Moving one can also list the paragraphs that it
 /// passes.
 pub fn changed(old: &str, new: &str) -> Vec<ChangedParagraph> {
-    let mut sides =
-        [old, new].map(|text| text.lines().filter(|line| !line.trim().is_empty()).peekable());
     // How many more times the rest of the old text has each line than the rest of the new one.
     let mut surplus: BTreeMap<&str, isize> = BTreeMap::new();
-    for (side, sign) in sides.iter().zip([1, -1]) {
-        side.clone().for_each(|line| *surplus.entry(line).or_default() += sign);
+    for line in paragraphs(old) {
+        *surplus.entry(line).or_default() += 1;
     }
-    let (mut changes, mut headings) = (Vec::new(), [None::<&str>; 2]);
+    for line in paragraphs(new) {
+        *surplus.entry(line).or_default() -= 1;
+    }
+
+    let mut old = Reader { lines: paragraphs(old).peekable(), heading: None };
+    let mut new = Reader { lines: paragraphs(new).peekable(), heading: None };
+    let mut changes = Vec::new();
     loop {
-        let (line, added) = match sides.each_mut().map(|side| side.peek().copied()) {
-            [None, None] => return changes,
-            [Some(old), Some(new)] if old == new => (old, None),
-            [Some(old), Some(_)] if surplus[old] > 0 => (old, Some(false)),
-            [_, Some(new)] => (new, Some(true)),
-            [Some(old), None] => (old, Some(false)),
-        };
-        let title =
-            line.strip_prefix('#').and_then(|rest| rest.trim_start_matches('#').strip_prefix(' '));
-        if let Some(added) = added {
-            *surplus.entry(line).or_default() += if added { 1 } else { -1 };
-            let heading = headings[usize::from(added)].filter(|_| title.is_none());
-            let heading = heading.map(|heading| heading.chars().take(HEADING_CHARS_MAX).collect());
-            changes.push(ChangedParagraph { added, heading, text: line.to_owned() });
-        }
-        for (index, (side, heading)) in sides.iter_mut().zip(&mut headings).enumerate() {
-            if added.is_none_or(|added| usize::from(added) == index) {
-                side.next();
-                *heading = title.or(*heading);
+        let (line, added) = match (old.lines.peek().copied(), new.lines.peek().copied()) {
+            (None, None) => return changes,
+            (Some(old_line), Some(new_line)) if old_line == new_line => {
+                old.advance();
+                new.advance();
+                continue;
             }
+            (Some(old_line), Some(_)) if surplus[old_line] > 0 => (old_line, false),
+            (_, Some(new_line)) => (new_line, true),
+            (Some(old_line), None) => (old_line, false),
+        };
+        *surplus.entry(line).or_default() += if added { 1 } else { -1 };
+
+        let reader = if added { &mut new } else { &mut old };
+        let heading = if heading_in(line).is_some() { None } else { reader.heading };
+        let heading = heading.map(|heading| heading.chars().take(HEADING_CHARS_MAX).collect());
+        changes.push(ChangedParagraph { added, heading, text: line.to_owned() });
+        reader.advance();
+    }
+}
+
+/// A position in one of the two texts.
+struct Reader<'a, Lines: Iterator<Item = &'a str>> {
+    lines: Peekable<Lines>,
+    /// The last heading before the position.
+    heading: Option<&'a str>,
+}
+
+impl<'a, Lines: Iterator<Item = &'a str>> Reader<'a, Lines> {
+    fn advance(&mut self) {
+        if let Some(heading) = self.lines.next().and_then(heading_in) {
+            self.heading = Some(heading);
         }
     }
+}
+
+fn paragraphs(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|line| !line.trim().is_empty())
+}
+
+/// The text of a Markdown heading. `None` for any other line.
+fn heading_in(line: &str) -> Option<&str> {
+    line.strip_prefix('#')?.trim_start_matches('#').strip_prefix(' ')
 }

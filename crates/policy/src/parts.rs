@@ -1,7 +1,11 @@
-//! The events that show a policy's meetings, deadlines, amendments, stays and sign-off requests in calendars.
+//! A policy's *parts*: the events that show its meetings, deadlines, amendments, stays and sign-off requests in calendars.
 //!
-//! These parts are not in the log. Each node derives them from the policy's effective version, so
-//! they cannot disagree with it.
+//! Parts are not in the log. Each node derives them from the version of the policy that calendars show, so they cannot
+//! disagree with it.
+//!
+//! They differ by office, because the policy's *standing* does: whether it is in force there on a day. A *period* is a run
+//! of days with the same terms and standing, and a *marker* is an all-day event on which a period begins. A meeting's
+//! *regular day* is the one that its rule gives it, even if it was moved.
 
 use std::collections::BTreeMap;
 
@@ -95,65 +99,46 @@ pub fn of(
 ) -> Vec<(String, Object)> {
     let Some(terms) = Policy::of(policy) else { return Vec::new() };
     let id = terms.id().unwrap_or(uid);
+    let parent = Parent { uid, id, policy };
     let titles =
         amendments::values(policy, &TITLE).filter_map(|(day, title)| Some((day, title.as_str()?)));
     let titles = BTreeMap::from_iter(titles);
-    let title = |day: Date| {
+    let title_on = |day: Date| {
         titles.range(..=day.max(timeline.first)).next_back().map_or(id, |(_, title)| title)
     };
-    let part = |suffix: &str, title: &str, takes_place: bool, mut event: Object| {
-        let part_uid = family(uid) + suffix;
-        for name in ["status", CALENDAR, REMOVED, "created", "updated"] {
-            event.extend(policy.get(name).map(|value| (name.to_owned(), value.clone())));
-        }
-        if !takes_place {
-            Status::cancel(&mut event);
-        } else if Status::has_cancellation(&event) {
-            event.insert("status".into(), json!("confirmed"));
-            event.shift_remove(REMOVED);
-        }
-        let link = event.entry(PART_OF).or_insert(json!({}));
-        (link["uid"], link["policy"]) = (json!(uid), json!(id));
-        event.insert("@type".into(), json!("Event"));
-        event.insert("uid".into(), json!(part_uid));
-        event.insert("title".into(), json!(title));
-        event.entry("description").or_insert_with(|| json!(requirement(id)));
-        (part_uid, event)
-    };
-    let (periods, mut parts) = (timeline.periods(office), Vec::new());
+    let periods = timeline.periods(office);
+    let mut parts = Vec::new();
 
-    let mut series = meetings(policy, &periods, &title, &|day| Period::is_in_force(&periods, day));
-    let takes_place = !series.is_empty();
-    if !takes_place && periods[0].standing != Standing::InForce {
-        let whole =
-            Period { from: timeline.first, until: timeline.last, standing: Standing::InForce };
-        series = meetings(policy, &[whole], &title, &|_| true);
+    if terms.start().is_some() {
+        let is_in_force = |day| Period::is_in_force(&periods, day);
+        let mut series = meetings(policy, &periods, &title_on, &is_in_force);
+        let takes_place = !series.is_empty();
+        // If no meeting takes place at this office, the whole series is shown as canceled.
+        if !takes_place && periods[0].standing != Standing::InForce {
+            let whole =
+                Period { from: timeline.first, until: timeline.last, standing: Standing::InForce };
+            series = meetings(policy, &[whole], &title_on, &|_| true);
+        }
+        for Series { from, title, event } in series {
+            let day = if from == timeline.first { String::new() } else { day_suffix(from) };
+            parts.push(parent.part(&format!("{MEETING_SUFFIX}{day}"), &title, takes_place, event));
+        }
     }
-    for (from, title, event) in series.into_iter().filter(|_| terms.start().is_some()) {
-        let day = if from == timeline.first { String::new() } else { day_suffix(from) };
-        parts.push(part(&format!("{MEETING_SUFFIX}{day}"), &title, takes_place, event));
-    }
+
     for (name, day) in deadlines(policy) {
+        let suffix = format!("-{}", digest(name));
+        let title = format!("{name}: {}", title_on(day));
         let applies = timeline.deadline_applies(office, day);
-        parts.push(part(
-            &format!("-{}", digest(name)),
-            &format!("{name}: {}", title(day)),
-            applies,
-            all_day(day),
-        ));
+        parts.push(parent.part(&suffix, &title, applies, all_day(day)));
     }
-    for (day, change, fields) in markers(policy, &periods) {
+
+    for Marker { day, change, fields } in markers(policy, &periods) {
+        let suffix = format!("-from{}", day_suffix(day));
+        let title = format!("{change}: {}", title_on(day));
+        let description = format!("Policy {id} changes on this day.{fields}");
         let mut event = all_day(day);
-        event.insert(
-            "description".into(),
-            json!(format!("Policy {id} changes on this day.{fields}")),
-        );
-        parts.push(part(
-            &format!("-from{}", day_suffix(day)),
-            &format!("{change}: {}", title(day)),
-            true,
-            event,
-        ));
+        event.insert("description".into(), json!(description));
+        parts.push(parent.part(&suffix, &title, true, event));
     }
     parts
 }
@@ -214,7 +199,65 @@ pub(super) fn series_day(uid: &str) -> Option<Date> {
     Date::strptime(DAY_SUFFIX, uid.split_once(MEETING_SUFFIX)?.1).ok()
 }
 
-/// One series for each run of days in force with the same meeting: its first day, title and event.
+/// The policy from which parts are derived.
+struct Parent<'a> {
+    uid: &'a str,
+    id: &'a str,
+    policy: &'a Object,
+}
+
+impl Parent<'_> {
+    /// Completes an event that has only a part's schedule and details. Returns it with its UID.
+    fn part(
+        &self,
+        suffix: &str,
+        title: &str,
+        takes_place: bool,
+        mut event: Object,
+    ) -> (String, Object) {
+        for name in ["status", CALENDAR, REMOVED, "created", "updated"] {
+            if let Some(value) = self.policy.get(name) {
+                event.insert(name.to_owned(), value.clone());
+            }
+        }
+        if !takes_place {
+            Status::cancel(&mut event);
+        } else if Status::has_cancellation(&event) {
+            // The policy was canceled, but not on this part's days.
+            event.insert("status".into(), json!("confirmed"));
+            event.shift_remove(REMOVED);
+        }
+
+        let link = event.entry(PART_OF).or_insert(json!({}));
+        link["uid"] = json!(self.uid);
+        link["policy"] = json!(self.id);
+
+        let uid = family(self.uid) + suffix;
+        event.insert("@type".into(), json!("Event"));
+        event.insert("uid".into(), json!(uid));
+        event.insert("title".into(), json!(title));
+        event.entry("description").or_insert_with(|| json!(requirement(self.id)));
+        (uid, event)
+    }
+}
+
+/// The recurring event for a run of days with the same meeting.
+struct Series {
+    from: Date,
+    title: String,
+    event: Object,
+}
+
+/// An amendment or an interruption that concerns an office.
+struct Marker {
+    day: Date,
+    /// The kind of change, such as "Amended".
+    change: &'static str,
+    /// A line for each amended field.
+    fields: String,
+}
+
+/// One series for each run of days in force with the same meeting.
 ///
 /// A moved meeting takes place if the policy is in force on its new day. It is a series by itself if no run has its regular day.
 fn meetings<'a>(
@@ -222,38 +265,59 @@ fn meetings<'a>(
     periods: &[Period],
     title: &dyn Fn(Date) -> &'a str,
     is_in_force: &dyn Fn(Date) -> bool,
-) -> Vec<(Date, String, Object)> {
+) -> Vec<Series> {
     let meetings = Meeting::by_period(policy, periods[0].from);
-    let held = |(day, start): (Date, DateTime)| (day, is_in_force(start.date()).then_some(start));
-    let moves = BTreeMap::from_iter(moves(policy).into_iter().map(held));
+    // A day's meeting, the day from which its rule counts, and its title.
     let meeting_on = |day: Date| {
         let (meeting, anchor) = meetings.range(..=day).next_back()?.1.as_ref()?;
         Some((meeting, *anchor, meeting.title.clone().unwrap_or_else(|| title(day).to_owned())))
     };
-    let series = |days: (Date, Option<Date>)| {
-        let (meeting, anchor, title) = meeting_on(days.0)?;
-        let mut event = meeting.schedule(anchor, days, &moves)?;
-        if event.contains_key(OVERRIDES) && !meeting.takes_place(anchor, days, &moves) {
-            return None;
-        }
-        if let Some(room) = &meeting.room {
-            let location = json!({ "@type": "Location", "name": room.name });
-            event.insert("locations".into(), json!({ "1": location }));
-            event.insert(PART_OF.into(), json!({ "room": room.id }));
-        }
-        Some((days.0, title, event))
+    // The new starts by regular day, with `None` for a meeting that does not take place.
+    let held = |(day, start): (Date, DateTime)| (day, is_in_force(start.date()).then_some(start));
+    let moves = BTreeMap::from_iter(moves(policy).into_iter().map(held));
+
+    let meeting_in = |period: &Period| match period.standing {
+        Standing::InForce => meeting_on(period.from),
+        _ => None,
     };
-    let meeting_in =
-        |period: &Period| meeting_on(period.from).filter(|_| period.standing == Standing::InForce);
     let runs = periods.chunk_by(|a, b| meeting_in(a) == meeting_in(b));
     let runs = runs.filter(|run| run[0].standing == Standing::InForce);
     let runs = runs.map(|run| (run[0].from, run[run.len() - 1].until));
     let moved_in = moves.iter().filter(|(day, start)| start.is_some() && !is_in_force(**day));
-    runs.chain(moved_in.map(|(day, _)| (*day, Some(*day)))).filter_map(series).collect()
+    let single_days = moved_in.map(|(day, _)| (*day, Some(*day)));
+
+    let mut series = Vec::new();
+    for (from, until) in runs.chain(single_days) {
+        if let Some((meeting, anchor, title)) = meeting_on(from)
+            && let Some(event) = meeting_event(meeting, anchor, (from, until), &moves)
+        {
+            series.push(Series { from, title, event });
+        }
+    }
+    series
 }
 
-/// The amendments and interruptions that concern an office: each day, the kind of change, and a line for each amended field.
-fn markers(policy: &Object, periods: &[Period]) -> Vec<(Date, &'static str, String)> {
+/// A meeting's schedule and room between two days. `None` if no occurrence takes place.
+fn meeting_event(
+    meeting: &Meeting,
+    anchor: Date,
+    days: (Date, Option<Date>),
+    moves: &BTreeMap<Date, Option<DateTime>>,
+) -> Option<Object> {
+    let mut event = meeting.schedule(anchor, days, moves)?;
+    if event.contains_key(OVERRIDES) && !meeting.takes_place(anchor, days, moves) {
+        return None;
+    }
+    if let Some(room) = &meeting.room {
+        let location = json!({ "@type": "Location", "name": room.name });
+        event.insert("locations".into(), json!({ "1": location }));
+        event.insert(PART_OF.into(), json!({ "room": room.id }));
+    }
+    Some(event)
+}
+
+/// A marker for each of an office's periods that amends the terms, or that interrupts or resumes the policy.
+fn markers(policy: &Object, periods: &[Period]) -> Vec<Marker> {
     let amendments = amendments::all(policy);
     let last_in_force = periods.iter().rposition(|period| period.standing == Standing::InForce);
     let marker = |(nth, period): (usize, &Period)| {
@@ -273,11 +337,12 @@ fn markers(policy: &Object, periods: &[Period]) -> Vec<(Date, &'static str, Stri
         let line = |(name, value): (&String, &Value)| {
             format!("\n{}: {}", display::label(name), display::describe(name, value))
         };
-        Some((period.from, change, fields.iter().map(line).collect()))
+        Some(Marker { day: period.from, change, fields: fields.iter().map(line).collect() })
     };
     periods.iter().enumerate().filter_map(marker).collect()
 }
 
+/// The new start of each moved meeting, by its regular day.
 pub(super) fn moves(policy: &Object) -> BTreeMap<Date, DateTime> {
     let all =
         MOVES.value(policy).and_then(Value::as_object).into_iter().flatten().take(2 * MOVES_MAX);

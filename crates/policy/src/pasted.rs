@@ -1,6 +1,7 @@
 //! Recognizes the copies that calendar apps make of a policy's meeting or deadline.
 //!
-//! Apps give a pasted event a new UID, and many drop unknown properties. The line that names the policy survives.
+//! Apps give a pasted event a new UID, and many drop unknown properties. The description survives, with its *claim*: the
+//! line "Required by policy ID."
 
 use fasti_base::error::Object;
 use fasti_calendar::Kind;
@@ -57,29 +58,15 @@ pub fn schedule(event: &Object) -> Object {
 
 /// Makes a copy an ordinary event: removes its claim to be required by a policy, and the rooms of the `originals`.
 pub fn detach(event: &mut Object, id: &str, originals: &[Object]) {
-    let (line, rooms) = (requirement(id), Vec::from_iter(originals.iter().flat_map(places)));
-    let detach_one = |one: &mut Object| {
-        let mut description = text(one, "description").to_owned();
-        let starts = claims(&description).filter(|(_, other)| *other == id).map(|(start, _)| start);
-        let starts = Vec::from_iter(starts);
-        for start in starts.iter().rev() {
-            description.replace_range(*start..start + line.len(), "");
-        }
-        match description.trim() {
-            _ if starts.is_empty() => None,
-            "" => one.shift_remove("description"),
-            rest => one.insert("description".into(), rest.into()),
-        };
-        if let Some(Value::Object(all)) = one.get_mut("locations") {
-            all.retain(|_, place| place["name"].as_str().is_none_or(|name| !rooms.contains(&name)));
-            if all.is_empty() {
-                one.shift_remove("locations");
-            }
-        }
-    };
-    detach_one(event);
-    patches_mut(event).for_each(detach_one);
+    let rooms = Vec::from_iter(originals.iter().flat_map(places));
+    remove_claims(event, id);
+    remove_rooms(event, &rooms);
+    for patch in patches_mut(event) {
+        remove_claims(patch, id);
+        remove_rooms(patch, &rooms);
+    }
     event.shift_remove(PART_OF);
+
     let has_place = event.contains_key("locations");
     // Preserved lines, such as an HTML description, would repeat the claim.
     if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
@@ -91,12 +78,40 @@ pub fn detach(event: &mut Object, id: &str, originals: &[Object]) {
     }
 }
 
+/// Removes one policy's claims from the description of an event or an override.
+fn remove_claims(event: &mut Object, id: &str) {
+    let mut description = text(event, "description").to_owned();
+    let own_claims = claims(&description).filter(|(_, claimed)| *claimed == id);
+    let starts = Vec::from_iter(own_claims.map(|(start, _)| start));
+    if starts.is_empty() {
+        return;
+    }
+
+    let length = requirement(id).len();
+    for start in starts.into_iter().rev() {
+        description.replace_range(start..start + length, "");
+    }
+    match description.trim() {
+        "" => event.shift_remove("description"),
+        rest => event.insert("description".into(), rest.into()),
+    };
+}
+
+fn remove_rooms(event: &mut Object, rooms: &[&str]) {
+    let Some(Value::Object(locations)) = event.get_mut("locations") else { return };
+    locations.retain(|_, place| place["name"].as_str().is_none_or(|name| !rooms.contains(&name)));
+    if locations.is_empty() {
+        event.shift_remove("locations");
+    }
+}
+
 /// The offset and the policy ID of each requirement that begins a line or an HTML element.
 fn claims(description: &str) -> impl Iterator<Item = (usize, &str)> {
     let starts = description.match_indices(REQUIRED_BY).map(|(start, _)| start);
     let starts = starts.filter(|start| *start == 0 || description[..*start].ends_with(['\n', '>']));
     starts.flat_map(move |start| {
         let rest = &description[start + REQUIRED_BY.len()..];
+        // An ID ends at any period before whitespace, an HTML tag or the end of the text.
         let ends = rest.char_indices().take_while(|(at, _)| *at <= ID_BYTES_MAX);
         let is_end = move |(at, letter): &(usize, char)| {
             let next = || rest[at + 1..].chars().next();

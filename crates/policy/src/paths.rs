@@ -1,4 +1,7 @@
 //! A payload as flat paths, such as `limits/meals`. An amendment is more paths, such as `fasti:amendments/2027-01-01/limits/meals`.
+//!
+//! A *payload* has a policy's fields under the names that publishers use. An *amendment* changes fields from a given day.
+//! A *stored* path names a field of the policy's event instead, such as `fasti:policy/payload/limits/meals`.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_events::event::{self, Flat};
@@ -21,12 +24,10 @@ pub(crate) fn nest(fields: &Flat) -> Object {
 
 /// The day of a path's amendment, and the rest of the path. The rest is empty for the amendment itself.
 pub fn split(path: &str) -> (Option<&str>, &str) {
-    match path.strip_prefix(AMENDMENTS.name).and_then(|rest| rest.strip_prefix('/')) {
-        Some(rest) => {
-            rest.split_once('/').map_or((Some(rest), ""), |(day, rest)| (Some(day), rest))
-        }
-        None => (None, path),
-    }
+    let in_amendments = path.strip_prefix(AMENDMENTS.name).and_then(|rest| rest.strip_prefix('/'));
+    let Some(from_day) = in_amendments else { return (None, path) };
+    let (day, rest) = from_day.split_once('/').unwrap_or((from_day, ""));
+    (Some(day), rest)
 }
 
 /// A path in the amendment from a day.
@@ -37,8 +38,10 @@ pub(crate) fn in_amendment(day: impl std::fmt::Display, path: &str) -> String {
 /// The path that a field writes in a publication with this `fasti:from`.
 pub fn target(path: &str, from: Option<Date>) -> String {
     let is_dated = Term::named(&name(path)).is_none_or(|term| term.scope == Scope::Dated);
-    from.filter(|_| is_dated && path != STATUS)
-        .map_or_else(|| path.to_owned(), |day| in_amendment(day, path))
+    match from {
+        Some(day) if is_dated && path != STATUS => in_amendment(day, path),
+        _ => path.to_owned(),
+    }
 }
 
 /// The path in a payload that corresponds to a stored one.
@@ -49,7 +52,8 @@ pub fn of_stored(path: &str) -> Option<String> {
         Some((day, name)) => in_amendment(day, name),
         None if path == "status" => STATUS.to_owned(),
         None => {
-            Term::at(path).and_then(|term| Some(format!("{}{}", term.name, term.rest_of(path)?)))?
+            let term = Term::at(path)?;
+            format!("{}{}", term.name, term.rest_of(path)?)
         }
     })
 }
@@ -86,9 +90,12 @@ pub(crate) fn crosses_days(changes: &Flat, event: &Object) -> bool {
     day(&START).zip(day(&END)).is_some_and(|(first, last)| last < first)
 }
 
+/// Converts the payload's meeting, and that of each of its amendments.
 fn with_meetings(mut payload: Object, convert: fn(Value) -> Value) -> Object {
     let replace = |meeting: &mut Value| *meeting = convert(meeting.take());
-    payload.get_mut(MEETING.name).map(replace);
+    if let Some(meeting) = payload.get_mut(MEETING.name) {
+        replace(meeting);
+    }
     let days = payload.get_mut(AMENDMENTS.name).and_then(Value::as_object_mut);
     let amendments = days.into_iter().flat_map(Object::values_mut);
     amendments.filter_map(|fields| fields.get_mut(MEETING.name)).for_each(replace);

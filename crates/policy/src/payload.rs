@@ -1,4 +1,7 @@
-//! The publisher's payload: extracting its terms, and rebuilding it from the event.
+//! The *payload*, in which a publisher sends a policy's fields: extracting its terms, and rebuilding it from the event.
+//!
+//! *Terms* are the fields that Fasti interprets, and are stored in the event's member `fasti:policy`. The publisher's own
+//! fields are stored in `fasti:policy/payload`.
 
 use fasti_base::error::Object;
 use fasti_events::policy_terms::Policy;
@@ -83,6 +86,7 @@ pub(super) fn null_marks(payload: &Object) -> Object {
     payload.iter().map(|(name, value)| (name.clone(), mark(value))).collect()
 }
 
+/// Adds the nulls and placeholders that [`VERBATIM`] records, where the payload has no value.
 fn restore(payload: &mut Object, verbatim: &Object) {
     for (name, mark) in verbatim {
         let value = payload.entry(name).or_insert_with(|| match (name.as_str(), mark) {

@@ -1,6 +1,7 @@
 //! The labels, notes, text and links that make a policy readable in calendar apps.
 //!
 //! Apps send these additions back with their edits, so each one can also be removed again.
+//! `shown` is the version with the additions, and the *working copy* is the stored one, with changes that await approval.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::formatted;
@@ -28,16 +29,20 @@ pub fn add_label(event: &mut Object, label: &str) {
 /// The description that calendars show, if it differs from the event's own.
 pub fn description(event: &Object, notes: &[String]) -> Option<String> {
     let text = text(event);
-    let note = |note: &String| format!("{NOTE}{}", note.replace(char::is_control, " "));
+
     let documents = DOCUMENTS.value(event).into_iter().flat_map(documents::listed);
     let documents =
         Vec::from_iter(documents.map(|document| format!("Document: {}", document.name)));
-    let notes: Vec<String> = notes.iter().chain(&documents).map(note).collect();
+    let note_line = |note: &String| format!("{NOTE}{}", note.replace(char::is_control, " "));
+    let notes: Vec<String> = notes.iter().chain(&documents).map(note_line).collect();
+
     let links = links(event).into_iter().filter(|link| !text.contains(link));
     let links: Vec<String> = links.take(LINKS_MAX).map(|link| format!("{LINK}{link}")).collect();
+
     let sections = [notes.join("\n"), text.to_owned(), links.join("\n")];
     let sections: Vec<String> = sections.into_iter().filter(|text| !text.is_empty()).collect();
-    Some(sections.join("\n\n")).filter(|shown| shown != member(event, "description"))
+    let shown = sections.join("\n\n");
+    (shown != member(event, "description")).then_some(shown)
 }
 
 /// Stores the result of [`description`]. An ordinary event's formatted description gets the notes too, as one paragraph.
@@ -80,8 +85,9 @@ pub fn without_label<'a>(edited: &'a str, shown: &str) -> &'a str {
 pub fn without_additions(edited: &str, shown: &str, working_copy: &Object) -> String {
     let has_line = |text: &str, line: &str| text.lines().any(|other| other.trim_end() == line);
     let is_added = |line: &str| {
-        (line.starts_with(NOTE) || line.starts_with(LINK) && has_line(shown, line))
-            && !has_line(text(working_copy), line)
+        let is_shown_link = line.starts_with(LINK) && has_line(shown, line);
+        let looks_added = line.starts_with(NOTE) || is_shown_link;
+        looks_added && !has_line(text(working_copy), line)
     };
     let lines: Vec<&str> = edited.lines().filter(|line| !is_added(line.trim_end())).collect();
     lines.join("\n").trim().to_owned()
@@ -101,7 +107,7 @@ fn payload(event: &Object) -> Option<&Value> {
 
 /// The web addresses in a policy's payload and links, sorted.
 fn links(event: &Object) -> Vec<&str> {
-    let links = event.get("links").filter(|_| event.contains_key(Policy::FIELD));
+    let links = if event.contains_key(Policy::FIELD) { event.get("links") } else { None };
     let fields = payload(event).and_then(Value::as_object).into_iter().flatten();
     let custom = fields.filter(|(name, value)| *name != text::FIELD || !value.is_string());
     let mut pending: Vec<&Value> = custom.map(|(_, value)| value).chain(links).collect();
@@ -120,6 +126,6 @@ fn links(event: &Object) -> Vec<&str> {
 }
 
 fn is_link(text: &str) -> bool {
-    (text.starts_with("https://") || text.starts_with("http://"))
-        && !text.contains(|letter: char| letter.is_whitespace() || letter.is_control())
+    let has_scheme = text.starts_with("https://") || text.starts_with("http://");
+    has_scheme && !text.contains(|letter: char| letter.is_whitespace() || letter.is_control())
 }

@@ -1,4 +1,5 @@
-//! The parts of a policy that can be decided separately, and the version that has only some of its changes.
+//! The *parts* of a policy that an approver can accept or reject separately, and the version that has only some of its
+//! changes. Each stored field belongs to at most one part, which a key names.
 //!
 //! | Part | Key |
 //! |---|---|
@@ -26,39 +27,55 @@ const DATES: &str = "fasti:dates";
 
 /// The part that a field path belongs to. The removal of an amendment has its day, and bookkeeping has none.
 pub fn key_of(path: &str) -> Option<String> {
-    let segments = |path: &str, count| Vec::from_iter(path.split('/').take(count)).join("/");
-    let term = Term::at(path);
-    let name = term.map(|term| if term.kind == Kind::Internal { DUE.name } else { term.name });
     if marks::is_mark(path) {
         return marks::removal(path).map(|day| day.to_string());
     }
     if let Some(rest) = path.strip_prefix(AMENDMENTS) {
-        let day = segments(rest, 1);
-        return Some(name.map_or_else(|| segments(rest, 2), |name| format!("{day}/{name}")));
+        return Some(match Term::at(path) {
+            Some(term) => format!("{}/{}", leading_segments(rest, 1), key_of_term(term)),
+            None => leading_segments(rest, 2),
+        });
     }
+    if time_fields::is_of_series(path) {
+        return Some(DATES.into());
+    }
+
     let custom = path.strip_prefix(CUSTOM).or_else(|| path.strip_prefix("fasti:policy/verbatim/"));
-    let member = segments(custom.unwrap_or(path), 1);
-    Some(match (term, member.as_str()) {
-        _ if time_fields::is_of_series(path) => DATES.into(),
-        _ if custom.is_some() => {
-            if member == START.name {
-                DATES.into()
-            } else {
-                member
-            }
+    if let Some(custom) = custom {
+        let name = leading_segments(custom, 1);
+        return Some(if name == START.name { DATES.into() } else { name });
+    }
+    match Term::at(path) {
+        Some(term) if matches!(term.kind, Kind::Deadlines | Kind::Moves) => {
+            Some(format!("{}{}", term.name, term.rest_of(path)?))
         }
-        (Some(term), _) if matches!(term.kind, Kind::Deadlines | Kind::Moves) => {
-            format!("{}{}", term.name, term.rest_of(path)?)
-        }
-        (Some(_), _) => name?.into(),
-        _ if path == Policy::KIND_PATH || path == "sequence" || event::is_kept(path) => {
-            return None;
-        }
-        (_, OVERRIDES) => DATES.into(),
-        (_, text::FIELD) => member,
+        Some(term) => Some(key_of_term(term).into()),
+        None => key_of_event_field(path),
+    }
+}
+
+/// The internal ID of a sign-off request belongs to the part of its due date.
+fn key_of_term(term: &Term) -> &'static str {
+    if term.kind == Kind::Internal { DUE.name } else { term.name }
+}
+
+/// The part of a field that is neither a term nor a publisher's own.
+fn key_of_event_field(path: &str) -> Option<String> {
+    let is_bookkeeping = path == Policy::KIND_PATH || path == "sequence" || event::is_kept(path);
+    if is_bookkeeping {
+        return None;
+    }
+    let member = leading_segments(path, 1);
+    Some(match member.as_str() {
+        OVERRIDES => DATES.into(),
+        text::FIELD => member,
         _ if Status::FIELDS.contains(&path) || path == REMOVED => STATUS.into(),
         _ => format!("fasti:event/{member}"),
     })
+}
+
+fn leading_segments(path: &str, count: usize) -> String {
+    Vec::from_iter(path.split('/').take(count)).join("/")
 }
 
 /// Whether a name is that of a part, or of the amendment or list that has it.
@@ -79,10 +96,10 @@ pub fn differences(old: &Flat, new: &Flat) -> BTreeMap<String, Vec<String>> {
 
 /// The name and the label that users see for a change to these paths of a part.
 pub fn describe(key: &str, paths: &[String]) -> (String, String) {
-    let days = [FIRST_DAY, LAST_DAY].map(|day| paths.iter().any(|path| path == day));
-    let (name, label) = match days {
-        [true, false] => (START.name, START.label.into()),
-        [false, true] => (END.name, END.label.into()),
+    let changes = |day: &str| paths.iter().any(|path| path == day);
+    let (name, label) = match (changes(FIRST_DAY), changes(LAST_DAY)) {
+        (true, false) => (START.name, START.label.into()),
+        (false, true) => (END.name, END.label.into()),
         _ if key == DATES => (key, "Dates".into()),
         _ => (key, paths.iter().find_map(|path| display::path_label(path)).unwrap_or(key.into())),
     };
@@ -97,9 +114,11 @@ pub fn combine(
 ) -> Result<Object, CommandError> {
     // The type of the last publication must agree with the status.
     let has_status = keys.contains(STATUS);
-    let is_taken = |path: &str| {
-        key_of(path).map_or(has_status && path == Policy::KIND_PATH, |key| keys.contains(&key))
+    let is_taken = |path: &str| match key_of(path) {
+        Some(key) => keys.contains(&key),
+        None => has_status && path == Policy::KIND_PATH,
     };
+
     let mut fields = event::flatten(base)?;
     fields.retain(|path, _| !is_taken(path));
     fields.extend(event::flatten(other)?.into_iter().filter(|(path, _)| is_taken(path)));

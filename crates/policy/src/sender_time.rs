@@ -1,4 +1,10 @@
 //! The time at which a sender made a publication, and the changes that it makes too late to apply.
+//!
+//! A *publication* is a request that changes some of a policy's fields. It can arrive late, for example after a retry.
+//! If it states its `time`, it is compared field by field, by paths such as `limits/meals`:
+//!
+//! - A field is *superseded* if the same source has already set it with a later time.
+//! - A field is *outdated*, or *overtaken*, if any other change to it is newer.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -71,11 +77,11 @@ pub struct Sender {
 impl Sender {
     /// Records that this publication sets a field. A parent path with a trailing slash stands for a change inside it.
     pub fn record(&mut self, paths: &[String]) {
+        let Some(time) = self.time else { return };
         for path in paths {
             for path in parents(path).map(|parent| format!("{parent}/")).chain([path.clone()]) {
-                let Some((time, tag)) = self.time.zip(self.tag(&path)) else { return };
-                let latest = self.times.fields.entry(tag).or_insert(time);
-                *latest = time.max(*latest);
+                let Some(tag) = self.tag(&path) else { return };
+                self.record_time(tag, time);
             }
         }
     }
@@ -83,9 +89,7 @@ impl Sender {
     /// Notes that this publication repeats the adopted value at a path. No entry records that.
     pub fn record_repeat(&mut self, path: &str, value: Option<&Value>) {
         let Some(time) = self.time else { return };
-        let tag = self.repeat_tag(path, value);
-        let latest = self.times.fields.entry(tag).or_insert(time);
-        *latest = time.max(*latest);
+        self.record_time(self.repeat_tag(path, value), time);
     }
 
     /// Counts the adopted value at a path as newer if a later publication has repeated it.
@@ -93,6 +97,12 @@ impl Sender {
         if self.times.fields.get(&self.repeat_tag(path, value)).copied() > self.time {
             self.newer.insert(path.to_owned());
         }
+    }
+
+    /// Keeps the latest time under a tag.
+    fn record_time(&mut self, tag: Tag, time: i64) {
+        let latest = self.times.fields.entry(tag).or_insert(time);
+        *latest = time.max(*latest);
     }
 
     /// Whether a later publication of the same source has set a field.
@@ -109,11 +119,10 @@ impl Sender {
     pub(super) fn is_outdated(&self, paths: &[String]) -> bool {
         paths.iter().any(|path| {
             let prefix = format!("{path}/");
-            self.newer
-                .range(prefix.clone()..)
-                .next()
-                .is_some_and(|other| other.starts_with(&prefix))
-                || parents(path).chain([path.as_str()]).any(|path| self.newer.contains(path))
+            let next = self.newer.range(prefix.clone()..).next();
+            let has_newer_member = next.is_some_and(|other| other.starts_with(&prefix));
+            let has_newer_parent = parents(path).any(|parent| self.newer.contains(parent));
+            self.newer.contains(path) || has_newer_member || has_newer_parent
         })
     }
 
@@ -122,6 +131,7 @@ impl Sender {
         Tag::of(&format!("\0{}\0{path}\0{}", hex::encode(self.salt), json!(value)))
     }
 
+    /// The key of a path's time for this source. `None` without a source.
     fn tag(&self, path: &str) -> Option<Tag> {
         Some(Tag::of(&format!("{}\0{path}", self.source.as_ref()?)))
     }
@@ -134,9 +144,12 @@ impl Sent {
         let Some(time) = time.as_str().and_then(|text| text.parse::<Timestamp>().ok()) else {
             return publication.warnings.push(UNREADABLE.into());
         };
-        let source =
-            envelope.get("specversion").and(envelope.get("source")).and_then(Value::as_str);
-        let source = source.filter(|_| !is_delivery).unwrap_or_default().to_owned();
+
+        let is_cloud_event = envelope.contains_key("specversion");
+        let source = match envelope.get("source") {
+            Some(Value::String(source)) if is_cloud_event && !is_delivery => source.clone(),
+            _ => String::new(),
+        };
         Self { time: time.as_microsecond(), source, is_delivery }.add_to(publication);
     }
 
@@ -203,11 +216,16 @@ pub(super) fn drop_late(
 ) -> Vec<String> {
     let mut late =
         Vec::from_iter(set_by(*kind, fields).filter(|path| is_late(path)).map(String::from));
-    late.iter().for_each(|path| drop(fields.remove(path)));
+    for path in &late {
+        fields.remove(path);
+    }
+
     let days = [START.name, END.name];
     if paths::crosses_days(fields, event) && days.into_iter().any(is_late) {
         late.extend(days.into_iter().filter_map(|day| Some(fields.remove_entry(day)?.0)));
     }
+
+    // A start, cancellation or end whose own change is late is only an update of the other fields.
     let purpose = if *kind == PolicyKind::End { END.name } else { STATUS };
     if late.iter().any(|path| path == purpose) {
         *kind = PolicyKind::Update;
@@ -215,6 +233,7 @@ pub(super) fn drop_late(
     late
 }
 
+/// For `a/b/c`, these are `a` and `a/b`.
 fn parents(path: &str) -> impl Iterator<Item = &str> {
     path.match_indices('/').map(|(end, _)| &path[..end])
 }

@@ -1,9 +1,12 @@
 //! Skips single meetings of a policy, and keeps the rest of the series.
+//!
+//! The skipped days are listed in the meeting's `except`. An amendment can replace the meeting from a given day, which
+//! begins a *period*. A meeting's *regular day* is the one that its rule gives it, even if it was moved.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::{CommandError, Object, invalid};
-use jiff::civil::Date;
+use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
 use super::amendments::{self, ORIGINAL};
@@ -23,20 +26,15 @@ pub fn skip_meetings(
     today: Date,
 ) -> Result<Object, CommandError> {
     let refuse = |problem: String| invalid(&format!("{}/except", MEETING.name), problem);
-    let (timeline, periods) =
-        (Timeline::of(policy), BTreeMap::from_iter(amendments::values(policy, &MEETING)));
+    let timeline = Timeline::of(policy);
+    let periods = BTreeMap::from_iter(amendments::values(policy, &MEETING));
     let period_of = |day: Date| periods.range(..=day).next_back().map(|(start, _)| *start);
-    let (moves, has_meeting) = (parts::moves(policy), parts::meeting_days(policy));
+    let moves = parts::moves(policy);
+    let has_meeting = parts::meeting_days(policy);
+
     let mut skipped: BTreeMap<Date, BTreeSet<String>> = BTreeMap::new();
     for day in days {
-        // A moved meeting is skipped by its regular day, but users know it by its new one.
-        let arrivals = moves.iter().filter(|(_, start)| start.date() == *day);
-        let mut regular = Vec::from_iter(arrivals.map(|(regular, _)| *regular));
-        regular.retain(|regular| has_meeting(*regular));
-        let is_regular = has_meeting(*day) && timeline.last.is_none_or(|last| *day <= last);
-        if is_regular && (regular.is_empty() || !moves.contains_key(day)) {
-            regular.push(*day);
-        }
+        let regular = regular_days(*day, &moves, &has_meeting, timeline.last);
         if regular.is_empty() {
             return Err(refuse(format!("there is no meeting on {day}")));
         }
@@ -48,8 +46,11 @@ pub fn skip_meetings(
             skipped.entry(period).or_default().insert(regular.to_string());
         }
     }
+
+    // The payload's own meeting changes the current period. Other periods are changed as amendments.
     let current = period_of(from.unwrap_or(today).max(timeline.first));
-    let (mut payload, mut amended) = (Object::new(), Object::new());
+    let mut payload = Object::new();
+    let mut amended = Object::new();
     for (period, mut days) in skipped {
         let mut meeting = periods.get(&period).map(|list| list[0].clone()).unwrap_or_default();
         let earlier = meeting["except"].as_array().into_iter().flatten().filter_map(Value::as_str);
@@ -69,4 +70,24 @@ pub fn skip_meetings(
         payload.insert(AMENDMENTS.name.into(), amended.into());
     }
     Ok(payload)
+}
+
+/// The regular days of the meetings that a user means by a day. A moved meeting is skipped by its regular day, but users
+/// know it by its new one.
+fn regular_days(
+    day: Date,
+    moves: &BTreeMap<Date, DateTime>,
+    has_meeting: &dyn Fn(Date) -> bool,
+    last_day: Option<Date>,
+) -> Vec<Date> {
+    let arrivals =
+        moves.iter().filter(|(regular, start)| start.date() == day && has_meeting(**regular));
+    let mut regular = Vec::from_iter(arrivals.map(|(regular, _)| *regular));
+
+    let is_regular = has_meeting(day) && last_day.is_none_or(|last| day <= last);
+    let is_replaced = !regular.is_empty() && moves.contains_key(&day);
+    if is_regular && !is_replaced {
+        regular.push(day);
+    }
+    regular
 }

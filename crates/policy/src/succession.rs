@@ -1,4 +1,7 @@
-//! Limits a policy's event to the days on which it binds.
+//! Limits the event that shows a policy in calendars to the days on which it is in force at an office.
+//!
+//! These can be fewer than its own terms state, for example if a successor replaces it. A *period* is a run of days with
+//! one *standing*, such as in force or superseded.
 
 use fasti_base::error::Object;
 use fasti_events::overrides::OVERRIDES;
@@ -23,6 +26,7 @@ pub fn fit_span(event: &mut Object, periods: &[Period]) {
         }
         return;
     };
+
     let end = Policy::of(event).and_then(|terms| terms.end());
     if let Some(last) = last.until.filter(|last| Some(*last) != end) {
         end_by(event, last);
@@ -34,13 +38,15 @@ pub fn fit_span(event: &mut Object, periods: &[Period]) {
 
 /// Ends an event by this day. It is canceled if it would start later.
 pub fn end_by(event: &mut Object, last: Date) {
-    let (terms, schedule) = (Policy::of(event), Schedule::of(event));
+    let terms = Policy::of(event);
+    let schedule = Schedule::of(event);
     let first = terms.as_ref().and_then(Policy::start);
     let first = first.or_else(|| Some(schedule.local_span()?.0.date()));
     let starts_later = schedule.local_span().is_some_and(|(start, _)| start.date() > last);
     if starts_later || first.is_none_or(|first| first > last) {
         return Status::cancel(event);
     }
+
     match terms {
         Some(terms) if terms.end().is_some_and(|end| end <= last) => return,
         Some(_) => event[Policy::FIELD]["end"] = json!(last.to_string()),

@@ -1,4 +1,7 @@
-//! Turns the values before and after an edit of terms into the record and the base of a write-back.
+//! Turns an edit of a policy's fields into a write-back, so that it merges with concurrent changes like one.
+//!
+//! A *write-back* is a *record* of fields together with the *base* that it was edited from. Only the fields that differ
+//! from the base are written. Here, the editor supplies both as payloads: the values before the edit, and those after it.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_events::event::{self, Flat};
@@ -37,6 +40,7 @@ impl Edited {
         base.retain(|name, _| Term::named(name).is_none_or(|term| term.scope != Scope::Directive));
         let mut record = with_removals(&base, terms);
         record.retain(|name, value| base.get(name).unwrap_or(&Value::Null) != value);
+
         let mut refused = Vec::new();
         for name in MARKS {
             let is_changed = |value: Value| name != ID.name || value != policy;
@@ -44,6 +48,7 @@ impl Edited {
                 refused.push(NotApplied.of(name, Some(READ_ONLY)));
             }
         }
+
         base.insert(ID.name.into(), policy.into());
         let base = paths::flatten(base)?;
         let changed = paths::flatten(record.clone())?
@@ -61,21 +66,26 @@ pub fn value_within(name: &str, value: &Value, path: &str) -> Option<Value> {
     Some(if path == MEETING.name { MEETING.stored(value) } else { value })
 }
 
-/// The amendments of a version that a timeline shows with the same values: each field, and each amendment as a whole.
+/// The amendments of a version that an editor has seen, as paths and values: each field, and each amendment as a whole.
+/// `timeline` is the list of periods that was displayed, and a field counts if it has the same text there.
 pub fn shown_amendments(version: &Object, timeline: &Value) -> Vec<(String, Value)> {
     let items = |list: &'_ Value| list.as_array().cloned().unwrap_or_default();
-    let (periods, mut shown) = (items(timeline), Vec::new());
+    let periods = items(timeline);
+    let mut shown = Vec::new();
     for (day, fields) in published_amendments(version) {
         let period = periods
             .iter()
             .find(|period| items(&period["amendments"]).contains(&day.as_str().into()));
         let (Some(period), Value::Object(mut fields)) = (period, fields) else { continue };
-        let (changes, count) = (items(&period["changes"]), fields.len());
+
+        let changes = items(&period["changes"]);
+        let count = fields.len();
         fields.retain(|name, value| {
             let text = display::describe(name, value);
             changes.iter().any(|change| change["name"] == *name && change["text"] == text)
         });
         let is_whole = fields.len() == count;
+
         let flat = paths::flatten(fields).unwrap_or_default();
         if is_whole {
             shown.push((event::join(AMENDMENTS.name, &day), event::unflatten(&flat).into()));
@@ -89,11 +99,15 @@ pub fn shown_amendments(version: &Object, timeline: &Value) -> Vec<(String, Valu
 /// The warning for a pending text that differs from the one that its author sent. The author's terms do not show it, so
 /// a corrected sentence would otherwise double unnoticed. Other users' pending passages are not quoted.
 pub fn pending_merge_warning(merge: &MergedValue) -> Option<String> {
-    let (own, result) = (merge.own.as_str()?, merge.result.as_str()?);
-    let advice = match merge.is_seen {
-        _ if own == result => return None,
-        true => format!("it now reads {:?}", quote_difference(result, own)),
-        false => "review it before it is approved".to_owned(),
+    let own = merge.own.as_str()?;
+    let result = merge.result.as_str()?;
+    if own == result {
+        return None;
+    }
+    let advice = if merge.is_seen {
+        format!("it now reads {:?}", quote_difference(result, own))
+    } else {
+        "review it before it is approved".to_owned()
     };
     Some(format!("the pending text of {} also keeps earlier changes; {advice}", merge.name))
 }

@@ -24,9 +24,15 @@ pub fn of(event: &Object) -> Option<&str> {
 
 /// Whether earlier releases deliver a payload with another text, or without the text.
 pub fn is_copy_outdated(event: &Object) -> bool {
-    let copy = copy(event).map_or(Some(""), Value::as_str);
-    event.contains_key(Policy::FIELD)
-        && copy.is_some_and(|copy| copy != of(event).unwrap_or_default())
+    if !event.contains_key(Policy::FIELD) {
+        return false;
+    }
+    let text = of(event).unwrap_or_default();
+    match copy(event) {
+        None => !text.is_empty(),
+        Some(Value::String(copy)) => copy != text,
+        Some(_) => false,
+    }
 }
 
 /// Corrects an outdated copy in an event that is about to be delivered. `terms` is the same version without notes and links.
@@ -57,6 +63,7 @@ pub(super) fn publish(event: Option<&Object>, payload: &mut Object, patch: &mut 
             payload.shift_remove(FIELD)
         }
         Some(text @ (Value::String(_) | Value::Null)) => patch.insert(FIELD.into(), text.clone()),
+        // A custom field of another type takes the place of the text.
         Some(_) if event.and_then(copy).is_some_and(Value::is_string) => {
             patch.insert(FIELD.into(), Value::Null)
         }
@@ -96,7 +103,8 @@ pub fn complete_edits(before: &Flat, edits: &mut FieldEdits) {
 
 /// Keeps only the copy, which every release reads, if the policy would otherwise exceed an entry's size.
 pub fn fit(before: &Flat, edits: &mut FieldEdits, entry_bytes: usize) {
-    if edits.is_empty() || !before.contains_key(COPY_PATH) && !edits.contains_key(COPY_PATH) {
+    let has_copy = before.contains_key(COPY_PATH) || edits.contains_key(COPY_PATH);
+    if edits.is_empty() || !has_copy {
         return;
     }
     let after = event::edited(before.clone(), edits);
@@ -105,7 +113,9 @@ pub fn fit(before: &Flat, edits: &mut FieldEdits, entry_bytes: usize) {
         && event::stored_bytes(&after) + DECISION_BYTES > limit
     {
         edits.remove(FIELD);
-        edits.extend(before.get(FIELD).map(|_| (FIELD.to_owned(), None)));
+        if before.contains_key(FIELD) {
+            edits.insert(FIELD.to_owned(), None);
+        }
     }
 }
 

@@ -1,4 +1,8 @@
 //! A policy's standing at an office on a day. All outputs derive standings from this module.
+//!
+//! The *standing* tells whether the policy binds the office. It depends on the policy's *term* (its first to its last day),
+//! its *audience* (the offices that it applies to), its *stays* (the offices at which it is suspended), its cancellations,
+//! and its *successors* (the policies that replace it). Amendments can change the audience and the stays from a given day.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -80,8 +84,9 @@ pub struct Timeline {
     pub has_stay_grace: bool,
     /// The day on which each former office closed, and so left the audience. Only reports set this.
     pub closures: BTreeMap<OfficeIdentity, Date>,
-    /// By the day from which each applies.
+    /// The offices that it applies to, by the day from which each list holds.
     audiences: BTreeMap<Date, Offices>,
+    /// The offices at which it is suspended, likewise.
     stays: BTreeMap<Date, Offices>,
 }
 
@@ -136,9 +141,7 @@ impl Timeline {
             has_stay_grace: true,
             closures: BTreeMap::new(),
             audiences: by_day(&OFFICES, offices_in),
-            stays: by_day(&SUSPENDED, |stay| {
-                (stay != true).then(|| offices_in(stay).unwrap_or_default())
-            }),
+            stays: by_day(&SUSPENDED, suspended_offices),
         }
     }
 
@@ -167,7 +170,7 @@ impl Timeline {
     /// The standing on the nearest day of the policy's term, for deliveries and deadlines, which can precede or follow it.
     /// It is never `Upcoming` or `Ended`.
     pub fn nearest_standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
-        let nearest = day.min(self.last.unwrap_or(day)).max(self.first);
+        let nearest = self.nearest_day(day);
         match self.standing(office, nearest) {
             standing @ (Standing::NotApplicable | Standing::Draft) => standing,
             _ if self.is_canceled(day) => Standing::Cancelled,
@@ -179,10 +182,11 @@ impl Timeline {
     /// Whether a deadline on this day binds an office. A stay or a cancellation leaves earlier deadlines alone, even before
     /// the first day.
     pub fn deadline_applies(&self, office: &OfficeIdentity, day: Date) -> bool {
-        let nearest = day.min(self.last.unwrap_or(day)).max(self.first);
+        let nearest = self.nearest_day(day);
         let is_stayed = |day| listed_on(&self.stays, office, day).unwrap_or(false);
-        let is_displaced = self.successor(office, nearest).is_some()
-            || is_stayed(nearest) && is_stayed(day.min(nearest));
+        // A deadline before the first day is suspended only if the stay had begun by then.
+        let is_suspended = is_stayed(nearest) && is_stayed(day.min(nearest));
+        let is_displaced = is_suspended || self.successor(office, nearest).is_some();
         !self.is_draft && self.covers(office, nearest) && !self.is_canceled(day) && !is_displaced
     }
 
@@ -225,8 +229,11 @@ impl Timeline {
 
     /// The first day of the supersession that applies on a day, or else of the next one.
     pub fn superseded_from(&self, office: &OfficeIdentity, day: Date) -> Option<Date> {
-        self.successors.first()?;
-        let (periods, day) = (self.periods(office), day.min(self.last.unwrap_or(day)));
+        if self.successors.is_empty() {
+            return None;
+        }
+        let periods = self.periods(office);
+        let day = day.min(self.last.unwrap_or(day));
         let mut runs = periods.chunk_by(|a, b| a.standing == b.standing);
         let run = runs.find(|run| {
             run[0].standing == Standing::Superseded
@@ -273,9 +280,12 @@ impl Timeline {
     /// Whether a report lists an office's standings. A draft has its standing from the first day on, so an office that
     /// closed since then stays listed, even if it would have joined the audience only later.
     pub fn is_reported_for(&self, office: &OfficeIdentity) -> bool {
+        if self.ever_covers(office) {
+            return true;
+        }
         let was_open = self.closures.get(office).is_some_and(|closed| self.first < *closed);
         let is_named = |day: &Date| self.includes(&self.audiences, office, *day) == Some(true);
-        self.ever_covers(office) || self.is_draft && was_open && self.audiences.keys().any(is_named)
+        self.is_draft && was_open && self.audiences.keys().any(is_named)
     }
 
     /// An office in the first audience, if that is limited.
@@ -285,9 +295,9 @@ impl Timeline {
 
     /// Whether an office is in the audience on a day. Days before the first have the first day's audience.
     pub fn covers(&self, office: &OfficeIdentity, day: Date) -> bool {
-        let nearest = || day.min(self.last.unwrap_or(day)).max(self.first);
-        self.closures.get(office).is_none_or(|closed| nearest() < *closed)
-            && self.includes(&self.audiences, office, day).unwrap_or(true)
+        let is_open =
+            self.closures.get(office).is_none_or(|closed| self.nearest_day(day) < *closed);
+        is_open && self.includes(&self.audiences, office, day).unwrap_or(true)
     }
 
     /// Like [`Self::covers`], but a policy that has ended keeps the audience of its last day.
@@ -328,10 +338,16 @@ impl Timeline {
         stays
     }
 
+    /// The day itself if it is within the policy's term, or else the first or last day.
+    fn nearest_day(&self, day: Date) -> Date {
+        day.min(self.last.unwrap_or(day)).max(self.first)
+    }
+
     fn is_suspended(&self, office: &OfficeIdentity, day: Date) -> bool {
         self.includes(&self.stays, office, day).unwrap_or(false)
     }
 
+    /// Like [`listed_on`], but days before the first have the first day's list.
     fn includes(
         &self,
         by_day: &BTreeMap<Date, Offices>,
@@ -343,10 +359,11 @@ impl Timeline {
 
     /// Whether this policy displaces its predecessors. One that was canceled after it started still does.
     fn replaces(&self, office: &OfficeIdentity, day: Date) -> bool {
+        // It starts on its first day, or when it is reinstated.
         let mut starts = [&self.first].into_iter().chain(self.cancellations.keys());
-        starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on))
-            && self.covers(office, day)
-            && !self.is_suspended(office, day)
+        let has_started =
+            starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on));
+        has_started && self.covers(office, day) && !self.is_suspended(office, day)
     }
 
     /// Whether an office has the same standing on every day in both timelines. It can be false although it does.
@@ -416,4 +433,9 @@ fn is_listed(offices: &Offices, office: &OfficeIdentity) -> bool {
 
 fn offices_in(list: &Value) -> Offices {
     Some(office_keys(list)?.into_iter().map(OfficeIdentity::from_first_key).collect())
+}
+
+/// Reads a stay, in which `true` means all offices, and anything but a list means none.
+fn suspended_offices(stay: &Value) -> Offices {
+    if stay == true { None } else { Some(offices_in(stay).unwrap_or_default()) }
 }

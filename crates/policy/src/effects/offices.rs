@@ -1,4 +1,7 @@
-//! Compares the standings and duties of two states at each office, and groups the offices with equal changes.
+//! Compares the standings and duties of two states of a policy at each office, and groups the offices with equal changes.
+//!
+//! A *standing* tells whether the policy binds an office on a day. A *duty* is a request that an office sign off the terms.
+//! Each array of two holds the state before the change and the one after it, with `None` if the policy does not exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -25,6 +28,7 @@ pub(super) struct OfficeChanges<'a> {
 struct Group<'a> {
     identity: OfficeIdentity,
     answers: [Option<&'a Answers>; 2],
+    /// The offices' positions among the members.
     positions: Vec<usize>,
 }
 
@@ -51,40 +55,38 @@ pub(super) struct Duty {
 
 impl<'a> OfficeChanges<'a> {
     pub(super) fn between(sides: [Option<&'a Facts>; 2], today: Date) -> Self {
+        // The members of the new state, unless it lists none.
         let mut listed = sides.into_iter().rev().flatten().map(|facts| &facts.offices[..]);
         let members = listed.find(|offices| !offices.is_empty()).unwrap_or_default();
-        let timelines = sides.map(|side| side.map(|facts| &facts.timeline));
-        let mut requests: BTreeMap<Date, [Option<Request>; 2]> = BTreeMap::new();
-        for (side, facts) in sides.into_iter().enumerate() {
-            for request in facts.into_iter().flat_map(|facts| Request::all(&facts.content)) {
-                let period = request.period;
-                requests.entry(period).or_default()[side] = Some(request);
-            }
-        }
-        let existing = || timelines.into_iter().flatten();
-        let first = existing().map(|timeline| timeline.first).min().unwrap_or(Date::MAX);
-        let days =
-            BTreeSet::from_iter(existing().flat_map(Timeline::standing_days)).split_off(&first);
         let groups = groups(sides, members);
-        let (mut standings, mut duties) = (BTreeMap::new(), BTreeMap::new());
+        let timelines = sides.map(|side| side.map(|facts| &facts.timeline));
+        let requests = requests_by_period(sides);
+        let days = standing_days(timelines);
+
+        let mut standings: BTreeMap<StandingChange, BTreeSet<usize>> = BTreeMap::new();
+        let mut duties: BTreeMap<DutyChange, BTreeSet<usize>> = BTreeMap::new();
         for group in &groups {
-            let both = timelines[0].zip(timelines[1]);
-            let is_same =
-                both.is_some_and(|(old, new)| old.has_same_standings(new, &group.identity));
-            let changes = (!is_same).then(|| standing_changes(timelines, &days, &group.identity));
-            for change in changes.into_iter().flatten() {
-                let offices: &mut BTreeSet<usize> = standings.entry(change).or_default();
-                offices.extend(&group.positions);
-            }
-            let may_differ = |[old, new]: &&[Option<Request>; 2]| {
-                !is_same || old != new || group.answers[0] != group.answers[1]
+            let keeps_standings = match timelines {
+                [Some(old), Some(new)] => old.has_same_standings(new, &group.identity),
+                _ => false,
             };
-            for pair in requests.values().filter(may_differ) {
-                let Some(change) = duty_change(timelines, pair, group, today) else { continue };
-                let offices: &mut BTreeSet<usize> = duties.entry(change).or_default();
-                offices.extend(&group.positions);
+            if !keeps_standings {
+                for change in standing_changes(timelines, &days, &group.identity) {
+                    standings.entry(change).or_default().extend(&group.positions);
+                }
+            }
+
+            let keeps_answers = group.answers[0] == group.answers[1];
+            for pair @ [old, new] in requests.values() {
+                if keeps_standings && keeps_answers && old == new {
+                    continue;
+                }
+                if let Some(change) = duty_change(timelines, pair, group, today) {
+                    duties.entry(change).or_default().extend(&group.positions);
+                }
             }
         }
+
         let words = sides.map(|side| side.map_or(StandingWords::Plain, |facts| facts.words));
         Self { members, groups, words, standings, duties }
     }
@@ -159,12 +161,12 @@ fn effect(
 ) -> PolicyEffect {
     let [old, new] = values.each_ref().map(|value| value.as_deref().unwrap_or("none"));
     let text = format!("{subject}: {old} -> {new}");
-    let ([from, until], [before, after]) = (days.limits(), values);
-    let (policy, field) = (policy.into(), field.into());
+    let [from, until] = days.limits();
+    let [before, after] = values;
     PolicyEffect {
-        policy,
+        policy: policy.into(),
         kind,
-        field,
+        field: field.into(),
         offices,
         from,
         until,
@@ -176,6 +178,28 @@ fn effect(
     }
 }
 
+/// Each period's sign-off request, before and after.
+fn requests_by_period(sides: [Option<&Facts>; 2]) -> BTreeMap<Date, [Option<Request>; 2]> {
+    let mut requests: BTreeMap<Date, [Option<Request>; 2]> = BTreeMap::new();
+    for (side, facts) in sides.into_iter().enumerate() {
+        let Some(facts) = facts else { continue };
+        for request in Request::all(&facts.content) {
+            let period = request.period;
+            requests.entry(period).or_default()[side] = Some(request);
+        }
+    }
+    requests
+}
+
+/// The days on which a standing can change in either state, from the earlier of the two first days on.
+fn standing_days(timelines: [Option<&Timeline>; 2]) -> BTreeSet<Date> {
+    let existing = || timelines.into_iter().flatten();
+    let first = existing().map(|timeline| timeline.first).min().unwrap_or(Date::MAX);
+    BTreeSet::from_iter(existing().flat_map(Timeline::standing_days)).split_off(&first)
+}
+
+/// Groups the members that have the same answers, and that each audience and stay lists alike. Without members, one
+/// placeholder stands for all offices.
 fn groups<'a>(sides: [Option<&'a Facts>; 2], members: &[Office]) -> Vec<Group<'a>> {
     if members.is_empty() {
         let identity = OfficeIdentity::from_first_key(OfficeId([0; 32]));
@@ -195,7 +219,7 @@ fn groups<'a>(sides: [Option<&'a Facts>; 2], members: &[Office]) -> Vec<Group<'a
     groups.into_values().collect()
 }
 
-/// `days` are those on which a standing can change, from the earlier of the two first days on.
+/// The runs of days on which an office's standing differs. `days` is the result of [`standing_days`].
 fn standing_changes(
     timelines: [Option<&Timeline>; 2],
     days: &BTreeSet<Date>,
@@ -219,15 +243,38 @@ fn duty_change(
     group: &Group<'_>,
     today: Date,
 ) -> Option<DutyChange> {
-    let duties = [0, 1].map(|side| {
-        let answers = group.answers[side].filter(|answers| !answers.is_auditor)?;
-        let request =
-            requests[side].as_ref()?.for_office(timelines[side]?, &group.identity, answers.added);
-        let signed = answers.signed.get(&request.id).copied();
-        let state = request.state(timelines[side]?, &group.identity, today, signed);
-        Some(Duty { state, due: request.due, signed })
-    });
-    let is_owed = duties.iter().flatten().any(|duty| duty.state != DutyState::NotRequired);
-    let request = requests.iter().flatten().next().filter(|_| is_owed && duties[0] != duties[1])?;
+    let duty_in = |side: usize| {
+        duty(
+            timelines[side]?,
+            requests[side].as_ref()?,
+            &group.identity,
+            group.answers[side]?,
+            today,
+        )
+    };
+    let duties = [duty_in(0), duty_in(1)];
+    let is_required = duties.iter().flatten().any(|duty| duty.state != DutyState::NotRequired);
+    if !is_required || duties[0] == duties[1] {
+        return None;
+    }
+
+    let request = requests.iter().flatten().next()?;
     Some(DutyChange { period: request.period, request: request.name(), duties })
+}
+
+/// An office's duty under a request. `None` for an auditor.
+fn duty(
+    timeline: &Timeline,
+    request: &Request,
+    office: &OfficeIdentity,
+    answers: &Answers,
+    today: Date,
+) -> Option<Duty> {
+    if answers.is_auditor {
+        return None;
+    }
+    let request = request.for_office(timeline, office, answers.added);
+    let signed = answers.signed.get(&request.id).copied();
+    let state = request.state(timeline, office, today, signed);
+    Some(Duty { state, due: request.due, signed })
 }

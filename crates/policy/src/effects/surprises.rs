@@ -1,4 +1,11 @@
-//! Warnings about the effects that do not follow from a request.
+//! Warnings about the effects of a change to a policy that do not follow from the request.
+//!
+//! A request *names* the days and values that it explicitly changes. Other effects may surprise its author: for example,
+//! a new audience without a day also changes who was bound last year.
+//!
+//! A *standing* tells whether the policy binds an office on a day, and a *duty* is a request that an office sign off. An
+//! *amendment* changes terms from a given day, and a *stay* is one that suspends the policy. Each array of two holds the
+//! state before the change and the one after it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,9 +55,14 @@ impl Named {
         let terms = &publication.terms;
         let from = terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
         let mut amendments = days_in(terms.get(AMENDMENTS.member));
-        amendments.extend(from.or(terms.get(SUSPENDED.member).map(|_| today)));
-        let repeats_stay =
-            publication.start.is_some() && from.is_none() && terms.contains_key(SUSPENDED.member);
+        let has_stay = terms.contains_key(SUSPENDED.member);
+        match from {
+            Some(from) => amendments.extend([from]),
+            // An undated stay begins today.
+            None if has_stay => amendments.extend([today]),
+            None => {}
+        }
+        let repeats_stay = publication.start.is_some() && from.is_none() && has_stay;
         Self { from, amendments, has_base, repeats_stay, ..Self::default() }
     }
 
@@ -90,11 +102,14 @@ pub(super) fn find(
     let [Some(before), after] = sides else { return Vec::new() };
     let unnamed = after.map_or_else(Vec::new, |after| unnamed_past([before, after], named, today));
     let check = Check { before, offices, named, unnamed, today };
+
     let standings = offices.standings.iter();
     let mut warnings =
         Vec::from_iter(standings.filter_map(|(change, at)| check.standing(after, change, at)));
     warnings.extend(offices.duties.iter().filter_map(|(change, at)| check.duty(change, at)));
-    if let Some(after) = after.filter(|_| !named.covers_all) {
+    if !named.covers_all
+        && let Some(after) = after
+    {
         warnings.extend(check.deadlines(after));
         warnings.extend(check.early_deadlines(after));
         warnings.extend(check.meetings(after));
@@ -113,6 +128,7 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
+    /// Warns if a change lifts a stay unasked, takes the policy out of force today, or reaches unnamed past days.
     fn standing(
         &self,
         after: Option<&Facts>,
@@ -120,7 +136,8 @@ impl Check<'_> {
         offices: &BTreeSet<usize>,
     ) -> Option<String> {
         use Standing::{Draft, InForce, NotApplicable, Suspended, Upcoming};
-        let (id, days) = (&self.before.id, change.days);
+        let id = &self.before.id;
+        let days = change.days;
         let line = |days| {
             self.offices.standing_effect(&StandingChange { days, ..*change }, id, offices).text
         };
@@ -147,20 +164,21 @@ impl Check<'_> {
 
     /// Whether the request ends the stay of this day for all offices, or removes an amendment that is only that stay.
     fn names_end_of_stay(&self, after: &Facts, day: Date) -> bool {
-        let [old, new] = [self.before, after].map(|facts| {
-            amendments::values(&facts.content, &SUSPENDED).filter(|(from, _)| *from <= day).last()
-        });
-        let is_removed = |(from, _): (Date, &Value)| {
-            let [old, new] = [self.before, after].map(|facts| amendment(facts, from));
-            self.named.amendments.contains(&from)
-                && new.is_none()
-                && old.is_some_and(|fields| fields.len() == 1)
-        };
-        self.named.covers_all
-            || new.is_some_and(|(_, stay)| stay.as_array().is_none_or(Vec::is_empty))
-            || old.is_some_and(is_removed)
+        if self.named.covers_all {
+            return true;
+        }
+        let lists_no_office = |stay: &Value| stay.as_array().is_none_or(Vec::is_empty);
+        if stay_on(after, day).is_some_and(|(_, stay)| lists_no_office(stay)) {
+            return true;
+        }
+
+        let Some((from, _)) = stay_on(self.before, day) else { return false };
+        let is_removed = self.named.amendments.contains(&from) && amendment(after, from).is_none();
+        let was_only_stay = amendment(self.before, from).is_some_and(|fields| fields.len() == 1);
+        is_removed && was_only_stay
     }
 
+    /// Warns if a change discards an office's sign-off, or the record that it was not on time.
     fn duty(&self, change: &DutyChange, offices: &BTreeSet<usize>) -> Option<String> {
         let is_marked = |duty: Option<Duty>| {
             let state = duty.map(|duty| duty.state);
@@ -179,39 +197,48 @@ impl Check<'_> {
 
     /// Deadlines have one value for all days, so the request's day does not limit a change.
     fn deadlines(&self, after: &Facts) -> Vec<String> {
-        let [old, new] =
-            [self.before, after].map(|facts| BTreeMap::from_iter(parts::deadlines(&facts.content)));
+        let old = BTreeMap::from_iter(parts::deadlines(&self.before.content));
+        let new = BTreeMap::from_iter(parts::deadlines(&after.content));
         let from = self.named.from.filter(|from| *from > after.timeline.first);
-        let warning = |name: &&str| {
-            let days = [old.get(name), new.get(name)];
+        let describe = |day: Option<&Date>| day.map_or_else(|| "none".into(), Date::to_string);
+
+        let mut warnings = Vec::new();
+        for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
+            let old_day = old.get(name);
+            let new_day = new.get(name);
+            if old_day == new_day {
+                continue;
+            }
+
             let has_passed =
-                days[0].is_some_and(|day| *day < self.today) && self.before.has_applied;
+                self.before.has_applied && old_day.is_some_and(|day| *day < self.today);
             let problem = match from {
-                _ if days[0] == days[1] => return None,
-                Some(from) if days.iter().flatten().any(|day| **day < from) => {
+                Some(from) if old_day.into_iter().chain(new_day).any(|day| *day < from) => {
                     format!("also before {from}, because deadlines are never dated")
                 }
                 _ if has_passed => "after it has passed".into(),
-                _ => return None,
+                _ => continue,
             };
-            let [old, new] = days.map(|day| day.map_or_else(|| "none".into(), Date::to_string));
-            Some(format!(
-                "this changes the deadline {name:?} of {:?} {problem}: All offices, all days: {old} -> {new}",
-                after.id
-            ))
-        };
-        BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter_map(warning).collect()
+            warnings.push(format!(
+                "this changes the deadline {name:?} of {:?} {problem}: All offices, all days: {} -> {}",
+                after.id,
+                describe(old_day),
+                describe(new_day)
+            ));
+        }
+        warnings
     }
 
     /// A deadline before the first day follows the standing on that day, so it can change although no past standing does.
     fn early_deadlines(&self, after: &Facts) -> Vec<String> {
-        let (old, new) = (&self.before.timeline, &after.timeline);
+        let old = &self.before.timeline;
+        let new = &after.timeline;
         let kept = parts::deadlines(&after.content);
-        let early = parts::deadlines(&self.before.content).into_iter().filter(|deadline| {
-            deadline.1 < old.first
-                && self.unnamed.iter().any(|past| past.contains(deadline.1))
-                && kept.contains(deadline)
-        });
+        let early =
+            parts::deadlines(&self.before.content).into_iter().filter(|deadline @ (_, day)| {
+                let is_unnamed_past = self.unnamed.iter().any(|past| past.contains(*day));
+                *day < old.first && is_unnamed_past && kept.contains(deadline)
+            });
         let warning = |(name, day): (&str, Date)| {
             let offices = self.offices.select(|office| {
                 old.deadline_applies(office, day) != new.deadline_applies(office, day)
@@ -232,12 +259,15 @@ impl Check<'_> {
         let on = |day: &Date| {
             (*day, periods.each_ref().map(|all| all.range(..=day).next_back()?.1.as_ref()))
         };
+
+        // Within a run of days, each state has one meeting. Only its unnamed past days are compared.
         let days = BTreeSet::from_iter(periods.iter().flat_map(BTreeMap::keys));
         let runs = Days::runs(days.into_iter().map(on)).into_iter();
         let mut changed = runs.filter(|(_, [old, new])| old != new).flat_map(|(days, meetings)| {
             let past = self.unnamed.iter().filter_map(move |past| past.intersection(days));
             past.flat_map(move |past| Meeting::changed_days(meetings, past.from..=past.until))
         });
+
         changed.find_map(|day| {
             let offices = self.offices.select(|office| {
                 sides.iter().all(|facts| facts.timeline.standing(office, day) == Standing::InForce)
@@ -252,14 +282,18 @@ impl Check<'_> {
         })
     }
 
+    /// Names the fields of existing amendments that a request replaces without having seen them.
+    ///
     /// Omits the values, because a retry gets the stored warnings even after an erasure.
     fn overwrites(&self, after: &Facts) -> Vec<String> {
+        if self.named.has_base {
+            return Vec::new();
+        }
+
         let mut warnings = Vec::new();
-        for day in self.named.amendments.iter().filter(|_| !self.named.has_base) {
-            let [Some(old), Some(new)] = [self.before, after].map(|facts| amendment(facts, *day))
-            else {
-                continue;
-            };
+        for day in &self.named.amendments {
+            let Some(old) = amendment(self.before, *day) else { continue };
+            let Some(new) = amendment(after, *day) else { continue };
             let lost = old.iter().filter(|(name, value)| {
                 *name != REQUEST.name
                     && !self.named.reported.contains(&format!("{day}/{name}"))
@@ -277,23 +311,39 @@ impl Check<'_> {
     }
 }
 
-fn unnamed_past(sides: [&Facts; 2], named: &Named, today: Date) -> Vec<Days> {
-    if named.covers_all || !sides[0].has_applied {
+/// The past days that a request does not name. It names all days from its first changed amendment on, and those between
+/// an old and a new first or last day.
+fn unnamed_past([before, after]: [&Facts; 2], named: &Named, today: Date) -> Vec<Days> {
+    if named.covers_all || !before.has_applied {
         return Vec::new();
     }
-    let is_changed = |day: &&Date| amendment(sides[0], **day) != amendment(sides[1], **day);
-    let amended = named.amendments.iter().find(is_changed).map_or(today, |day| today.min(*day));
-    let firsts = sides.map(|facts| facts.timeline.first);
-    let ends = sides.map(|facts| {
+
+    let is_changed = |day: &&Date| amendment(before, **day) != amendment(after, **day);
+    let named_from = named.amendments.iter().find(is_changed).map_or(today, |day| today.min(*day));
+    let day_after_last = |facts: &Facts| {
         facts.timeline.last.and_then(|last| last.tomorrow().ok()).unwrap_or(Date::MAX)
-    });
-    let is_named = |day: Date| {
-        day >= amended
-            || [firsts, ends].iter().any(|[old, new]| (*old.min(new)..*old.max(new)).contains(&day))
     };
-    let days = BTreeSet::from_iter([Date::MIN, amended].into_iter().chain(firsts).chain(ends));
-    let runs = Days::runs(days.into_iter().map(|day| (day, is_named(day)))).into_iter();
-    runs.filter_map(|(days, is_named)| (!is_named).then_some(days)).collect()
+    let between = |old: Date, new: Date| old.min(new)..old.max(new);
+    let moved_first = between(before.timeline.first, after.timeline.first);
+    let moved_last = between(day_after_last(before), day_after_last(after));
+    let is_named =
+        |day: Date| day >= named_from || moved_first.contains(&day) || moved_last.contains(&day);
+
+    let boundaries = BTreeSet::from([
+        Date::MIN,
+        named_from,
+        moved_first.start,
+        moved_first.end,
+        moved_last.start,
+        moved_last.end,
+    ]);
+    let runs = Days::runs(boundaries.into_iter().map(|day| (day, is_named(day))));
+    runs.into_iter().filter(|(_, is_named)| !is_named).map(|(days, _)| days).collect()
+}
+
+/// The latest value of `fasti:suspended` up to a day, with the day from which it applies.
+fn stay_on(facts: &Facts, day: Date) -> Option<(Date, &Value)> {
+    amendments::values(&facts.content, &SUSPENDED).filter(|(from, _)| *from <= day).last()
 }
 
 fn amendment(facts: &Facts, day: Date) -> Option<&Object> {

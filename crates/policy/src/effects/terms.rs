@@ -1,4 +1,7 @@
-//! Compares the terms of two versions, day by day.
+//! Compares the *terms* (fields) of two versions of a policy, day by day.
+//!
+//! A field has an original value, and *amendments* change it from given days on. A [`Change`] is a run of days on which the
+//! versions give it different values. Each array of two holds the old version and the new one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +22,9 @@ const CONTEXT_CHARS: usize = 30;
 /// A field's original value and its amendments, by day.
 type Patches<'a> = BTreeMap<Date, &'a Value>;
 
+/// A field's name and, for a deadline or a moved meeting, the item within it.
+type FieldKey<'a> = (&'a str, Option<&'a str>);
+
 /// A field that has another value on some days. Null stands for no value.
 pub(super) struct Change {
     name: String,
@@ -35,46 +41,73 @@ pub(super) fn changes(sides: [Option<&Object>; 2]) -> Vec<Change> {
         originals[0].extend(display::other_fields(old));
         originals[1].extend(display::other_fields(new));
     }
-    let mut fields: BTreeMap<(&str, Option<&str>), [Patches<'_>; 2]> = BTreeMap::new();
-    for (side, (content, original)) in sides.into_iter().zip(&originals).enumerate() {
-        let mut set = |key, day, value| fields.entry(key).or_default()[side].insert(day, value);
-        for (name, value) in original.iter().filter(|(name, _)| *name != ID.name) {
-            match (Term::named(name).map(|term| term.kind), value) {
-                (Some(Kind::Deadlines | Kind::Moves), Value::Object(items)) => {
-                    for (item, value) in items {
-                        set((name.as_str(), Some(item.as_str())), ORIGINAL, value);
-                    }
-                }
-                _ => drop(set((name, None), ORIGINAL, value)),
-            }
-        }
-        for (day, amendment) in content.into_iter().flat_map(amendments::all) {
-            for (name, value) in amendment {
-                match Term::named(name) {
-                    Some(term) if term.scope != Scope::Dated || !term.is_delivered() => None,
-                    Some(term) => set((name, None), day, term.in_payload(value)),
-                    None => set((name, None), day, value),
-                };
-            }
+
+    let mut fields: BTreeMap<FieldKey<'_>, [Patches<'_>; 2]> = BTreeMap::new();
+    for (side, (version, original)) in sides.into_iter().zip(&originals).enumerate() {
+        for (key, day, value) in values_by_period(original, version) {
+            fields.entry(key).or_default()[side].insert(day, value);
         }
     }
+
     let mut changes = Vec::new();
-    for ((name, item), patches) in fields.into_iter().filter(|(_, [old, new])| old != new) {
-        let mut current = [Value::Null, Value::Null];
-        let days = BTreeSet::from_iter(patches.iter().flat_map(BTreeMap::keys).copied());
-        let differences = days.into_iter().map(|day| {
-            for (value, patches) in current.iter_mut().zip(&patches) {
-                patches.get(&day).into_iter().for_each(|patch| apply(name, value, patch));
-            }
-            (day, (current[0] != current[1]).then(|| current.clone()))
-        });
-        changes.extend(Days::runs(differences).into_iter().filter_map(|(days, values)| {
-            Some(Change { name: name.into(), item: item.map(Into::into), days, values: values? })
-        }));
+    for (key, patches) in fields.into_iter().filter(|(_, [old, new])| old != new) {
+        changes.extend(changes_of_field(key, &patches));
     }
+    // A publisher's own fields sort after all of Fasti's terms.
     let position = |name: &str| TERMS.iter().take_while(|term| term.name != name).count();
     changes.sort_by_key(|change| (change.days.from, position(&change.name)));
     changes
+}
+
+/// Each value that a version's original terms or amendments give a field, with the day from which it applies.
+fn values_by_period<'a>(
+    original: &'a Object,
+    version: Option<&'a Object>,
+) -> Vec<(FieldKey<'a>, Date, &'a Value)> {
+    let mut values = Vec::new();
+    for (name, value) in original.iter().filter(|(name, _)| *name != ID.name) {
+        match (Term::named(name).map(|term| term.kind), value) {
+            (Some(Kind::Deadlines | Kind::Moves), Value::Object(items)) => {
+                for (item, value) in items {
+                    values.push(((name.as_str(), Some(item.as_str())), ORIGINAL, value));
+                }
+            }
+            _ => values.push(((name.as_str(), None), ORIGINAL, value)),
+        }
+    }
+
+    for (day, amendment) in version.into_iter().flat_map(amendments::all) {
+        for (name, stored) in amendment {
+            let value = match Term::named(name) {
+                Some(term) if term.scope != Scope::Dated || !term.is_delivered() => continue,
+                Some(term) => term.in_payload(stored),
+                None => stored,
+            };
+            values.push(((name.as_str(), None), day, value));
+        }
+    }
+    values
+}
+
+/// Replays one field's values in both versions, and returns the runs of days on which they differ.
+fn changes_of_field((name, item): FieldKey<'_>, patches: &[Patches<'_>; 2]) -> Vec<Change> {
+    let days = BTreeSet::from_iter(patches.iter().flat_map(BTreeMap::keys).copied());
+    let mut current = [Value::Null, Value::Null];
+    let differences = days.into_iter().map(|day| {
+        for (value, patches) in current.iter_mut().zip(patches) {
+            if let Some(patch) = patches.get(&day) {
+                apply(name, value, patch);
+            }
+        }
+        let differs = current[0] != current[1];
+        (day, differs.then(|| current.clone()))
+    });
+
+    let runs = Days::runs(differences).into_iter();
+    runs.filter_map(|(days, values)| {
+        Some(Change { name: name.into(), item: item.map(Into::into), days, values: values? })
+    })
+    .collect()
 }
 
 impl Change {
@@ -95,7 +128,8 @@ impl Change {
             _ => texts[side].clone(),
         });
         let label = self.label();
-        let ([from, until], [before, after]) = (days.limits(), texts);
+        let [from, until] = days.limits();
+        let [before, after] = texts;
         PolicyEffect {
             policy: policy.into(),
             kind: EffectKind::Term,
@@ -113,8 +147,10 @@ impl Change {
 
     /// The label with the days, and the old and the new value.
     pub(super) fn difference(&self) -> (String, String, String) {
-        let (label, [old, new]) = (self.label(), self.texts());
-        (if self.days == Days::ALL { label } else { format!("{label} {}", self.days) }, old, new)
+        let label = self.label();
+        let label = if self.days == Days::ALL { label } else { format!("{label} {}", self.days) };
+        let [old, new] = self.texts();
+        (label, old, new)
     }
 
     fn label(&self) -> String {
@@ -157,8 +193,8 @@ fn shortened(texts: [String; 2]) -> [String; 2] {
     texts.map(|text| {
         let mut rest = text.chars().skip(skipped);
         let shown = String::from_iter(rest.by_ref().take(CHARS_MAX));
-        let [head, tail] =
-            [skipped > 0, rest.next().is_some()].map(|cut| if cut { "..." } else { "" });
+        let head = if skipped > 0 { "..." } else { "" };
+        let tail = if rest.next().is_some() { "..." } else { "" };
         format!("{head}{shown}{tail}")
     })
 }

@@ -1,4 +1,8 @@
-//! The record that a system holds, as digests at flat paths.
+//! The *base* of a write-back: the record that an external system is known to hold.
+//!
+//! Fasti delivers a policy as a record of fields, and the system may return it with changes. Comparing it with the base
+//! shows which fields the system edited. The base has only salted digests, by paths such as `limits/meals`. An
+//! *amendment* changes fields from a given day, and has paths such as `fasti:amendments/2027-01-01/limits/meals`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +23,7 @@ pub type Schedule = BTreeMap<String, Fingerprint>;
 /// A delivery, and then the system's own write-backs of that delivery. Stored with postcard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Base {
+    /// The record's fields, without its amendments.
     pub(super) fields: Fingerprint,
     /// For each field, the days of the amendments that had set it by the day of the delivered terms.
     pub(super) periods: BTreeMap<Digest, Vec<String>>,
@@ -86,7 +91,9 @@ impl Base {
         let values = Self::of_values(salt, &record_of(terms, terms), terms, day);
         let mut base = Self { kind: kind.to_owned(), is_ended, ..values };
         if let Some(event) = uncut {
-            base.own_end.insert(Fingerprint::default()).set(salt, END.name, END.value(event));
+            let mut own_end = Fingerprint::default();
+            own_end.set(salt, END.name, END.value(event));
+            base.own_end = Some(own_end);
         }
         base
     }
@@ -107,7 +114,8 @@ impl Base {
 
     /// Whether both describe the same record.
     pub fn matches(&self, other: &Self) -> bool {
-        (&self.fields, self.is_ended) == (&other.fields, other.is_ended)
+        self.fields == other.fields
+            && self.is_ended == other.is_ended
             && self.amendments().eq(other.amendments())
     }
 
@@ -119,6 +127,7 @@ impl Base {
     /// The fields of a returned record that differ from this one.
     pub(super) fn changes(&self, salt: Salt, record: &Flat) -> Flat {
         let is_change = |(path, leaf): &(&String, &Leaf)| match paths::split(path) {
+            // Null in place of an amendment removes it.
             (Some(day), "") if *leaf == &amendments::null() => !self.has_removed(day),
             _ => !self.has(salt, &self.listed, path, value(path, leaf).as_ref()),
         };
@@ -132,12 +141,14 @@ impl Base {
 
     /// Whether this is one of the other values that the author has seen, whole or member by member.
     pub(super) fn has_seen(&self, path: &str, value: Option<&Value>) -> bool {
-        let whole = || normalized(value.unwrap_or(&Value::Null));
-        let members = value.and_then(Value::as_object).filter(|members| !members.is_empty());
-        let is_seen =
-            |(name, member): (&String, &Value)| self.has_seen(&join(path, name), Some(member));
-        self.seen.iter().any(|(other, seen)| other == path && normalized(seen) == whole())
-            || members.is_some_and(|members| members.iter().all(is_seen))
+        let is_value = |seen: &Value| normalized(seen) == normalized(value.unwrap_or(&Value::Null));
+        if self.seen.iter().any(|(other, seen)| other == path && is_value(seen)) {
+            return true;
+        }
+
+        let Some(Value::Object(members)) = value else { return false };
+        !members.is_empty()
+            && members.iter().all(|(name, member)| self.has_seen(&join(path, name), Some(member)))
     }
 
     /// Records a change to a path of the record, which writes `target`.
@@ -145,16 +156,8 @@ impl Base {
         if paths::split(path).0.is_none() {
             self.fields.set(salt, path, value(path, leaf).as_ref());
         }
-        for (schedule, path) in [(&mut self.listed, path), (&mut self.schedule, target)] {
-            let (Some(day), rest) = paths::split(path) else { continue };
-            match (rest, value(path, leaf)) {
-                ("", None) => drop(schedule.insert(day.into(), Fingerprint::default())),
-                ("", Some(_)) => {}
-                (_, value) => {
-                    schedule.entry(day.into()).or_default().set(salt, rest, value.as_ref());
-                }
-            }
-        }
+        set_in_amendment(&mut self.listed, salt, path, leaf);
+        set_in_amendment(&mut self.schedule, salt, target, leaf);
     }
 
     /// The amendments that the system has not removed.
@@ -171,6 +174,7 @@ impl Base {
         self.periods.get(&salt.digest(name)).map_or(&[], Vec::as_slice)
     }
 
+    /// Whether a path has this value, in the record's fields or in the given amendments. `None` stands for an absent field.
     fn has(&self, salt: Salt, schedule: &Schedule, path: &str, value: Option<&Value>) -> bool {
         match paths::split(path) {
             (None, _) => self.fields.has(salt, path, value),
@@ -194,7 +198,20 @@ pub fn value(path: &str, leaf: &Leaf) -> Option<Value> {
     let clears = match paths::split(path) {
         (None, rest) if rest == END.name => value.is_null() || value == "" || value == NO_END,
         (None, _) | (_, "") => value.is_null(),
+        // Inside an amendment, null is a value: it removes the term from that day on.
         _ => false,
     };
     (!clears).then_some(value)
+}
+
+/// Records a change to an amendment. Other paths are ignored.
+fn set_in_amendment(schedule: &mut Schedule, salt: Salt, path: &str, leaf: &Leaf) {
+    let (Some(day), rest) = paths::split(path) else { return };
+    let value = value(path, leaf);
+    if !rest.is_empty() {
+        schedule.entry(day.into()).or_default().set(salt, rest, value.as_ref());
+    } else if value.is_none() {
+        // The whole amendment is removed.
+        schedule.insert(day.into(), Fingerprint::default());
+    }
 }

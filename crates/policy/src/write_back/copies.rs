@@ -1,4 +1,7 @@
 //! Detects edits to the read-only copies of a policy that a delivery has beside its payload.
+//!
+//! An external system may return a delivery with changes, as a *write-back*. Only changes to the payload are written, so
+//! a change to the copy in `event` or `amendments` gets a warning.
 
 use fasti_base::error::Object;
 use serde::{Deserialize, Serialize};
@@ -37,6 +40,7 @@ impl Copies {
     pub fn edited(&self, salt: Salt, request: &PolicyEvent) -> Vec<String> {
         let data = &request.data;
         let warning = |(name, delivered): (&str, Digest)| {
+            // A CloudEvent has `event` in its data. A plain delivery has both copies in its envelope.
             let is_in_data = name == "event" && data.contains_key(PAYLOAD);
             let copy = if is_in_data { data.get(name)? } else { data.get(ENVELOPE)?.get(name)? };
             (!copy.is_null() && salt.digest_value(copy) != delivered).then(|| format!(

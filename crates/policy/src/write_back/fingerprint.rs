@@ -1,4 +1,7 @@
 //! Salted digests of a payload's names and values. They tell whether a field has changed, and hold no text.
+//!
+//! Fasti stores them for each policy that it delivers to an external system, to find that system's edits when it returns
+//! the record. A path, such as `limits/meals`, names a member of nested objects.
 
 use std::collections::BTreeMap;
 
@@ -61,13 +64,17 @@ impl Fingerprint {
         let member = match (self.0.remove(&key), path.split_once('/')) {
             (_, None) => value.and_then(|value| Member::of(salt, &normalized(value))),
             (old, Some((_, rest))) => {
-                let mut inner =
-                    if let Some(Member::Object(inner)) = old { inner } else { Self::default() };
+                let mut inner = match old {
+                    Some(Member::Object(inner)) => inner,
+                    _ => Self::default(),
+                };
                 inner.set(salt, rest, value);
                 inner.into_member()
             }
         };
-        self.0.extend(member.map(|member| (key, member)));
+        if let Some(member) = member {
+            self.0.insert(key, member);
+        }
     }
 
     /// Whether `given` is an object that omits a key of the one at a path, at any depth.
@@ -107,9 +114,9 @@ impl Member {
 
     fn is_partly_omitted(&self, salt: Salt, given: &Value) -> bool {
         let (Self::Object(known), Value::Object(given)) = (self, given) else { return false };
-        let pairs =
+        let mut common =
             given.iter().filter_map(|(key, value)| Some((known.0.get(&salt.digest(key))?, value)));
-        pairs.clone().count() < known.0.len()
-            || pairs.into_iter().any(|(member, value)| member.is_partly_omitted(salt, value))
+        let omits_key = common.clone().count() < known.0.len();
+        omits_key || common.any(|(member, value)| member.is_partly_omitted(salt, value))
     }
 }

@@ -1,4 +1,8 @@
-//! The parts of a returned record that are no change to its base, although their sender may mean them as one.
+//! Warnings about the parts of a write-back that change nothing, although their sender may mean them as a change.
+//!
+//! In a *write-back*, an external system returns a delivered policy as a *record* of fields. Only fields that differ from
+//! the record that it holds are written. For example, leaving out a key does not remove it. A *dated* record has
+//! `fasti:from`, and writes its changes as an *amendment* that applies from that day.
 
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat};
@@ -17,15 +21,20 @@ const OMITS_KEYS: &str =
 const OMITS_AMENDMENTS: &str = "keeps the amendments and fields that this write-back omits; to remove an amendment, set its day to null";
 const NO_END: &str = "this policy_end has no end_date, so it does not end the policy";
 
+/// A returned record, and the records that it is compared with.
 pub(super) struct Returned<'a> {
     pub(super) salt: Salt,
+    /// The record as it was delivered.
     pub(super) delivered: &'a Base,
+    /// The same with the system's earlier write-backs of that delivery.
     pub(super) held: &'a Base,
     pub(super) record: &'a Flat,
+    /// The fields of `record` that will be written.
     pub(super) changes: &'a Flat,
 }
 
 impl Returned<'_> {
+    /// An outcome for each ignored part. `kind` is the type that was sent, and `payload` is the record before flattening.
     pub(super) fn outcomes(
         &self,
         kind: PolicyKind,
@@ -44,6 +53,7 @@ impl Returned<'_> {
                 outcomes.push(NotApplied.of(name, Some(OMITS_KEYS)));
             }
         }
+
         let has_end = !held.knows(salt, END.name, None) || changes.contains_key(END.name);
         if kind == PolicyKind::End && kind.as_str() != held.kind && !has_end {
             outcomes.push(NotApplied.of(END.name, Some(NO_END)));
@@ -57,8 +67,9 @@ impl Returned<'_> {
             given @ Value::Object(_) => known.is_partly_omitted(self.salt, "", given),
             _ => known != Fingerprint::EMPTY,
         };
-        !listed.as_object().is_some_and(|days| days.values().any(Value::is_null))
-            && self.held.listed.iter().any(is_omitted)
+        let removes_with_null =
+            listed.as_object().is_some_and(|days| days.values().any(Value::is_null));
+        !removes_with_null && self.held.listed.iter().any(is_omitted)
     }
 
     /// The unchanged fields of a dated record that the amendment lacks. A stale record looks the same as one that means to
@@ -69,27 +80,36 @@ impl Returned<'_> {
         for (path, leaf) in record_of(&amendments::on(working_copy, from), &Object::new()) {
             terms.set(salt, &path, &path, &leaf);
         }
-        let (differing, earlier) = (terms.changes(salt, record), delivered.changes(salt, record));
-        let outcome = |(path, leaf): (&String, _)| {
+        let differing_from_terms = terms.changes(salt, record);
+        let changed_since_delivery = delivered.changes(salt, record);
+
+        let mut outcomes = Vec::new();
+        for (path, leaf) in record {
             let target = paths::target(path, Some(from));
-            let cause = if target == *path || changes.contains_key(path) {
-                return None;
-            } else if earlier.contains_key(path)
-                && !held.knows(salt, &target, value(&target, leaf).as_ref())
-            {
+            let is_undated = target == *path;
+            if is_undated || changes.contains_key(path) {
+                continue;
+            }
+
+            let was_written_elsewhere = changed_since_delivery.contains_key(path)
+                && !held.knows(salt, &target, value(&target, leaf).as_ref());
+            let cause = if was_written_elsewhere {
                 "an earlier write-back of this delivery made this change from another day or from none. To move it, use fasti:amendments and undo the earlier change"
-            } else {
-                differing.get(path)?;
+            } else if differing_from_terms.contains_key(path) {
                 "the system's record already had this value. To set it from that day, publish it without a base"
+            } else {
+                continue;
             };
-            Some(NotApplied.of(path, Some(&format!("not amended from {from}, because {cause}"))))
-        };
-        record.iter().filter_map(outcome).collect()
+            let reason = format!("not amended from {from}, because {cause}");
+            outcomes.push(NotApplied.of(path, Some(&reason)));
+        }
+        outcomes
     }
 
     /// An undated record after a dated one may mean to undo the amendment, to advance it, or neither.
     fn remaining_amendment(&self, working_copy: &Object) -> Option<FieldOutcome> {
-        let (all, held) = (AMENDMENTS.value(working_copy)?, self.held);
+        let all = AMENDMENTS.value(working_copy)?;
+        let held = self.held;
         let is_changed =
             |day: &str| self.changes.keys().any(|path| paths::split(path).0 == Some(day));
         let remains =

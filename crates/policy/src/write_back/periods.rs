@@ -1,4 +1,8 @@
-//! The amendments that supplied a write-back's changed fields in its base.
+//! The amendments that supplied a write-back's changed fields.
+//!
+//! In a *write-back*, an external system returns a delivered policy with changes. The delivery showed the terms of one
+//! day, so a field may have come from an *amendment*, which applies from a given day. A change to such a field corrects
+//! that amendment, and not the original terms.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
-//! Finds the values in a record that return to its delivery, against the system's own earlier write-backs.
+//! Finds the values in a write-back that undo the system's own earlier write-backs.
+//!
+//! In a *write-back*, an external system returns a delivered policy with changes. Suppose that it raises a delivered limit
+//! from 50 to 60, and later returns the same delivery with 50. That may be an undo, or an old copy of its record.
+//! `delivered` is the record as it was delivered, and `held` is the same with the system's earlier write-backs.
 
 use std::collections::BTreeSet;
 
@@ -24,10 +28,11 @@ pub(super) fn among(salt: Salt, delivered: &Base, changes: &Flat) -> BTreeSet<St
 /// Gives the delivered spelling to the values that would be stored as delivered, such as a room's name without its ID.
 pub(super) fn respell(salt: Salt, delivered: &Base, record: &mut Flat, history: &dyn History) {
     for (path, leaf) in delivered.changes(salt, record) {
-        let stored = history.stored_form(paths::split(&path).1, &leaf);
-        let stored =
-            stored.filter(|value| !value.is_null() && delivered.knows(salt, &path, Some(value)));
-        record.extend(stored.as_ref().and_then(Leaf::of).map(|leaf| (path, leaf)));
+        let Some(stored) = history.stored_form(paths::split(&path).1, &leaf) else { continue };
+        let is_delivered_value = !stored.is_null() && delivered.knows(salt, &path, Some(&stored));
+        if is_delivered_value && let Some(leaf) = Leaf::of(&stored) {
+            record.insert(path, leaf);
+        }
     }
 }
 
@@ -40,11 +45,15 @@ pub(super) fn lacks_part(
 ) -> bool {
     let name = paths::split(path).1;
     let value_in = |base: &Base| history.find(name, &|value| base.knows(salt, path, Some(value)));
-    let compare = || {
-        let (shape, own) = (carry::shape(name)?, history.stored_form(name, own)?);
-        let earlier = shape.has_parts(&own).then(|| value_in(held))??;
-        let variants = merge_at(history.level(), shape, &value_in(delivered)?, &[&own, &earlier])?;
-        Some(normalized(&variants[0]) != normalized(&own))
-    };
-    compare().unwrap_or_default()
+    let Some(shape) = carry::shape(name) else { return false };
+    let Some(own) = history.stored_form(name, own) else { return false };
+    if !shape.has_parts(&own) {
+        return false;
+    }
+    let Some(earlier) = value_in(held) else { return false };
+    let Some(base) = value_in(delivered) else { return false };
+
+    // Merging the earlier write-back into the value changes it only if it lacks a part of that write-back.
+    let variants = merge_at(history.level(), shape, &base, &[&own, &earlier]);
+    variants.is_some_and(|variants| normalized(&variants[0]) != normalized(&own))
 }

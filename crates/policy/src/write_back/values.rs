@@ -1,4 +1,11 @@
-//! Merges a value that a system changed with the value that changed in Fasti, from the delivered one.
+//! Merges one text or list of a write-back by its *parts*: its passages or items.
+//!
+//! In a *write-back*, an external system returns a delivered policy with changes. If it changes one sentence of a text
+//! while a user in Fasti changes another, both changes stay. `held` describes the record that the system edited. It has
+//! only digests, so the value that both sides started from is looked up in the policy's [`History`].
+//!
+//! The *working copy* is the policy's latest version, including changes that await approval. An *amendment* changes
+//! fields from a given day, and so begins a *period*.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +47,7 @@ pub(super) struct NewAmendment<'a> {
     pub(super) history: &'a dyn History,
 }
 
-/// The records have the periods that the write-back corrects, and all amendments.
+/// Merges values that changed on both sides. Its records have the periods that the write-back corrects, and all amendments.
 pub(super) struct Sides<'a> {
     pub(super) salt: Salt,
     pub(super) held: &'a Base,
@@ -56,42 +63,54 @@ impl NewAmendment<'_> {
     /// unseen ones. Its own passages win. `None` if the record lacks no change, or if the value has no parts.
     pub(super) fn merge(&self, name: &str, own: &Leaf) -> Option<(Leaf, bool)> {
         let Self { salt, held, from, working_copy, history } = *self;
-        let (shape, target) = (carry::shape(name)?, paths::target(name, Some(from)));
-        // The record does not show the terms before the period that supplied its value.
-        let is_earlier =
-            held.periods_of(salt, name).last().is_some_and(|day| *day > from.to_string());
-        let is_amended = amendments::all(working_copy)
-            .get(&from)
-            .is_some_and(|fields| amendments::sets(fields, name));
-        if is_earlier
-            || is_amended
-            || !held.knows(salt, &target, None)
-            || matches!(shape, Shape::Stay | Shape::Meeting)
-        {
+        let shape = carry::shape(name)?;
+        let target = paths::target(name, Some(from));
+        if matches!(shape, Shape::Stay | Shape::Meeting) || !self.is_new_field(name, &target) {
             return None;
         }
+
         let version = history.protected().unwrap_or(working_copy);
-        let preceding =
-            record_of(&amendments::on(version, from), version).get(name).map(Leaf::to_json);
-        let mut amended = held.amendments().map(|(day, _)| paths::in_amendment(day, name));
-        if held.knows(salt, name, preceding.as_ref())
-            || preceding.is_some()
-                && amended.any(|path| held.knows(salt, &path, preceding.as_ref()))
-        {
+        let terms = record_of(&amendments::on(version, from), version);
+        let preceding = terms.get(name).map(Leaf::to_json);
+        if self.has_in_record(name, preceding.as_ref()) {
             return None;
         }
-        let (preceding, sent) = (preceding.unwrap_or_default(), history.stored_form(name, own)?);
+        let preceding = preceding.unwrap_or_default();
+        let sent = history.stored_form(name, own)?;
         if !shape.has_parts(&sent) && !shape.has_parts(&preceding) {
             return None;
         }
+
         let base = history.find(name, &|value| held.knows(salt, name, Some(value)));
+        let variants =
+            base.and_then(|base| carry::variants(history.level(), shape, &base, &preceding, &sent));
         let is_unseen = !held.has_seen(&target, Some(&preceding));
-        match base
-            .and_then(|base| carry::variants(history.level(), shape, &base, &preceding, &sent))
-        {
+        match variants {
             Some([result, other]) => Some((Leaf::of(&result)?, is_unseen && result != other)),
             None => Some((own.clone(), is_unseen && sent != preceding)),
         }
+    }
+
+    /// Whether the field is new to the amendment, both in Fasti and for the system, and its value is from an earlier period.
+    fn is_new_field(&self, name: &str, target: &str) -> bool {
+        let Self { salt, held, from, working_copy, .. } = *self;
+        // The record does not show the terms before the period that supplied its value.
+        let supplied_from = held.periods_of(salt, name).last();
+        let is_from_later_period = supplied_from.is_some_and(|day| *day > from.to_string());
+        let is_amended = amendments::all(working_copy)
+            .get(&from)
+            .is_some_and(|fields| amendments::sets(fields, name));
+        !is_from_later_period && !is_amended && held.knows(salt, target, None)
+    }
+
+    /// Whether the system's record has this value for a field, in its terms or in an amendment.
+    fn has_in_record(&self, name: &str, value: Option<&Value>) -> bool {
+        let Self { salt, held, .. } = *self;
+        if held.knows(salt, name, value) {
+            return true;
+        }
+        let mut amended = held.amendments().map(|(day, _)| paths::in_amendment(day, name));
+        value.is_some() && amended.any(|path| held.knows(salt, &path, value))
     }
 }
 
@@ -106,20 +125,32 @@ impl Sides<'_> {
         is_newer: bool,
     ) -> Option<[Leaf; 2]> {
         let Self { salt, held, stored, adopted, history } = *self;
-        let (name, target) = (paths::split(path).1, paths::target(path, from));
-        let (shape, pointer) = (carry::shape(name)?, format!("/{target}"));
+        let name = paths::split(path).1;
+        let target = paths::target(path, from);
+        let shape = carry::shape(name)?;
+        let pointer = format!("/{target}");
         let current = stored.pointer(&pointer);
-        if adopted.is_some_and(|adopted| adopted.pointer(&pointer) != current) {
+        let has_pending_change =
+            adopted.is_some_and(|adopted| adopted.pointer(&pointer) != current);
+        if has_pending_change {
             return None;
         }
+
         // A field that is new to an amendment started from the value in the system's record.
         let source = if held.knows(salt, &target, None) { name } else { &target };
-        let base = match held.knows(salt, source, None) {
-            true => Value::Null,
-            false => history.find(name, &|value| held.knows(salt, source, Some(value)))?,
+        let base = if held.knows(salt, source, None) {
+            Value::Null
+        } else {
+            history.find(name, &|value| held.knows(salt, source, Some(value)))?
         };
-        // An amendment without the field was removed, and then its values must not return in a merge.
-        let current = current.or(paths::split(&target).0.is_none().then_some(&Value::Null))?;
+        let is_in_amendment = paths::split(&target).0.is_some();
+        let current = match current {
+            Some(current) => current,
+            // An amendment without the field was removed, and then its values must not return in a merge.
+            None if is_in_amendment => return None,
+            None => &Value::Null,
+        };
+
         let mut own = history.stored_form(name, own)?;
         if shape == Shape::Meeting {
             keep_spelling(&base, &mut own);
@@ -129,6 +160,7 @@ impl Sides<'_> {
         {
             return Leaf::of(&list).map(|list| [list.clone(), list]);
         }
+
         let versions = if is_newer { [&base, &own, current] } else { [&base, current, &own] };
         let merge =
             |[base, sides @ ..]: [&Value; 3]| merge_at(history.level(), shape, base, &sides);
@@ -139,7 +171,8 @@ impl Sides<'_> {
 
 /// Gives the members of a meeting that a system only respelled their delivered spelling, so that they are no edit.
 fn keep_spelling(base: &Value, own: &mut Value) {
-    let [old, new] = [base, &*own].map(normalized);
+    let old = normalized(base);
+    let new = normalized(own);
     for (name, value) in own.get_mut(0).and_then(Value::as_object_mut).into_iter().flatten() {
         if old[0][name] == new[0][name] {
             value.clone_from(&base[0][name]);
@@ -153,7 +186,8 @@ fn appended(shape: Shape, base: &Value, own: &Value, current: &Value) -> Option<
     if shape != Shape::Custom || !shape.accepts(own) || !shape.accepts(current) {
         return None;
     }
-    let (base, current) = (base.as_array()?, current.as_array()?);
+    let base = base.as_array()?;
+    let current = current.as_array()?;
     let added = own.as_array()?.strip_prefix(&base[..])?;
     let set =
         |items: &[Value]| BTreeSet::from_iter(items.iter().map(fasti_events::event::canonical));
