@@ -1,5 +1,9 @@
 //! Replication of entries and notices between peers.
 //!
+//! An *entry* is a record in an office's signed log, and a *notice* is a signed status report outside the log. A *peer* is
+//! an office with which this node has a link. A node's *frontier* has one *line* for the last entry of each log, so two
+//! nodes with equal frontiers hold the same entries. A small network is a full *mesh*: see [`overlay`].
+//!
 //! New entries are pushed (`push`) and relayed (`forward`). Anti-entropy repairs losses: peers compare frontiers (this
 //! module) and fetch missing entries (`fetch`). Offices acknowledge entries in notices (`notices`). Gossip never
 //! decides an entry's verdict; [`crate::replica`] does.
@@ -53,6 +57,7 @@ const HEARTBEAT: u64 = 10 * SECOND;
 /// An acknowledgment crosses a network of 1,000 offices in about 90 seconds.
 const ACKNOWLEDGMENT_MS_MAX: i64 = 180_000;
 
+/// The state of one link.
 #[derive(Debug, Default)]
 struct Peer {
     /// The boot number of its current run.
@@ -61,15 +66,16 @@ struct Peer {
     base: Index,
     /// It has seen this node's notices up to this version.
     notices_seen: u64,
-    /// The number of consecutive heartbeats with a different notice digest, while this node's notices stayed at this
-    /// version.
-    notices_differ: (u32, u64),
+    /// The number of consecutive heartbeats with a different notice digest.
+    notice_mismatches: u32,
+    /// The version of this node's notices during those heartbeats. The count restarts when it changes.
+    mismatches_version: u64,
     /// Its neighbors without a link, once it has reported them.
     unlinked: Option<BTreeSet<OfficeId>>,
     /// The missing links that this node last reported to it.
-    told_unlinked: Option<BTreeSet<OfficeId>>,
+    reported_unlinked: Option<BTreeSet<OfficeId>>,
     /// This node's entry count when it last sent its frontier to the peer.
-    told: Option<Index>,
+    frontier_sent_at: Option<Index>,
     /// The lines of its frontier that this node lacked on receipt.
     offers: Parts<Line>,
     /// Its entry count in that frontier.
@@ -77,7 +83,7 @@ struct Peer {
     /// The ranges that it requests, until the last part arrives.
     wants: Parts<(LogId, u64)>,
     /// The logs for which its last fetch delivered entries that do not follow the stored ones.
-    strays: BTreeSet<LogId>,
+    diverged_logs: BTreeSet<LogId>,
     /// The number of consecutive failed fetches.
     failures: u32,
     /// The number of its messages that were refused.
@@ -87,16 +93,22 @@ struct Peer {
     /// The wall-clock time of its last frame.
     last_seen: i64,
     /// It has been sent a preview.
-    knows_present: bool,
+    has_preview: bool,
 }
 
 impl Peer {
     /// Whether it has sent a complete, nonempty offer.
-    fn offers_some(&self) -> bool {
+    fn has_offer(&self) -> bool {
         self.offers.whole && !self.offers.list.is_empty()
+    }
+
+    /// Whether it has reported that it has no link with an office.
+    fn lacks_link_to(&self, office: &OfficeId) -> bool {
+        self.unlinked.as_ref().is_some_and(|unlinked| unlinked.contains(office))
     }
 }
 
+/// The running request for missing entries.
 #[derive(Debug)]
 struct Fetch {
     from: OfficeId,
@@ -137,29 +149,38 @@ pub struct Gossip {
     peers: BTreeMap<OfficeId, Peer>,
     /// The offsets of the peers' clocks.
     pub clocks: Clocks,
+    /// The wall-clock time of the last frame from each office whose link was lost.
     last_seen: BTreeMap<OfficeId, i64>,
     /// The last contact with each office.
     pub contacts: Contacts,
     /// Each member's use of its rate limit: see `push`.
-    pub(crate) taken: BTreeMap<OfficeId, Allowance>,
+    pub(crate) allowances: BTreeMap<OfficeId, Allowance>,
+    /// The bundles that arrived before their ancestors.
     pending: Pending,
     fetch: Option<Fetch>,
+    /// The number of the last fetch.
     fetches: u32,
+    /// The progress of a new node's preview of the events.
     present: Present,
     /// Some peer was seen to hold no entry of this office that this node lacks.
     heard_of_ourselves: bool,
+    /// A random number that identifies this run of the node.
     boot: u64,
     rng: Rng,
     heartbeat_due: Instant,
+    /// The peer of the last heartbeat.
     heartbeat_last: Option<OfficeId>,
     /// The peers to ask for missing ancestors, and when.
     gaps: BTreeMap<OfficeId, Instant>,
+    /// When the next batch of notices is sent.
     notices_due: Option<Instant>,
+    /// The end of the pause after the last batch.
     notices_pause: Instant,
     rounds: Rounds,
     polls: Polls,
     /// A peer returned a notice that this office signed before its disk was restored.
     pub heard_own: bool,
+    /// When other offices' notices must be stored.
     save_due: Option<Instant>,
     /// The entry count at the last acknowledgment.
     acknowledged: Option<Index>,
@@ -184,7 +205,7 @@ impl Gossip {
             clocks: Clocks::new(now),
             last_seen: BTreeMap::new(),
             contacts: Contacts::default(),
-            taken: BTreeMap::new(),
+            allowances: BTreeMap::new(),
             pending: Pending::default(),
             fetch: None,
             fetches: 0,
@@ -257,8 +278,12 @@ impl Gossip {
 
     /// Whether an office is linked directly or, in a mesh, with a peer that reports that link.
     pub fn is_in_touch(&self, office: &OfficeId) -> bool {
-        let linked = |peer: &Peer| peer.unlinked.as_ref().is_some_and(|it| !it.contains(office));
-        self.is_connected(office) || self.overlay.mesh && self.peers.values().any(linked)
+        if self.is_connected(office) {
+            return true;
+        }
+        let reports_link =
+            |peer: &Peer| peer.unlinked.as_ref().is_some_and(|unlinked| !unlinked.contains(office));
+        self.overlay.mesh && self.peers.values().any(reports_link)
     }
 
     /// In a large network, most offices have no link with each other and an idle one sends nothing. It counts as reachable
@@ -359,7 +384,7 @@ impl Gossip {
             self.latest.forget(office);
             self.polls.forget(office);
             self.contacts.forget(office);
-            self.taken.remove(office);
+            self.allowances.remove(office);
             self.peers.remove(office);
             self.clocks.forget(office);
             if self.fetch.as_ref().is_some_and(|fetch| fetch.from == *office) {
@@ -371,11 +396,12 @@ impl Gossip {
     /// Starts a frontier comparison, because frames to this peer were dropped.
     pub fn congested(&mut self, replica: &Replica, peer: OfficeId) {
         if let Some(state) = self.peers.get_mut(&peer) {
-            state.told = None;
+            state.frontier_sent_at = None;
             self.hello(replica, vec![peer]);
         }
     }
 
+    /// Sends the digests of this node's frontier and notices, which starts a comparison.
     fn hello(&mut self, replica: &Replica, to: Vec<OfficeId>) {
         let hello = Message::Hello {
             boot: self.boot,
@@ -400,6 +426,7 @@ impl Gossip {
         let peer = self.peers.get_mut(&from)?;
         peer.last_seen = now.wall;
         self.contacts.note(from, now.wall, now);
+
         match message {
             Message::Hello { boot, time, frontier, notices } => {
                 self.note_boot(from, boot);
@@ -415,9 +442,10 @@ impl Gossip {
             Message::Frontier { boot, ask, entries, part, lines } => {
                 self.note_boot(from, boot);
                 self.offered(replica, now, from, entries, part, lines);
-                let told = self.peers.get(&from).and_then(|peer| peer.told);
-                if ask && part.last && told != Some(replica.graph().len()) {
-                    self.tell(replica, from, false);
+                let sent_at = self.peers.get(&from).and_then(|peer| peer.frontier_sent_at);
+                let has_current_frontier = sent_at == Some(replica.graph().len());
+                if ask && part.last && !has_current_frontier {
+                    self.send_frontier(replica, from, false);
                 }
             }
             Message::Push(bundle) => {
@@ -448,14 +476,15 @@ impl Gossip {
             }
             Message::Reply { author, hops, notice } => self.route_reply(author, hops, notice),
             Message::Clocks(witnesses) => self.clocks.receive(from, witnesses),
-            Message::AskPresent { from: since } => self.asked_for_present(from, since),
+            Message::AskPresent { from: since } => self.serve_preview(from, since),
             Message::Present { last, events } => {
-                return self.told_present(replica, now, from, last).then_some(events);
+                return self.take_preview(replica, now, from, last).then_some(events);
             }
         }
         None
     }
 
+    /// Forgets what a peer was known to hold if it has restarted, because it may have lost state. Its penalties stay.
     fn note_boot(&mut self, from: OfficeId, boot: u64) {
         if let Some(peer) = self.peers.get_mut(&from)
             && peer.boot != Some(boot)
@@ -466,6 +495,7 @@ impl Gossip {
         }
     }
 
+    /// Compares a peer's frontier digest with this node's. If they differ, both exchange their frontiers.
     fn compare(&mut self, replica: &Replica, from: OfficeId, frontier: fasti_base::ids::Digest) {
         if frontier == replica.graph().digest() {
             self.heard_of_ourselves = true;
@@ -474,14 +504,14 @@ impl Gossip {
                 peer.offers = Parts::default();
             }
         } else {
-            self.tell(replica, from, true);
+            self.send_frontier(replica, from, true);
         }
     }
 
     /// Sends the frontier lines that the peer may not know.
-    fn tell(&mut self, replica: &Replica, to: OfficeId, ask: bool) {
+    fn send_frontier(&mut self, replica: &Replica, to: OfficeId, ask: bool) {
         let Some(peer) = self.peers.get_mut(&to) else { return };
-        peer.told = Some(replica.graph().len());
+        peer.frontier_sent_at = Some(replica.graph().len());
         let lines = replica.graph().lines_since(peer.base);
         let entries = u64::from(replica.graph().len());
         let boot = self.boot;
@@ -499,6 +529,7 @@ impl Gossip {
 
     /// The time of the next [`Self::tick`], and its reason.
     pub fn next_due(&self) -> Due {
+        let save_due = if self.latest.has_unsaved() { self.save_due } else { None };
         let due = [
             Some((self.heartbeat_due, "heartbeat")),
             self.gaps.values().min().map(|due| (*due, "a gap is not filling")),
@@ -508,7 +539,7 @@ impl Gossip {
             self.notices_due.map(|due| (due, "notices")),
             self.rounds.next().map(|due| (due, "a round of notices")),
             self.polls.next_due().map(|due| (due, "a poll")),
-            self.save_due.filter(|_| self.latest.has_unsaved()).map(|due| (due, "store notices")),
+            save_due.map(|due| (due, "store notices")),
         ];
         due.into_iter()
             .flatten()
@@ -522,14 +553,7 @@ impl Gossip {
         if is_due(Some(self.heartbeat_due)) {
             self.heartbeat(replica, now);
         }
-        let due = self.gaps.extract_if(.., |_, due| *due <= now.monotonic);
-        for (from, _) in due.collect::<Vec<_>>() {
-            if self.peers.contains_key(&from) {
-                self.hello(replica, vec![from]);
-            } else if self.gaps.is_empty() {
-                self.pending.clear();
-            }
-        }
+        self.ask_about_gaps(replica, now);
         if let Some(fetch) = &self.fetch
             && fetch.deadline <= now.monotonic
         {
@@ -549,6 +573,19 @@ impl Gossip {
         if is_due(self.notices_due) {
             self.notices_due = None;
             self.flush_notices(replica, now);
+        }
+    }
+
+    /// Compares frontiers with each peer whose out-of-order bundles still wait for their ancestors.
+    fn ask_about_gaps(&mut self, replica: &Replica, now: Now) {
+        let due = self.gaps.extract_if(.., |_, due| *due <= now.monotonic);
+        for (from, _) in due.collect::<Vec<_>>() {
+            if self.peers.contains_key(&from) {
+                self.hello(replica, vec![from]);
+            } else if self.gaps.is_empty() {
+                // No peer is left to ask.
+                self.pending.clear();
+            }
         }
     }
 

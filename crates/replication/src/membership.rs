@@ -1,4 +1,8 @@
 //! The network's members, as derived from the log.
+//!
+//! Membership *statements* found the network, and invite, admit, remove, promote or demote offices. Applying them in order
+//! gives the *roster*. A removal or demotion can invalidate entries that are already stored, so it makes the node *decide*
+//! the whole roster again: see `removal`.
 
 pub mod join;
 pub(crate) mod removal;
@@ -38,23 +42,20 @@ impl Membership {
         context: &Context<'_>,
         at: Index,
         statement: Statement,
-        counts: bool,
+        is_accepted: bool,
     ) -> Option<BTreeSet<OfficeId>> {
         // A replacement also revokes the keys of concurrent rotations.
         let may_be_revoked =
             matches!(statement, Statement::Succeed(_)) && !self.roster.replacements().is_empty();
-        let is_decided =
+        let must_decide =
             needs_decision(&statement) || may_be_revoked || self.roster.has_kept_last_admin;
         self.statements.push((at, statement));
-        if is_decided {
+        if must_decide {
             return Some(self.decide(context, at));
         }
-        if let (true, Some((_, statement))) = (counts, self.statements.last()) {
-            self.roster.fold(
-                context.graph,
-                &proposal(context, &context.graph.node(at), statement),
-                at,
-            );
+
+        if is_accepted && let Some((_, statement)) = self.statements.last() {
+            apply(&mut self.roster, context, at, statement);
             self.changed = true;
         }
         None
@@ -66,34 +67,30 @@ impl Membership {
         let before = std::mem::replace(&mut self.roster, roster);
         self.roster.name_all(before.named());
         self.changed = true;
-        let is_same = |office: &&OfficeId| self.roster.is_same_of(&before, office, newest);
-        before.offices().chain(self.roster.offices()).filter(|it| !is_same(it)).copied().collect()
+
+        let offices = before.offices().chain(self.roster.offices());
+        offices.filter(|office| !self.roster.is_same_of(&before, office, newest)).copied().collect()
     }
 
-    /// Builds the roster from all stored statements. `counts` returns whether an entry is accepted.
+    /// Builds the roster from all stored statements.
     pub(crate) fn load(
         &mut self,
         context: &Context<'_>,
         statements: Vec<(Index, Statement)>,
-        counts: impl Fn(Index) -> bool,
+        is_accepted: impl Fn(Index) -> bool,
     ) {
         let named: Vec<OfficeId> = self.roster.named().collect();
-        self.roster = match statements.iter().any(|(_, statement)| needs_decision(statement)) {
-            true => decide(context, &statements),
-            false => {
-                let mut roster = Roster::default();
-                for (at, statement) in statements.iter().filter(|it| counts(it.0)) {
-                    roster.fold(
-                        context.graph,
-                        &proposal(context, &context.graph.node(*at), statement),
-                        *at,
-                    );
-                }
-                roster
+        if statements.iter().any(|(_, statement)| needs_decision(statement)) {
+            self.roster = decide(context, &statements);
+        } else {
+            self.roster = Roster::default();
+            for (at, statement) in statements.iter().filter(|(at, _)| is_accepted(*at)) {
+                apply(&mut self.roster, context, *at, statement);
             }
-        };
+        }
         self.roster.name_all(named);
-        (self.statements, self.changed) = (statements, true);
+        self.statements = statements;
+        self.changed = true;
     }
 
     /// All membership statements, accepted or not, in order of arrival.
@@ -109,6 +106,12 @@ impl Membership {
     pub(crate) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }
+}
+
+/// Applies an accepted entry's statement to a roster.
+fn apply(roster: &mut Roster, context: &Context<'_>, at: Index, statement: &Statement) {
+    let node = context.graph.node(at);
+    roster.fold(context.graph, &proposal(context, &node, statement), at);
 }
 
 /// Whether a statement can change which removals and demotions are effective.

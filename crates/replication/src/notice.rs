@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::codec::exactly;
 use fasti_base::ids::{Digest, EntryHash, Incarnation, OfficeId};
 use fasti_base::level::Level;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -150,20 +151,25 @@ impl Users {
     pub fn new(all: &[Vec<String>]) -> Self {
         let addresses: BTreeSet<&String> = all.iter().filter_map(|own| own.first()).collect();
         // Each length takes up to two bytes.
-        let (mut users, mut bytes) = (Self::default(), 2);
+        let mut bytes = 2;
+        let mut users = Self::default();
         for (name, domain) in addresses.iter().filter_map(|address| address.rsplit_once('@')) {
-            let is_new = !users.0.contains_key(domain);
-            bytes += name.len() + 1 + name.len() / 128 + if is_new { domain.len() + 4 } else { 0 };
+            let domain_bytes = if users.0.contains_key(domain) { 0 } else { domain.len() + 4 };
+            let length_bytes = 1 + name.len() / 128;
+            bytes += domain_bytes + length_bytes + name.len();
             if bytes > NOTICE_BYTES_MAX {
                 break;
             }
             users.0.entry(domain.to_owned()).or_default().push(name.to_owned());
         }
+
+        // The lines of each table, by its line of domains.
         let mut tables: BTreeMap<String, String> = BTreeMap::new();
         for own in all.iter().filter(|own| own.len() > 1) {
             let (names, domains): (Vec<&str>, Vec<&str>) =
                 own.iter().filter_map(|address| address.rsplit_once('@')).unzip();
-            let (head, line) = (domains.join(" "), format!("\n{}", names.join(" ")));
+            let head = domains.join(" ");
+            let line = format!("\n{}", names.join(" "));
             bytes += line.len() + if tables.contains_key(&head) { 0 } else { head.len() + 3 };
             if bytes > NOTICE_BYTES_MAX {
                 break;
@@ -183,7 +189,8 @@ impl Users {
         let join = |name: &str, domain: &str| {
             (domain.len() <= DOMAIN_BYTES_MAX).then(|| format!("{name}@{domain}"))
         };
-        let (mut primary, mut several) = (Vec::new(), Vec::<Vec<String>>::new());
+        let mut primary = Vec::new();
+        let mut several: Vec<Vec<String>> = Vec::new();
         for (key, names) in &self.0 {
             primary.extend(names.iter().filter_map(|name| Some(vec![join(name, key)?])));
             let mut lines = key.lines();
@@ -248,17 +255,22 @@ impl SignedNotice {
 
     /// The body as an acknowledgment, if it is one.
     pub fn acknowledgement(&self) -> Option<Acknowledgement> {
-        (self.topic == Topic::Acknowledgement).then(|| exactly(&self.body).ok()).flatten()
+        self.body_as(Topic::Acknowledgement)
     }
 
     /// The body as a list of users, if it is one.
     pub fn users(&self) -> Option<Users> {
-        (self.topic == Topic::Users).then(|| exactly(&self.body).ok()).flatten()
+        self.body_as(Topic::Users)
     }
 
     /// The body as a presence, if it is one.
     pub fn presence(&self) -> Option<Presence> {
-        (self.topic == Topic::Presence).then(|| exactly(&self.body).ok()).flatten()
+        self.body_as(Topic::Presence)
+    }
+
+    /// The decoded body. `None` if the notice has another topic, or is malformed.
+    fn body_as<T: DeserializeOwned>(&self, topic: Topic) -> Option<T> {
+        if self.topic == topic { exactly(&self.body).ok() } else { None }
     }
 }
 

@@ -78,8 +78,12 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        let (cached_entries, level) = (64 * 1024, Level::NEWEST);
-        Self { rules: RULES, cached_entries, level, gated_kinds: GATED_KINDS }
+        Self {
+            rules: RULES,
+            cached_entries: 64 * 1024,
+            level: Level::NEWEST,
+            gated_kinds: GATED_KINDS,
+        }
     }
 }
 

@@ -426,12 +426,12 @@ impl Statement {
     /// The UID of the event that it concerns.
     pub fn event(&self) -> Option<&str> {
         match self {
-            Self::Edit(it) => Some(&it.uid),
-            Self::Approval(it) => Some(it.uid()),
+            Self::Edit(edit) => Some(&edit.uid),
+            Self::Approval(approval) => Some(approval.uid()),
             Self::SignOff(sign_off)
             | Self::SignOffRequests(sign_off, _)
             | Self::RetractSignOff(sign_off) => Some(&sign_off.uid),
-            Self::Reservation(Reservation::Book(it)) => Some(&it.uid),
+            Self::Reservation(Reservation::Book(book)) => Some(&book.uid),
             _ => None,
         }
     }
@@ -566,22 +566,22 @@ impl Statement {
             Self::Edit(edit) => (EDIT, postcard::to_stdvec(edit)),
             Self::Remove(remove) => (4, postcard::to_stdvec(remove)),
             Self::Succeed(succeed) => (5, postcard::to_stdvec(succeed)),
-            Self::Reservation(it) => match it {
-                Reservation::Define(it) => (6, postcard::to_stdvec(it)),
-                Reservation::Describe(it) => (7, postcard::to_stdvec(it)),
-                Reservation::Book(it) => (8, postcard::to_stdvec(it)),
-                Reservation::Grant(it) => (9, postcard::to_stdvec(it)),
-                Reservation::Assign(it) => (10, postcard::to_stdvec(it)),
+            Self::Reservation(reservation) => match reservation {
+                Reservation::Define(body) => (6, postcard::to_stdvec(body)),
+                Reservation::Describe(body) => (7, postcard::to_stdvec(body)),
+                Reservation::Book(body) => (8, postcard::to_stdvec(body)),
+                Reservation::Grant(body) => (9, postcard::to_stdvec(body)),
+                Reservation::Assign(body) => (10, postcard::to_stdvec(body)),
             },
-            Self::Approval(Approval::Propose(it)) => (11, postcard::to_stdvec(it)),
-            Self::Approval(Approval::Approve(it)) => (12, postcard::to_stdvec(it)),
-            Self::Approval(Approval::Withdraw(it)) => (13, postcard::to_stdvec(it)),
+            Self::Approval(Approval::Propose(body)) => (11, postcard::to_stdvec(body)),
+            Self::Approval(Approval::Approve(body)) => (12, postcard::to_stdvec(body)),
+            Self::Approval(Approval::Withdraw(body)) => (13, postcard::to_stdvec(body)),
             Self::Approval(Approval::Reject(reject)) => (22, postcard::to_stdvec(reject)),
             Self::Approval(Approval::Retract(retract)) => (23, postcard::to_stdvec(retract)),
-            Self::Review(it) => (14, postcard::to_stdvec(it)),
-            Self::Erase(it) => (15, postcard::to_stdvec(it)),
-            Self::Keep(it) => (16, postcard::to_stdvec(it)),
-            Self::FourEyes(it) => (FOUR_EYES, postcard::to_stdvec(it)),
+            Self::Review(body) => (14, postcard::to_stdvec(body)),
+            Self::Erase(body) => (15, postcard::to_stdvec(body)),
+            Self::Keep(body) => (16, postcard::to_stdvec(body)),
+            Self::FourEyes(body) => (FOUR_EYES, postcard::to_stdvec(body)),
             Self::Activate(activate) => (ACTIVATE, postcard::to_stdvec(activate)),
             Self::Cleanup(Cleanup::Expire(events)) => (19, postcard::to_stdvec(events)),
             Self::Cleanup(Cleanup::ErasePerson(names)) => (20, postcard::to_stdvec(names)),
@@ -625,8 +625,11 @@ impl Statement {
         if body.is_empty() {
             return Ok((statement, None));
         }
-        let found = annotation::may_follow(kind).then(|| Annotation::decode(&statement, body));
-        Ok((statement, Some(found.flatten().ok_or(Unreadable::Malformed)?)))
+        if !annotation::may_follow(kind) {
+            return Err(Unreadable::Malformed);
+        }
+        let annotation = Annotation::decode(&statement, body).ok_or(Unreadable::Malformed)?;
+        Ok((statement, Some(annotation)))
     }
 
     fn decode_prefix(kind: u16, rest: &mut &[u8]) -> Result<Self, Unreadable> {
@@ -637,14 +640,14 @@ impl Statement {
             EDIT => take(rest).map(Self::Edit),
             4 => take(rest).map(Self::Remove),
             5 => take(rest).map(Self::Succeed),
-            6 => take(rest).map(|it| Self::Reservation(Reservation::Define(it))),
-            7 => take(rest).map(|it| Self::Reservation(Reservation::Describe(it))),
-            8 => take(rest).map(|it| Self::Reservation(Reservation::Book(it))),
-            9 => take(rest).map(|it| Self::Reservation(Reservation::Grant(it))),
-            10 => take(rest).map(|it| Self::Reservation(Reservation::Assign(it))),
-            11 => take(rest).map(|it| Self::Approval(Approval::Propose(it))),
-            12 => take(rest).map(|it| Self::Approval(Approval::Approve(it))),
-            13 => take(rest).map(|it| Self::Approval(Approval::Withdraw(it))),
+            6 => take(rest).map(|body| Self::Reservation(Reservation::Define(body))),
+            7 => take(rest).map(|body| Self::Reservation(Reservation::Describe(body))),
+            8 => take(rest).map(|body| Self::Reservation(Reservation::Book(body))),
+            9 => take(rest).map(|body| Self::Reservation(Reservation::Grant(body))),
+            10 => take(rest).map(|body| Self::Reservation(Reservation::Assign(body))),
+            11 => take(rest).map(|body| Self::Approval(Approval::Propose(body))),
+            12 => take(rest).map(|body| Self::Approval(Approval::Approve(body))),
+            13 => take(rest).map(|body| Self::Approval(Approval::Withdraw(body))),
             14 => take(rest).map(Self::Review),
             15 => take(rest).map(Self::Erase),
             16 => take(rest).map(Self::Keep),

@@ -38,9 +38,9 @@ impl Approval {
     /// The policy's event.
     pub fn uid(&self) -> &str {
         match self {
-            Self::Propose(it) => &it.uid,
-            Self::Approve(it) => &it.uid,
-            Self::Withdraw(it) | Self::Retract(it) => &it.uid,
+            Self::Propose(body) => &body.uid,
+            Self::Approve(body) => &body.uid,
+            Self::Withdraw(body) | Self::Retract(body) => &body.uid,
             Self::Reject(reject) => &reject.uid,
         }
     }
@@ -48,9 +48,9 @@ impl Approval {
     /// The UIDs of its policy and of the policies that it supersedes.
     pub fn uids(&self) -> impl Iterator<Item = &String> {
         let (uid, others) = match self {
-            Self::Propose(it) => (&it.uid, &[][..]),
-            Self::Approve(it) => (&it.uid, &it.supersedes[..]),
-            Self::Withdraw(it) | Self::Retract(it) => (&it.uid, &[][..]),
+            Self::Propose(body) => (&body.uid, &[][..]),
+            Self::Approve(body) => (&body.uid, &body.supersedes[..]),
+            Self::Withdraw(body) | Self::Retract(body) => (&body.uid, &[][..]),
             Self::Reject(reject) => (&reject.uid, &[][..]),
         };
         std::iter::once(uid).chain(others)
@@ -70,24 +70,22 @@ impl Approval {
 
     /// Whether it is canonical and within the limits.
     pub(crate) fn is_sound(&self) -> bool {
-        let is_content = |content: &[u8]| {
-            matches!(serde_json::from_slice(content),
-                Ok(Value::Object(event)) if self::content(&event) == content)
-        };
-        field::is_uid(self.uid())
-            && match self {
-                Self::Propose(it) => is_content(&it.content),
-                Self::Approve(it) => {
-                    is_content(&it.content)
-                        && it.supersedes.len() <= SUPERSEDED_MAX
-                        && it.supersedes.is_sorted_by(|a, b| a < b)
-                        && it.supersedes.iter().all(|uid| field::is_uid(uid) && *uid != it.uid)
-                }
-                Self::Reject(reject) => {
-                    is_content(&reject.content) && reject.reason.len() <= REASON_BYTES_MAX
-                }
-                Self::Withdraw(_) | Self::Retract(_) => true,
+        if !field::is_uid(self.uid()) {
+            return false;
+        }
+        match self {
+            Self::Propose(propose) => is_canonical(&propose.content),
+            Self::Approve(Approve { uid, content, supersedes }) => {
+                is_canonical(content)
+                    && supersedes.len() <= SUPERSEDED_MAX
+                    && supersedes.is_sorted_by(|a, b| a < b)
+                    && supersedes.iter().all(|other| field::is_uid(other) && other != uid)
             }
+            Self::Reject(reject) => {
+                is_canonical(&reject.content) && reject.reason.len() <= REASON_BYTES_MAX
+            }
+            Self::Withdraw(_) | Self::Retract(_) => true,
+        }
     }
 }
 
@@ -157,4 +155,9 @@ pub fn object(content: &[u8]) -> Object {
 /// A short ID for a content: the first 8 bytes of its SHA-256, in hex.
 pub fn version(content: &[u8]) -> String {
     hex::encode(&Sha256::digest(content)[..8])
+}
+
+/// Whether some bytes are a result of [`content`].
+fn is_canonical(bytes: &[u8]) -> bool {
+    matches!(serde_json::from_slice(bytes), Ok(Value::Object(event)) if content(&event) == bytes)
 }

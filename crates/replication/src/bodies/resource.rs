@@ -161,18 +161,18 @@ impl Reservation {
     pub fn resource(&self) -> Option<ResourceId> {
         match self {
             Self::Define(_) => None,
-            Self::Describe(it) => Some(it.resource),
-            Self::Book(it) => Some(it.resource),
-            Self::Grant(it) => Some(it.resource),
-            Self::Assign(it) => Some(it.resource),
+            Self::Describe(body) => Some(body.resource),
+            Self::Book(body) => Some(body.resource),
+            Self::Grant(body) => Some(body.resource),
+            Self::Assign(body) => Some(body.resource),
         }
     }
 
     /// Whether it is canonical and within the limits.
     pub fn is_sound(&self) -> bool {
         match self {
-            Self::Define(it) => it.description.is_sound(),
-            Self::Describe(it) => it.description.is_sound(),
+            Self::Define(body) => body.description.is_sound(),
+            Self::Describe(body) => body.description.is_sound(),
             Self::Book(Book { uid, claims, releases, .. }) => {
                 field::is_uid(uid)
                     && !(claims.is_empty() && releases.is_empty())
@@ -182,7 +182,7 @@ impl Reservation {
                     && releases.is_sorted_by(|a, b| a < b)
                     && claims.iter().all(Slot::is_sound)
             }
-            Self::Grant(it) => (1..=GRANTS_MAX).contains(&it.requests.len()),
+            Self::Grant(body) => (1..=GRANTS_MAX).contains(&body.requests.len()),
             Self::Assign(_) => true,
         }
     }

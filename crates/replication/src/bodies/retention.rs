@@ -42,11 +42,11 @@ impl Keep {
             Kept::Calendar(id) => is_name(id),
             Kept::Event(uid) => is_uid(uid) && self.months.is_none(),
         };
-        let is_reason = |it: &String| {
-            (1..=HOLD_BYTES_MAX).contains(&it.len()) && !it.chars().any(char::is_control)
+        let is_reason = |reason: &String| {
+            (1..=HOLD_BYTES_MAX).contains(&reason.len()) && !reason.chars().any(char::is_control)
         };
         is_named
-            && self.months.is_none_or(|it| (1..=MONTHS_MAX).contains(&it))
+            && self.months.is_none_or(|months| (1..=MONTHS_MAX).contains(&months))
             && self.hold.as_ref().is_none_or(is_reason)
     }
 }

@@ -1,4 +1,7 @@
 //! Decides when a restored node has caught up with its peers.
+//!
+//! A peer *offers* the entries in its frontier that this node lacks. The node has caught up once it has all entries of one
+//! peer, its other neighbors have had a few seconds to connect, and none of them still offers entries.
 
 use std::collections::BTreeSet;
 
@@ -24,21 +27,26 @@ pub struct CatchUp {
 impl CatchUp {
     /// Records progress and returns whether the node has caught up.
     pub fn advance(&mut self, gossip: &Gossip, replica: &Replica, now: Instant) -> bool {
-        if replica.is_member() && !replica.is_rebuilding() && replica.roster().members().len() == 1
-        {
+        let is_only_member = replica.is_member() && replica.roster().members().len() == 1;
+        if is_only_member && !replica.is_rebuilding() {
             return true;
         }
+
         let mut is_fetching = false;
         for (office, peer) in &gossip.peers {
-            if peer.offers.list.iter().any(|line| replica.graph().index(&line.hash).is_none()) {
+            let offers_more =
+                peer.offers.list.iter().any(|line| replica.graph().index(&line.hash).is_none());
+            let has_compared = peer.offers.whole || peer.base > 0;
+            if offers_more {
                 is_fetching |= !self.synced.contains(office) && peer.failures < FAILURES_MAX;
-            } else if peer.offers.whole || peer.base > 0 {
+            } else if has_compared {
                 if self.synced.is_empty() {
                     self.grace_ends = Some(now.after(GRACE));
                 }
                 self.synced.insert(*office);
             }
         }
+
         self.grace_ends.take_if(|end| *end <= now);
         let has_waited =
             self.grace_ends.is_none() || gossip.overlay.neighbours.is_subset(&self.synced);

@@ -65,7 +65,7 @@ impl Clocks {
         let ahead = time.saturating_sub(self.now.wall);
         let before = self.ahead.insert(office, ahead);
         let was_set =
-            before.is_some_and(|it| it.saturating_sub(ahead).saturating_abs() > APART / 2);
+            before.is_some_and(|before| before.saturating_sub(ahead).saturating_abs() > APART / 2);
         if was_set {
             self.received.remove(&office);
         }
@@ -122,9 +122,15 @@ impl Clocks {
         // This node's own clock decides between two middle values.
         let middle = [all.get(all.len() / 2)?, all.get((all.len() - 1) / 2)?];
         let ahead = middle.into_iter().min_by_key(|ahead| ahead.unsigned_abs())?.saturating_neg();
-        let (off, offices) = (!agree(ahead, 0), all.len() as u64);
-        let direct = ClockView { ahead, offices, off, stops: off && all.len() >= ENOUGH };
-        Some(self.through_hub().filter(|_| off && !direct.stops).unwrap_or(direct))
+
+        let off = !agree(ahead, 0);
+        let stops = off && all.len() >= ENOUGH;
+        let direct = ClockView { ahead, offices: all.len() as u64, off, stops };
+        // With too few peers to tell which clock is wrong, a hub's report decides.
+        if off && !stops {
+            return Some(self.through_hub().unwrap_or(direct));
+        }
+        Some(direct)
     }
 
     /// The verdict of the peer with the most other peers, if it is clear.

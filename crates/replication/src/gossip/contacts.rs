@@ -102,16 +102,21 @@ impl Gossip {
     /// In a mesh, a peer's message also counts for the offices to which that peer has links, because it forwards their changes.
     /// A peer that lacks an office's admission cannot report that it has no link to it.
     pub(super) fn note_contacts_through(&mut self, replica: &Replica, peer: &OfficeId, now: Now) {
+        if !self.overlay.mesh {
+            return;
+        }
         let unlinked = self.peers.get(peer).and_then(|peer| peer.unlinked.as_ref());
-        let Some(unlinked) = unlinked.filter(|_| self.overlay.mesh) else { return };
-        let (graph, known) = (replica.graph(), OnceCell::new());
-        let is_known = |office: &OfficeId| {
+        let Some(unlinked) = unlinked else { return };
+
+        let graph = replica.graph();
+        let known = OnceCell::new();
+        let has_admission = |office: &OfficeId| {
             let known = known.get_or_init(|| self.known_to(graph, peer));
             let member = replica.roster().member(office);
             member.is_some_and(|member| member.admissions().all(|at| graph.is_in(at, known)))
         };
         let linked = self.overlay.neighbours.iter().filter(|office| {
-            !unlinked.contains(office) && !self.peers.contains_key(office) && is_known(office)
+            !unlinked.contains(office) && !self.peers.contains_key(office) && has_admission(office)
         });
         for office in Vec::from_iter(linked.copied()) {
             self.contacts.note(office, now.wall, now);

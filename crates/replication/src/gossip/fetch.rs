@@ -1,11 +1,16 @@
 //! Fetches all missing entries from one peer, so that the result is causally closed and no entry is sent twice.
+//!
+//! A peer *offers* entries by sending its frontier: one *line* for the last entry of each log. This node asks for each log
+//! from the first entry that it may lack, and the peer answers with *chunks* of entries. A log can have several
+//! *histories* if its author forked it, and then it must be requested from before the fork.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use fasti_base::ids::{LogId, OfficeId};
 use fasti_base::time::{Now, SECOND};
 
-use super::{Due, Fetch, Gossip};
+use super::{Due, Fetch, Gossip, Peer};
 use crate::gossip::message::{Message, Part};
 use crate::log::entry::{Bundle, Run};
 use crate::log::graph::Line;
@@ -20,6 +25,7 @@ const FETCH_LASTS: u64 = 30 * SECOND;
 const FETCH_PAUSE: u64 = SECOND / 2;
 
 impl Gossip {
+    /// Handles one part of a peer's frontier. `entries` is the peer's entry count.
     pub(super) fn offered(
         &mut self,
         replica: &Replica,
@@ -46,39 +52,13 @@ impl Gossip {
         for peer in self.peers.values_mut() {
             peer.offers.list.retain(|line| lacks(replica, line));
         }
-        // Among the peers with the fewest failures, the largest offer gains the most from one fetch.
-        let best = self
-            .peers
-            .iter()
-            .filter(|(_, peer)| peer.offers_some() && peer.pause <= now.monotonic)
-            .max_by_key(|(_, peer)| {
-                // A peer may claim any numbers.
-                let lacking =
-                    |line: &Line| line.seq.saturating_sub(replica.graph().length(&line.log));
-                let offered = peer.offers.list.iter().map(lacking).fold(0, u64::saturating_add);
-                (std::cmp::Reverse(peer.failures), offered)
-            })
-            .map(|(office, _)| *office);
-        let Some(from) = best else { return };
-        if self.looks_first(replica, now, from) {
+        let Some(from) = self.best_source(replica, now) else { return };
+        if self.awaits_preview(replica, now, from) {
             return;
         }
-        let Some(peer) = self.peers.get_mut(&from) else { return };
-        let mut wanted: BTreeMap<LogId, u64> = BTreeMap::new();
-        for line in &peer.offers.list {
-            let from = if peer.strays.contains(&line.log) {
-                1
-            } else if let Some(fork) = replica.graph().first_fork(&line.log) {
-                fork
-            } else if line.seq <= replica.graph().length(&line.log) {
-                // Another history, whose fork point is unknown until its entries arrive.
-                1
-            } else {
-                replica.graph().length(&line.log) + 1
-            };
-            wanted.entry(line.log).and_modify(|least| *least = from.min(*least)).or_insert(from);
-        }
-        let wanted: Vec<_> = wanted.into_iter().collect();
+
+        let Some(peer) = self.peers.get(&from) else { return };
+        let wanted = wanted_ranges(replica, peer);
         self.fetches = self.fetches.wrapping_add(1);
         let number = self.fetches;
         let deadline = now.monotonic.after(FETCH_PATIENCE);
@@ -94,6 +74,20 @@ impl Gossip {
         self.send_all(from, parts);
     }
 
+    /// The peer to fetch from. Among those with the fewest failures, the largest offer gains the most from one fetch.
+    fn best_source(&self, replica: &Replica, now: Now) -> Option<OfficeId> {
+        // A peer may claim any numbers, so the arithmetic saturates.
+        let lacking = |line: &Line| line.seq.saturating_sub(replica.graph().length(&line.log));
+        let offered =
+            |peer: &Peer| peer.offers.list.iter().map(lacking).fold(0, u64::saturating_add);
+
+        let ready =
+            self.peers.iter().filter(|(_, peer)| peer.has_offer() && peer.pause <= now.monotonic);
+        let (office, _) = ready.max_by_key(|(_, peer)| (Reverse(peer.failures), offered(peer)))?;
+        Some(*office)
+    }
+
+    /// Handles one chunk of the fetch with this number.
     pub(super) fn chunk(
         &mut self,
         replica: &mut Replica,
@@ -103,66 +97,75 @@ impl Gossip {
         (number, last): (u32, bool),
         bundle: Bundle,
     ) {
-        let ours =
+        let is_of_running_fetch =
             self.fetch.as_ref().is_some_and(|fetch| fetch.from == from && fetch.number == number);
-        if !ours {
+        if !is_of_running_fetch {
             // It belongs to an abandoned fetch, but may still be useful.
             self.take(replica, state, now, from, bundle);
             return;
         }
+
         // A newcomer needs the whole history, so no rate limit applies. A malicious peer can make it store as much
         // again, but other peers get a turn after each fetch, and their next one delivers the admission.
         let is_newcomer = replica.is_newcomer();
-        if !is_newcomer && !self.affords(replica, now, from) {
+        if !is_newcomer && !self.is_within_rate_limit(replica, now, from) {
             self.fetch_failed(replica, now, from);
             return;
         }
-        match replica.accept(state, &bundle) {
-            Ok(taken) => {
-                if !taken.is_empty() {
-                    if !is_newcomer {
-                        self.charge(now, from, &taken);
-                    }
-                    for (from, bundle) in self.woken(&bundle) {
-                        self.take(replica, state, now, from, bundle);
-                    }
-                    if let Some(fetch) = &mut self.fetch {
-                        fetch.deadline = now.monotonic.after(FETCH_PATIENCE).min(fetch.end);
-                    }
-                }
-                if last {
-                    self.fetch_done(replica, now, from);
-                }
-            }
+
+        let new_runs = match replica.accept(state, &bundle) {
+            Ok(new_runs) => new_runs,
             Err(Refused::Missing(_) | Refused::UnknownAuthor(_)) => {
-                // The chunk does not follow the stored entries. There is another history, which may have admitted an
-                // office before the requested range.
-                if let Some(peer) = self.peers.get_mut(&from) {
-                    let stray =
-                        |run: &&Run| run.first > 1 && replica.graph().index(&run.prev).is_none();
-                    let before = peer.strays.len();
-                    peer.strays.extend(bundle.iter().filter(stray).map(|run| run.log));
-                    if peer.strays.len() == before {
-                        // The other history is not in this chunk, whose entries only descend from it.
-                        peer.strays.extend(peer.offers.list.iter().map(|line| line.log));
-                    }
-                }
-                self.fetch_failed(replica, now, from);
+                self.note_other_history(replica, from, &bundle);
+                return self.fetch_failed(replica, now, from);
             }
             Err(why) => {
                 self.refused(replica, now, from, bundle, why);
-                self.fetch_failed(replica, now, from);
+                return self.fetch_failed(replica, now, from);
             }
+        };
+
+        if !new_runs.is_empty() {
+            if !is_newcomer {
+                self.charge(now, from, &new_runs);
+            }
+            for (from, bundle) in self.take_unblocked(&bundle) {
+                self.take(replica, state, now, from, bundle);
+            }
+            if let Some(fetch) = &mut self.fetch {
+                fetch.deadline = now.monotonic.after(FETCH_PATIENCE).min(fetch.end);
+            }
+        }
+        if last {
+            self.fetch_done(replica, now, from);
+        }
+    }
+
+    /// Marks the logs that the next fetch must request whole, after a chunk that does not follow the stored entries.
+    /// There is another history, which may have admitted an office before the requested range.
+    fn note_other_history(&mut self, replica: &Replica, from: OfficeId, bundle: &Bundle) {
+        let Some(peer) = self.peers.get_mut(&from) else { return };
+        let lacks_predecessor =
+            |run: &&Run| run.first > 1 && replica.graph().index(&run.prev).is_none();
+        let before = peer.diverged_logs.len();
+        peer.diverged_logs.extend(bundle.iter().filter(lacks_predecessor).map(|run| run.log));
+        if peer.diverged_logs.len() == before {
+            // The other history is not in this chunk, whose entries only descend from it.
+            peer.diverged_logs.extend(peer.offers.list.iter().map(|line| line.log));
         }
     }
 
     /// Asks the current heartbeat peer for missing bodies. Their sender withheld them, unless their erasure has yet to
     /// arrive.
     pub(super) fn ask_for_bodies(&mut self, replica: &mut Replica) {
-        let Some(to) = self.heartbeat_last.filter(|_| self.fetch.is_none()) else { return };
+        if self.fetch.is_some() {
+            return;
+        }
+        let Some(to) = self.heartbeat_last else { return };
         if !replica.erasures().awaits_bodies(replica.roster().members().len()) {
             return;
         }
+
         replica.note_bodies_requested();
         let mut wanted: BTreeMap<LogId, u64> = BTreeMap::new();
         for at in replica.erasures().missing() {
@@ -170,9 +173,11 @@ impl Gossip {
             let from = wanted.entry(replica.graph().log_of(&node)).or_insert(node.seq);
             *from = node.seq.min(*from);
         }
+
         // The reply is handled like a chunk of an abandoned fetch.
         self.fetches = self.fetches.wrapping_add(1);
-        let (fetch, entries) = (self.fetches, u64::MAX);
+        let fetch = self.fetches;
+        let entries = u64::MAX;
         let wanted: Vec<_> = wanted.into_iter().collect();
         let parts = Part::cut(&wanted);
         let parts = parts.map(|(part, from)| Message::Want { fetch, entries, part, from });
@@ -187,11 +192,12 @@ impl Gossip {
         self.heard_of_ourselves |=
             peer.offers.list.iter().all(|line| line.log.author != replica.office());
         if !peer.offers.list.is_empty() {
-            peer.strays.extend(peer.offers.list.iter().map(|line| line.log));
+            peer.diverged_logs.extend(peer.offers.list.iter().map(|line| line.log));
             self.fetch_failed(replica, now, from);
             return;
         }
-        peer.strays.clear();
+
+        peer.diverged_logs.clear();
         peer.failures = 0;
         self.fetch = None;
         // The peers to which its pushes are forwarded may lack the same entries, and can now fetch them.
@@ -202,6 +208,7 @@ impl Gossip {
         self.notices_soon(replica, now);
     }
 
+    /// Ends a fetch, and backs off from its peer.
     pub(super) fn fetch_failed(&mut self, replica: &Replica, now: Now, from: OfficeId) {
         self.fetch = None;
         if let Some(peer) = self.peers.get_mut(&from) {
@@ -234,9 +241,29 @@ impl Gossip {
         if self.fetch.is_some() {
             return None;
         }
-        let offering = self.peers.values().filter(|peer| peer.offers_some());
+        let offering = self.peers.values().filter(|peer| peer.has_offer());
         offering.map(|peer| (peer.pause, "fetch again")).min()
     }
+}
+
+/// Each log that a peer offers, with the first sequence number to request.
+fn wanted_ranges(replica: &Replica, peer: &Peer) -> Vec<(LogId, u64)> {
+    let graph = replica.graph();
+    let mut wanted: BTreeMap<LogId, u64> = BTreeMap::new();
+    for line in &peer.offers.list {
+        let from = if peer.diverged_logs.contains(&line.log) {
+            1
+        } else if let Some(fork) = graph.first_fork(&line.log) {
+            fork
+        } else if line.seq <= graph.length(&line.log) {
+            // Another history, whose fork point is unknown until its entries arrive.
+            1
+        } else {
+            graph.length(&line.log) + 1
+        };
+        wanted.entry(line.log).and_modify(|least| *least = from.min(*least)).or_insert(from);
+    }
+    wanted.into_iter().collect()
 }
 
 /// Whether a peer's line names an unknown entry: a later one, or one in another history.

@@ -1,6 +1,9 @@
 //! Forwarding: offices that cannot link directly exchange entries and notices through a common peer. Each office
 //! reports its unlinked neighbors to its peers, and all derive the same forwarder from those reports. Nothing is sent
 //! twice, and a complete mesh forwards nothing.
+//!
+//! A *neighbor* is an office with which the topology wants a link, and a *peer* is one with which there is one. In a small
+//! network, a *mesh*, all offices are neighbors. A large one places them on *rings*, where each pushes to its *successors*.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +23,7 @@ impl Gossip {
     /// The neighbors without a link. They are down or unreachable from here.
     pub(super) fn unlinked(&self) -> BTreeSet<OfficeId> {
         let neighbours = self.overlay.neighbours.iter();
-        neighbours.filter(|it| !self.peers.contains_key(it)).copied().collect()
+        neighbours.filter(|office| !self.peers.contains_key(office)).copied().collect()
     }
 
     /// This office's peers, and then the peers of each peer that has reported its missing links.
@@ -41,8 +44,10 @@ impl Gossip {
     /// Whether this node pushes to a peer on the rings: a successor, or a peer that lacks many neighbors or has not
     /// reported its links yet.
     fn supplies(&self, office: &OfficeId) -> bool {
-        let lacks = |peer: &Peer| peer.unlinked.as_ref().is_none_or(|it| it.len() >= UNLINKED_MAX);
-        self.overlay.successors.contains(office) || self.peers.get(office).is_some_and(lacks)
+        let lacks_links = |peer: &Peer| {
+            peer.unlinked.as_ref().is_none_or(|unlinked| unlinked.len() >= UNLINKED_MAX)
+        };
+        self.overlay.successors.contains(office) || self.peers.get(office).is_some_and(lacks_links)
     }
 
     /// The recipients of this office's own data. In a mesh, those are all peers. On rings, they are the supplied peers,
@@ -52,7 +57,7 @@ impl Gossip {
         if self.overlay.mesh {
             return all;
         }
-        let supplied: Vec<_> = all.iter().copied().filter(|it| self.supplies(it)).collect();
+        let supplied: Vec<_> = all.iter().copied().filter(|peer| self.supplies(peer)).collect();
         if supplied.len() < LINKS_MIN { all } else { supplied }
     }
 
@@ -70,45 +75,63 @@ impl Gossip {
         if !self.overlay.mesh {
             return self.supplies(to);
         }
-        let denies = |a: &OfficeId, b: &OfficeId| {
-            let said = self.peers.get(a).and_then(|peer| peer.unlinked.as_ref());
-            said.is_some_and(|it| it.contains(b))
+        if self.seem_linked(from, to) {
+            return false;
+        }
+
+        let own_distance = distance(&to.0, &self.office.0);
+        let forwards_instead = |other: &OfficeId| {
+            let is_third_office = other != from && other != to;
+            let is_earlier = distance(&to.0, &other.0) < own_distance;
+            is_third_office
+                && is_earlier
+                && self.seem_linked(other, from)
+                && self.seem_linked(other, to)
         };
-        let linked = |a: &OfficeId, b: &OfficeId| a == b || !denies(a, b) && !denies(b, a);
-        let own = distance(&to.0, &self.office.0);
-        let does_it = |it: &OfficeId| {
-            let is_earlier = it != from && it != to && distance(&to.0, &it.0) < own;
-            is_earlier && linked(it, from) && linked(it, to)
+        !self.peers.keys().any(forwards_instead)
+    }
+
+    /// Two offices count as linked unless one of them has reported otherwise.
+    fn seem_linked(&self, one: &OfficeId, other: &OfficeId) -> bool {
+        if one == other {
+            return true;
+        }
+        let reports_no_link = |reporter: &OfficeId, office: &OfficeId| {
+            self.peers.get(reporter).is_some_and(|peer| peer.lacks_link_to(office))
         };
-        !linked(from, to) && !self.peers.keys().any(does_it)
+        !reports_no_link(one, other) && !reports_no_link(other, one)
     }
 
     /// Chooses substitutes for unreachable neighbors in a large network: this office's sponsors, which were once
     /// reachable, and random members while it has too few links.
     pub(super) fn seek_links(&mut self, replica: &Replica) {
-        let mut found = BTreeSet::new();
-        if !self.overlay.mesh && self.unlinked().len() >= UNLINKED_MAX {
-            let known = |it: &OfficeId| self.is_connected(it) || self.last_seen.contains_key(it);
-            found.extend(self.substitutes.iter().copied().filter(known));
-            found
-                .extend(sponsors(replica).iter().flat_map(|key| replica.roster().office_keys(key)));
-            let members: Vec<OfficeId> = replica.roster().members().keys().copied().collect();
-            if self.peers.len() < LINKS_MIN {
-                let lots = (0..UNLINKED_MAX).map(|_| self.rng.below(members.len() as u64));
-                found.extend(lots.filter_map(|lot| members.get(lot as usize)));
-            }
-            let is_other = |it: &OfficeId| *it != self.office && members.contains(it);
-            found.retain(is_other);
+        if self.overlay.mesh || self.unlinked().len() < UNLINKED_MAX {
+            self.substitutes.clear();
+            return;
         }
+
+        let was_reached =
+            |office: &OfficeId| self.is_connected(office) || self.last_seen.contains_key(office);
+        let mut found = BTreeSet::from_iter(self.substitutes.iter().copied().filter(was_reached));
+        found.extend(sponsors(replica).iter().flat_map(|key| replica.roster().office_keys(key)));
+
+        let members: Vec<OfficeId> = replica.roster().members().keys().copied().collect();
+        if self.peers.len() < LINKS_MIN {
+            let draws = (0..UNLINKED_MAX).map(|_| self.rng.below(members.len() as u64));
+            found.extend(draws.filter_map(|index| members.get(index as usize)));
+        }
+        found.retain(|office| *office != self.office && members.contains(office));
         self.substitutes = found;
     }
 }
 
-/// This office's sponsor, that office's sponsor, and so on up to the founder.
+/// The office that admitted this one (its *sponsor*), that office's sponsor, and so on up to the founder.
 fn sponsors(replica: &Replica) -> BTreeSet<OfficeId> {
     let mut found = BTreeSet::new();
     let mut office = replica.office();
-    while let Some(at) = replica.roster().known(&office).and_then(|it| it.admissions().next()) {
+    while let Some(at) =
+        replica.roster().known(&office).and_then(|member| member.admissions().next())
+    {
         office = replica.graph().author(at);
         if !found.insert(office) {
             break;

@@ -1,4 +1,8 @@
 //! Which entries other offices are known to hold, based on their latest acknowledgments and their own entries.
+//!
+//! An *acknowledgment* is an office's signed list of the newest entries that it holds, its *heads*. An *erasure* is an
+//! admin's entry that destroys the bodies of other entries. It becomes *void* if a concurrent entry removes or demotes that
+//! admin, so nodes destroy nothing until no office can still send such an entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,22 +38,23 @@ pub fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
     let own = replica.office();
     let members = replica.roster().members().iter();
     members
-        .filter(move |(office, it)| **office != own && it.roles != [Role::Auditor])
-        .map(|it| it.0)
+        .filter(move |(office, member)| **office != own && member.roles != [Role::Auditor])
+        .map(|(office, _)| office)
         .filter(move |key| !replica.is_unused_key(key))
 }
 
 impl Gossip {
     /// The stored entries that an office is known to hold: its acknowledged heads, its last entry, and their ancestors.
     pub(super) fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
-        let said = self.acknowledgment(office).filter(|it| is_whole(graph, office, it));
-        let heads = said.into_iter().flat_map(|it| it.heads);
+        let acknowledgment = self.acknowledgment(office).filter(|ack| is_whole(graph, office, ack));
+        let heads = acknowledgment.into_iter().flat_map(|ack| ack.heads);
         let mut heads: Vec<Index> = heads.filter_map(|head| graph.index(&head)).collect();
+
         // Its next entry descends from its last one, unless it has several concurrent last entries. Then two nodes use
         // its key, or it has lost one of those entries.
         let lasts: Vec<Index> = graph.last_of(*office).collect();
         if let Some(last) = lasts.iter().max()
-            && lasts.iter().all(|it| graph.is_ancestor(*it, &[*last]))
+            && lasts.iter().all(|other| graph.is_ancestor(*other, &[*last]))
         {
             heads.push(*last);
         }
@@ -80,21 +85,35 @@ impl Gossip {
     ) -> BTreeMap<&'a OfficeId, BTreeSet<Index>> {
         let graph = replica.graph();
         let statements = replica.membership().statements().iter();
-        let removals = statements.filter(|it| it.1.revokes()).map(|it| it.0);
+        let removals = statements.filter(|(_, statement)| statement.revokes()).map(|(at, _)| *at);
         let removals: Vec<Index> = removals.collect();
-        let unaware = |office: &'a OfficeId, removals: &[Index]| {
-            let known = self.known_to(graph, office);
-            let knows_removals = removals.iter().all(|at| graph.is_in(*at, &known));
-            let is_unknown = |at: &&Index| !knows_removals || !graph.is_in(**at, &known);
-            (office, erasures.iter().filter(is_unknown).copied().collect())
-        };
-        let contenders = awaited_revoked_keys(replica, wall);
+
         // An admin that was demoted to auditor may have demoted the eraser concurrently.
         let keys = replica.roster().members().keys();
         let demoted =
             keys.filter(|key| **key != replica.office() && replica.roster().was_demoted(key));
-        let members = others(replica).chain(demoted).map(|office| unaware(office, &removals));
-        members.chain(contenders.map(|it| unaware(it.0, &[]))).collect()
+
+        let mut objectors = BTreeMap::new();
+        for office in others(replica).chain(demoted) {
+            objectors.insert(office, self.unconfirmed_erasures(graph, office, erasures, &removals));
+        }
+        for (key, _) in awaited_revoked_keys(replica, wall) {
+            objectors.insert(key, self.unconfirmed_erasures(graph, key, erasures, &[]));
+        }
+        objectors
+    }
+
+    /// The erasures that an office is not known to hold, or all of them if it may lack one of these removals.
+    fn unconfirmed_erasures(
+        &self,
+        graph: &Graph,
+        office: &OfficeId,
+        erasures: &BTreeSet<Index>,
+        removals: &[Index],
+    ) -> BTreeSet<Index> {
+        let known = self.known_to(graph, office);
+        let knows_removals = removals.iter().all(|at| graph.is_in(*at, &known));
+        erasures.iter().copied().filter(|at| !knows_removals || !graph.is_in(*at, &known)).collect()
     }
 
     /// Whether this node should know of every legal hold: all admins are reachable, and no entries are outstanding.
@@ -102,28 +121,33 @@ impl Gossip {
         if others(replica).next().is_none() {
             return replica.is_member();
         }
+        let has_synced = self.heard_of_ourselves && !self.peers.is_empty() && !has_previews;
+        if !has_synced || !replica.graph().deferred.is_empty() {
+            return false;
+        }
+
         let is_reachable = |office: &OfficeId| {
-            *office == replica.office()
-                || self.is_in_touch(office)
-                || !self.overlay.mesh
-                    && self.contacts.last(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX))
+            let was_heard_lately = !self.overlay.mesh
+                && self.contacts.last(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX));
+            *office == replica.office() || self.is_in_touch(office) || was_heard_lately
         };
-        let mut members = replica.roster().members().iter();
+        let members = replica.roster().members().iter();
+        let mut admins = members.filter(|(_, member)| member.roles.contains(&Role::Admin));
+        if !admins.all(|(office, _)| is_reachable(office)) {
+            return false;
+        }
+
         let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
-        self.heard_of_ourselves
-            && !self.peers.is_empty()
-            && !has_previews
-            && replica.graph().deferred.is_empty()
-            && members.all(|(office, member)| {
-                !member.roles.contains(&Role::Admin) || is_reachable(office)
-            })
-            && offers.all(|line| replica.graph().index(&line.hash).is_some())
+        offers.all(|line| replica.graph().index(&line.hash).is_some())
     }
 
     /// The offices for which an erasure still waits.
     pub fn unaware_of(&self, replica: &Replica, erasure: Index, wall: i64) -> Vec<OfficeId> {
         let all = self.objectors(replica, &BTreeSet::from([erasure]), wall);
-        all.into_iter().filter(|it| !it.1.is_empty()).map(|it| *it.0).collect()
+        all.into_iter()
+            .filter(|(_, missing)| !missing.is_empty())
+            .map(|(office, _)| *office)
+            .collect()
     }
 
     /// Those of the open erasures that can no longer become void.
@@ -144,14 +168,17 @@ impl Gossip {
 
 /// Whether this node holds every entry that the office wrote before this acknowledgment. Otherwise one may still
 /// arrive.
-fn is_whole(graph: &Graph, office: &OfficeId, it: &Acknowledgement) -> bool {
-    let log = LogId { author: *office, incarnation: it.incarnation };
+fn is_whole(graph: &Graph, office: &OfficeId, ack: &Acknowledgement) -> bool {
     // An office's next entry does not descend from its deferred entries.
-    let is_held = it.seq > 0 && graph.length(&log) >= it.seq;
+    if !ack.understands {
+        return false;
+    }
+    let log = LogId { author: *office, incarnation: ack.incarnation };
+    if ack.seq > 0 && graph.length(&log) >= ack.seq {
+        return true;
+    }
+
     // An office without entries in this log may have written other logs, which are ancestors of its heads.
-    let is_known = || {
-        let mut heads = it.heads.iter();
-        it.heads.len() < ACK_HEADS_MAX && heads.all(|head| graph.index(head).is_some())
-    };
-    it.understands && (is_held || is_known())
+    let lists_all_heads = ack.heads.len() < ACK_HEADS_MAX;
+    lists_all_heads && ack.heads.iter().all(|head| graph.index(head).is_some())
 }

@@ -1,5 +1,8 @@
 //! Stores each office's latest notice on each topic, including this office's, and the peer that delivered it. The
 //! parent module decides when and where to send them.
+//!
+//! A *notice* is an office's signed status report outside the log, such as its addresses (its *presence*). The one with the
+//! highest counter wins. A *version* is local: it numbers the notices in the order in which this node added them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,7 +70,7 @@ impl LatestNotices {
 
     /// Signs a notice of this office. The counter follows the wall clock, so it increases even if the last one was lost
     /// with the disk. It also increases if the clock was set back, because notices are stored before they are sent.
-    pub(crate) fn say(
+    pub(crate) fn sign(
         &mut self,
         signer: &Signer,
         topic: Topic,
@@ -108,7 +111,7 @@ impl LatestNotices {
 
     /// An office's latest notice on a topic.
     pub fn about(&self, office: &OfficeId, topic: Topic) -> Option<&SignedNotice> {
-        self.notices.get(&(*office, topic)).map(|it| &it.notice)
+        self.notices.get(&(*office, topic)).map(|posted| &posted.notice)
     }
 
     /// When an office's latest notice arrived, directly or through a peer.
@@ -118,8 +121,8 @@ impl LatestNotices {
 
     /// The latest time in other offices' notices, in Unix milliseconds.
     pub fn clock_of_others(&self, own: &OfficeId) -> Option<i64> {
-        let others = self.notices.values().filter(|it| it.notice.office != *own);
-        others.filter_map(|it| i64::try_from(it.notice.counter).ok()).max()
+        let others = self.notices.values().filter(|posted| posted.notice.office != *own);
+        others.filter_map(|posted| i64::try_from(posted.notice.counter).ok()).max()
     }
 
     pub(crate) fn len(&self) -> usize {

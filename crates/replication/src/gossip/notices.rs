@@ -1,4 +1,8 @@
 //! When to send this office's acknowledgment, presence and missing links, and to forward other offices' notices.
+//!
+//! A *notice* is an office's signed status report outside the log. Its *acknowledgment* lists the entries that it holds,
+//! and its *presence* has its addresses and version. A small network, a *mesh*, sends notices promptly. A large one places
+//! its offices on *rings*, and holds routine notices back until the next *round*.
 
 use std::collections::BTreeMap;
 
@@ -30,9 +34,10 @@ const NOTICES_PER_FRAME: usize = 200;
 impl Gossip {
     /// Schedules the next batch of notices.
     pub(crate) fn notices_soon(&mut self, replica: &Replica, now: Now) {
-        let delay = match self.overlay.mesh {
-            true => NOTICE_DELAY,
-            false => NOTICE_DELAY_PER_MEMBER * replica.roster().members().len() as u64,
+        let delay = if self.overlay.mesh {
+            NOTICE_DELAY
+        } else {
+            NOTICE_DELAY_PER_MEMBER * replica.roster().members().len() as u64
         };
         if self.notices_due.is_none() {
             let from = now.monotonic.max(self.notices_pause);
@@ -54,20 +59,20 @@ impl Gossip {
     /// Announces this node's addresses, if they have changed.
     pub fn listening(&mut self, replica: &Replica, now: Now, addresses: Vec<String>) {
         self.addresses = addresses;
-        self.say_presence(replica, now);
+        self.sign_presence(replica, now);
         self.notices_soon(replica, now);
     }
 
-    fn say_presence(&mut self, replica: &Replica, now: Now) {
+    fn sign_presence(&mut self, replica: &Replica, now: Now) {
         let presence = Presence {
-            addresses: self.addresses.iter().take(16).map(|it| bare(it)).collect(),
+            addresses: self.addresses.iter().take(16).map(|address| bare(address)).collect(),
             rules: replica.rules(),
             version: replica.levels().supported().tag(&self.version),
         };
         let held =
             self.latest.about(&replica.office(), Topic::Presence).and_then(SignedNotice::presence);
         if held.as_ref() != Some(&presence) {
-            self.latest.say(&replica.writer().signer, Topic::Presence, &presence, now.wall);
+            self.latest.sign(&replica.writer().signer, Topic::Presence, &presence, now.wall);
         }
     }
 
@@ -84,7 +89,7 @@ impl Gossip {
         if is_routine && !is_due {
             self.rounds.schedule(replica.roster().members().len(), now);
         } else if replica.is_member() {
-            self.latest.say(&replica.writer().signer, Topic::Systems, status, now.wall);
+            self.latest.sign(&replica.writer().signer, Topic::Systems, status, now.wall);
             self.notices_soon(replica, now);
         }
     }
@@ -93,11 +98,12 @@ impl Gossip {
     pub fn announce_users(&mut self, replica: &Replica, now: Now, users: &Users) {
         let held = self.latest.about(&replica.office(), Topic::Users).and_then(SignedNotice::users);
         if held.unwrap_or_default() != *users && replica.is_member() {
-            self.latest.say(&replica.writer().signer, Topic::Users, users, now.wall);
+            self.latest.sign(&replica.writer().signer, Topic::Users, users, now.wall);
             self.notices_soon(replica, now);
         }
     }
 
+    /// Signs a new acknowledgment, if it would differ from the last one.
     fn acknowledge(&mut self, replica: &Replica, now: Now) {
         let held = replica.graph().len();
         let Some(statement) = current_acknowledgment(replica) else { return };
@@ -105,13 +111,14 @@ impl Gossip {
         if self.acknowledged.replace(held) == Some(held) {
             return;
         }
-        let said = self.latest.about(&replica.office(), Topic::Acknowledgement);
-        if said.and_then(SignedNotice::acknowledgement).as_ref() == Some(&statement) {
+        let last = self.latest.about(&replica.office(), Topic::Acknowledgement);
+        if last.and_then(SignedNotice::acknowledgement).as_ref() == Some(&statement) {
             return;
         }
-        self.latest.say(&replica.writer().signer, Topic::Acknowledgement, &statement, now.wall);
+        self.latest.sign(&replica.writer().signer, Topic::Acknowledgement, &statement, now.wall);
     }
 
+    /// Handles the notices that a peer sends.
     pub(super) fn take_notices(
         &mut self,
         replica: &Replica,
@@ -121,40 +128,34 @@ impl Gossip {
     ) {
         let before = self.latest.version();
         let caught_up = self.peers.get(&from).is_some_and(|peer| peer.notices_seen == before);
-        let mut learnt = false;
-        let mut own = false;
-        // Only the latest notice per office and topic is verified.
-        let latest: BTreeMap<_, _> = {
-            let mut notices: Vec<_> = notices.into_iter().take(NOTICES_PER_FRAME).collect();
-            notices.sort_by_key(|notice| notice.counter);
-            notices.into_iter().map(|notice| ((notice.office, notice.topic), notice)).collect()
-        };
-        for notice in latest.into_values() {
-            if replica.roster().member(&notice.office).is_some()
-                && Topic::STORED.contains(&notice.topic)
-            {
-                let is_own = notice.office == replica.office();
-                let (office, counter) = (notice.office, notice.counter);
-                let is_new = self.latest.learn(notice, from, now.wall, replica.context().verifier);
-                if is_new {
-                    self.contacts.note_notice(replica, office, counter, now);
-                }
-                learnt |= is_new;
-                own |= is_new && is_own;
+
+        let mut has_new = false;
+        let mut has_new_own = false;
+        for notice in newest_by_topic(notices) {
+            let SignedNotice { office, topic, counter, .. } = notice;
+            if replica.roster().member(&office).is_none() || !Topic::STORED.contains(&topic) {
+                continue;
+            }
+            if self.latest.learn(notice, from, now.wall, replica.context().verifier) {
+                self.contacts.note_notice(replica, office, counter, now);
+                has_new = true;
+                has_new_own |= office == replica.office();
             }
         }
-        if own {
+
+        if has_new_own {
             // This office signed the notice before its disk was restored, and may no longer hold those entries. Current
             // notices must supersede it.
             self.acknowledged = None;
             self.acknowledge(replica, now);
-            self.say_presence(replica, now);
+            self.sign_presence(replica, now);
             self.heard_own = true;
             self.report_now(replica, now);
         }
-        if !learnt {
+        if !has_new {
             return;
         }
+
         self.save_due.get_or_insert(now.monotonic.after(SAVE_DELAY));
         // The peer's notices need not be sent back to it.
         if let Some(peer) = self.peers.get_mut(&from)
@@ -167,6 +168,7 @@ impl Gossip {
         }
     }
 
+    /// Compares a peer's digest of its notices with this node's, and sends those that the peer may lack.
     pub(super) fn compare_notices(
         &mut self,
         replica: &Replica,
@@ -177,19 +179,23 @@ impl Gossip {
         let version = self.latest.version();
         let equal = theirs == self.latest.digest();
         let Some(peer) = self.peers.get_mut(&from) else { return };
+        if peer.mismatches_version != version {
+            peer.mismatches_version = version;
+            peer.notice_mismatches = 0;
+        }
         if equal {
             peer.notices_seen = version;
-            peer.notices_differ = (0, version);
+            peer.notice_mismatches = 0;
             return;
         }
-        let (times, at) = peer.notices_differ;
-        let times = if at == version { times + 1 } else { 1 };
-        peer.notices_differ = (times, version);
+
+        peer.notice_mismatches += 1;
         // On rings, two peers compare so rarely that notices in transit have arrived by the second comparison.
-        if times > if self.overlay.mesh { 2 } else { 1 } {
+        let tolerated = if self.overlay.mesh { 2 } else { 1 };
+        if peer.notice_mismatches > tolerated {
             // Only this case repairs a missing acknowledgment of a third office.
-            peer.notices_differ = (0, version);
-            let all = self.latest.since(0).map(|it| it.version).collect();
+            peer.notice_mismatches = 0;
+            let all = self.latest.since(0).map(|posted| posted.version).collect();
             self.send_notices(vec![from], all);
             // If this node lacks a notice, the peer must notice the difference too. With many peers, the next heartbeat
             // to it is far off.
@@ -199,14 +205,13 @@ impl Gossip {
             // peer also gets three kinds that it may have no other source for: all presences, the notices of offices
             // that it is not linked with, and its own notices. It may have lost the last with its disk, and if its
             // clock was set back, its new ones are ignored until their counters are higher.
-            let told = [self.office, from];
-            let lacks =
-                |office: &OfficeId| peer.unlinked.as_ref().is_some_and(|it| it.contains(office));
-            let wanted = |it: &&Posted| {
-                let SignedNotice { office, topic, .. } = &it.notice;
-                told.contains(office) || *topic == Topic::Presence || lacks(office)
+            let is_wanted = |posted: &&Posted| {
+                let SignedNotice { office, topic, .. } = &posted.notice;
+                let is_of_either = [self.office, from].contains(office);
+                is_of_either || *topic == Topic::Presence || peer.lacks_link_to(office)
             };
-            let wanted = self.latest.since(0).filter(wanted).map(|it| it.version).collect();
+            let wanted =
+                self.latest.since(0).filter(is_wanted).map(|posted| posted.version).collect();
             self.send_notices(vec![from], wanted);
         } else {
             self.notices_soon(replica, now);
@@ -220,13 +225,16 @@ impl Gossip {
         for office in &to {
             if let Some(peer) = self.peers.get_mut(office) {
                 peer.notices_seen = self.latest.version();
-                peer.told_unlinked = Some(unlinked.clone());
+                peer.reported_unlinked = Some(unlinked.clone());
             }
         }
+
+        // One frame is sent even without notices, because it reports the missing links.
         let mut rest = &versions[..];
         loop {
-            let (now, later) = rest.split_at(rest.len().min(NOTICES_PER_FRAME));
-            let notices = now.iter().filter_map(|it| self.latest.at(*it)).cloned().collect();
+            let (batch, later) = rest.split_at(rest.len().min(NOTICES_PER_FRAME));
+            let notices =
+                batch.iter().filter_map(|version| self.latest.at(*version)).cloned().collect();
             let unlinked = unlinked.iter().copied().collect();
             let frame = Message::Notices { unlinked, notices }.encode();
             self.effects.push(Outgoing::Push { to: to.clone(), frame });
@@ -237,6 +245,7 @@ impl Gossip {
         }
     }
 
+    /// Sends each peer the notices that it has not seen, and any change in this node's missing links.
     pub(super) fn flush_notices(&mut self, replica: &Replica, now: Now) {
         if self.overlay.mesh || self.rounds.is_ack_due {
             self.acknowledge(replica, now);
@@ -244,19 +253,21 @@ impl Gossip {
         self.notices_pause = now.monotonic.after(NOTICE_PAUSE);
         let audience = self.audience();
         let unlinked = self.unlinked();
-        let mut all: BTreeMap<Vec<u64>, Vec<OfficeId>> = BTreeMap::new();
+
+        // Peers that get the same notices share their frames.
+        let mut recipients: BTreeMap<Vec<u64>, Vec<OfficeId>> = BTreeMap::new();
         for (office, peer) in &self.peers {
-            let is_for_it = |it: &&Posted| match it.notice.office == self.office {
-                true => audience.contains(office),
-                false => self.forwards(&it.from, office),
+            let is_for_peer = |posted: &&Posted| {
+                let is_own = posted.notice.office == self.office;
+                if is_own { audience.contains(office) } else { self.forwards(&posted.from, office) }
             };
-            let news = self.latest.since(peer.notices_seen).filter(is_for_it);
-            let versions: Vec<u64> = news.map(|it| it.version).collect();
-            if !versions.is_empty() || peer.told_unlinked.as_ref() != Some(&unlinked) {
-                all.entry(versions).or_default().push(*office);
+            let unseen = self.latest.since(peer.notices_seen).filter(is_for_peer);
+            let versions: Vec<u64> = unseen.map(|posted| posted.version).collect();
+            if !versions.is_empty() || peer.reported_unlinked.as_ref() != Some(&unlinked) {
+                recipients.entry(versions).or_default().push(*office);
             }
         }
-        for (versions, to) in all {
+        for (versions, to) in recipients {
             self.send_notices(to, versions);
         }
         self.save_due.get_or_insert(now.monotonic.after(SAVE_DELAY));
@@ -281,9 +292,10 @@ impl Gossip {
         if self.acknowledged == Some(replica.graph().len()) {
             return;
         }
-        match self.overlay.mesh || self.rounds.is_ack_due {
-            true => self.notices_soon(replica, now),
-            false => self.rounds.schedule(replica.roster().members().len(), now),
+        if self.overlay.mesh || self.rounds.is_ack_due {
+            self.notices_soon(replica, now);
+        } else {
+            self.rounds.schedule(replica.roster().members().len(), now);
         }
     }
 }
@@ -301,6 +313,14 @@ pub(super) fn current_acknowledgment(replica: &Replica) -> Option<Acknowledgemen
     let incarnation = own.map_or(fasti_base::ids::Incarnation(0), |log| log.incarnation);
     let understands = replica.graph().deferred.is_empty();
     Some(Acknowledgement { incarnation, seq, understands, digest, heads })
+}
+
+/// The newest of a frame's notices for each office and topic, so that only those are verified.
+fn newest_by_topic(mut notices: Vec<SignedNotice>) -> impl Iterator<Item = SignedNotice> {
+    notices.truncate(NOTICES_PER_FRAME);
+    notices.sort_by_key(|notice| notice.counter);
+    let by_topic = notices.into_iter().map(|notice| ((notice.office, notice.topic), notice));
+    BTreeMap::from_iter(by_topic).into_values()
 }
 
 /// An address without the trailing peer ID, which the notice already implies.

@@ -1,5 +1,6 @@
-//! Buffers bundles that arrive before their ancestors. The buffer is bounded per peer and in total. Excess bundles are
-//! dropped and fetched later.
+//! Buffers *bundles*, the batches of log entries that peers send, if they arrive before their ancestors.
+//!
+//! The buffer is bounded per peer and in total. Excess bundles are dropped and fetched later.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,8 @@ const PEER_SHARE: usize = 4;
 
 #[derive(Default)]
 pub(crate) struct Pending {
-    bundles: BTreeMap<u64, (OfficeId, Bundle, usize)>,
+    /// By a running number.
+    bundles: BTreeMap<u64, Buffered>,
     /// The bundles by one of their missing hashes. They are retried when that entry arrives.
     waiting: BTreeMap<EntryHash, Vec<u64>>,
     next: u64,
@@ -26,25 +28,32 @@ pub(crate) struct Pending {
     peers: BTreeMap<OfficeId, (usize, usize)>,
 }
 
+struct Buffered {
+    from: OfficeId,
+    bundle: Bundle,
+    size: usize,
+}
+
 impl Pending {
     /// Keeps a bundle until an entry arrives. Returns false if there is no room.
     pub(crate) fn wait(&mut self, for_hash: EntryHash, from: OfficeId, bundle: Bundle) -> bool {
         let size = size(&bundle);
         let (held, bytes) = self.peers.get(&from).copied().unwrap_or_default();
-        if self.bundles.len() >= PENDING_MAX
-            || self.bytes + size > PENDING_BYTES_MAX
-            || held >= PENDING_MAX / PEER_SHARE
-            || bytes + size > PENDING_BYTES_MAX / PEER_SHARE
-        {
+        let is_full = self.bundles.len() >= PENDING_MAX || self.bytes + size > PENDING_BYTES_MAX;
+        let exceeds_share =
+            held >= PENDING_MAX / PEER_SHARE || bytes + size > PENDING_BYTES_MAX / PEER_SHARE;
+        if is_full || exceeds_share {
             return false;
         }
+
         let waiting = self.waiting.entry(for_hash).or_default();
-        if waiting.iter().any(|id| self.bundles.get(id).is_some_and(|(_, held, _)| *held == bundle))
-        {
+        let mut others = waiting.iter().filter_map(|id| self.bundles.get(id));
+        if others.any(|other| other.bundle == bundle) {
             return true;
         }
+
         waiting.push(self.next);
-        self.bundles.insert(self.next, (from, bundle, size));
+        self.bundles.insert(self.next, Buffered { from, bundle, size });
         self.next += 1;
         self.bytes += size;
         self.peers.insert(from, (held + 1, bytes + size));
@@ -56,7 +65,7 @@ impl Pending {
         let ids = self.waiting.remove(hash).unwrap_or_default();
         let mut ready = Vec::new();
         for id in ids {
-            if let Some((from, bundle, size)) = self.bundles.remove(&id) {
+            if let Some(Buffered { from, bundle, size }) = self.bundles.remove(&id) {
                 self.bytes -= size;
                 if let Some((held, bytes)) = self.peers.get_mut(&from) {
                     *held -= 1;

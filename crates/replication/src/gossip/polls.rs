@@ -1,5 +1,8 @@
 //! Polls: in a large network, an edit's author collects the acknowledgments, and announces once that all offices have the edit.
 //!
+//! An *acknowledgment* is an office's signed list of the entries that it holds. In a large network, offices send theirs
+//! only in rare *rounds*, as *notices* that everyone stores. A poll gets them sooner for one author.
+//!
 //! A poll spreads like an entry. Each office signs a reply, which retraces the poll's path, so the traffic per office barely
 //! grows with the network. Polls and replies are not stored, and are not part of the notice digest: the next round repeats
 //! their facts to every office.
@@ -19,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use self::asking::Asking;
-use self::replying::OwedReply;
+use self::replying::DueReply;
 use super::outgoing::Outgoing;
 use super::{Gossip, rounds};
 use crate::gossip::message::Message;
@@ -37,13 +40,16 @@ const FORWARD_DELAY: u64 = 50 * MILLISECOND;
 /// Holds at most one poll and one reply of each member.
 #[derive(Default)]
 pub(super) struct Polls {
+    /// This node's own polls.
     asking: Asking,
+    /// Other offices' polls, by author.
     received: BTreeMap<OfficeId, Received<Poll>>,
+    /// The replies to this node's polls, by the replying office.
     replies: BTreeMap<OfficeId, Received<Reply>>,
     /// The polls to forward, and when, by author.
     forwards: BTreeMap<OfficeId, Instant>,
-    /// By the poll's author.
-    owed: BTreeMap<OfficeId, OwedReply>,
+    /// The polls that this node has yet to answer, by their authors.
+    unanswered: BTreeMap<OfficeId, DueReply>,
     /// The counter of this node's last poll or reply.
     counter: u64,
     /// Increases with every accepted poll and reply.
@@ -89,7 +95,7 @@ struct Received<T> {
 
 impl Polls {
     pub(super) fn next_due(&self) -> Option<Instant> {
-        let replies = self.owed.values().map(|owed| owed.due);
+        let replies = self.unanswered.values().map(|due_reply| due_reply.due);
         self.forwards.values().copied().chain(replies).chain(self.asking.next_due()).min()
     }
 
@@ -142,12 +148,14 @@ impl Gossip {
     /// For each author, the entry that it announced as held by all offices. Only the author vouches for this, so it may
     /// only settle deliveries of that author's entries. Erasures and reports must not use it.
     pub fn settlements(&self, replica: &Replica) -> BTreeMap<OfficeId, Index> {
-        let (graph, writers) = (replica.graph(), LazyCell::new(|| writers_digest(replica)));
+        let graph = replica.graph();
+        let writers = LazyCell::new(|| writers_digest(replica));
         let valid = self.polls.received.iter().filter_map(|(author, poll)| {
             let settlement = poll.body.settlement.as_ref()?;
             let is_valid = settlement.writers == *writers
                 && settlement.heads.iter().all(|head| graph.index(head).is_some());
-            Some((*author, graph.index(&settlement.entry).filter(|_| is_valid)?))
+            let entry = graph.index(&settlement.entry)?;
+            is_valid.then_some((*author, entry))
         });
         valid.collect()
     }
@@ -162,10 +170,12 @@ impl Gossip {
         let author = notice.office;
         let last = self.polls.received.get(&author);
         let Some(body) = verify::<Poll>(replica, &notice, Topic::Poll, last) else { return };
-        if last
-            .is_none_or(|last| (last.body.edit, last.body.is_retry) != (body.edit, body.is_retry))
-        {
-            self.polls.owed.insert(author, OwedReply::new(body.edit, now.monotonic));
+
+        // A poll that only adds a settlement needs no reply.
+        let is_repeat = last
+            .is_some_and(|last| last.body.edit == body.edit && last.body.is_retry == body.is_retry);
+        if !is_repeat {
+            self.polls.unanswered.insert(author, DueReply::new(body.edit, now.monotonic));
         }
         self.polls.forwards.entry(author).or_insert(now.monotonic.after(FORWARD_DELAY));
         self.polls.received.insert(author, Received { notice, body, from, at: now.monotonic });
@@ -176,9 +186,9 @@ impl Gossip {
         let due = self.polls.forwards.extract_if(.., |_, due| *due <= now.monotonic);
         for (author, _) in due.collect::<Vec<_>>() {
             let Some(poll) = self.polls.received.get(&author) else { continue };
-            let (to, frame) =
-                (self.onward(&poll.from), Message::Poll(poll.notice.clone()).encode());
+            let to = self.onward(&poll.from);
             if !to.is_empty() {
+                let frame = Message::Poll(poll.notice.clone()).encode();
                 self.effects.push(Outgoing::Push { to, frame });
             }
         }
@@ -216,7 +226,7 @@ fn verify<T: DeserializeOwned>(
         && replica.roster().member(&notice.office).is_some()
         && last.is_none_or(|last| last.notice.counter < notice.counter)
         && notice.is_genuine(replica.context().verifier);
-    is_valid.then(|| exactly(&notice.body).ok()).flatten()
+    if is_valid { exactly(&notice.body).ok() } else { None }
 }
 
 /// Identifies the members that can write. An author that has not heard of a new member has not waited for it.

@@ -1,5 +1,7 @@
 //! The preview: a new node asks one peer for the current and future events, and shows them unverified until the log
 //! arrives. `fasti-core` builds and stores previews.
+//!
+//! The wire format calls the preview "the present".
 
 use fasti_base::ids::OfficeId;
 use fasti_base::time::{Instant, Now, SECOND};
@@ -18,16 +20,18 @@ const BACK: i64 = 31 * 86_400;
 /// The progress of a newcomer's preview.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Present {
+    /// Not requested yet.
     #[default]
     Unknown,
     /// Requested from this peer, with this deadline.
     Asked(OfficeId, Instant),
+    /// Received, or given up.
     Known,
 }
 
 impl Gossip {
     /// Whether the fetch must wait for the preview. An empty node requests the preview first.
-    pub(super) fn looks_first(&mut self, replica: &Replica, now: Now, at: OfficeId) -> bool {
+    pub(super) fn awaits_preview(&mut self, replica: &Replica, now: Now, at: OfficeId) -> bool {
         match self.present {
             Present::Unknown if replica.graph().len() == 0 => {
                 self.present = Present::Asked(at, now.monotonic.after(PATIENCE));
@@ -48,16 +52,16 @@ impl Gossip {
     }
 
     /// Each peer gets one preview per link and boot number.
-    pub(super) fn asked_for_present(&mut self, from: OfficeId, since: i64) {
+    pub(super) fn serve_preview(&mut self, from: OfficeId, since: i64) {
         if let Some(peer) = self.peers.get_mut(&from)
-            && !std::mem::replace(&mut peer.knows_present, true)
+            && !std::mem::replace(&mut peer.has_preview, true)
         {
             self.effects.push(Outgoing::Present { to: from, from: since });
         }
     }
 
     /// Returns whether this preview was requested and is still of use.
-    pub(super) fn told_present(
+    pub(super) fn take_preview(
         &mut self,
         replica: &Replica,
         now: Now,

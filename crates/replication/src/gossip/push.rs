@@ -51,8 +51,14 @@ impl Allowance {
 
 impl Gossip {
     /// Whether a peer is within its rate limit. Otherwise its bundles are dropped unread, and fetched later.
-    pub(super) fn affords(&mut self, replica: &Replica, now: Now, from: OfficeId) -> bool {
-        let checked = self.taken.get_mut(&from).map(|allowance| allowance.check(now.monotonic));
+    pub(super) fn is_within_rate_limit(
+        &mut self,
+        replica: &Replica,
+        now: Now,
+        from: OfficeId,
+    ) -> bool {
+        let checked =
+            self.allowances.get_mut(&from).map(|allowance| allowance.check(now.monotonic));
         let Some(Err(until)) = checked else { return true };
         if let Some(peer) = self.peers.get_mut(&from) {
             peer.pause = peer.pause.max(until);
@@ -73,7 +79,7 @@ impl Gossip {
             true => run.bytes + run.histories * BYTES_PER_HISTORY,
             false => run.bytes / OTHERS_SHARE,
         };
-        let allowance = self.taken.entry(from).or_default();
+        let allowance = self.allowances.entry(from).or_default();
         // Refills first, so that earlier idle time does not offset this charge.
         let _ = allowance.check(now.monotonic);
         allowance.charge(taken.iter().map(cost).sum());
@@ -97,7 +103,7 @@ impl Gossip {
         from: OfficeId,
         bundle: Bundle,
     ) {
-        if !self.affords(replica, now, from) {
+        if !self.is_within_rate_limit(replica, now, from) {
             return;
         }
 
@@ -115,7 +121,7 @@ impl Gossip {
                 Ok(taken) if taken.is_empty() => {}
                 Ok(taken) => {
                     self.charge(now, from, &taken);
-                    ready.extend(self.woken(&bundle));
+                    ready.extend(self.take_unblocked(&bundle));
                     if !to.is_empty() {
                         let new = bundle.into_iter().zip(stored);
                         let new = new.filter_map(|(run, stored)| run.after(stored)).collect();
@@ -136,7 +142,7 @@ impl Gossip {
     }
 
     /// Takes the out-of-order bundles that waited for an entry of this one, with their senders.
-    pub(super) fn woken(&mut self, bundle: &Bundle) -> Vec<(OfficeId, Bundle)> {
+    pub(super) fn take_unblocked(&mut self, bundle: &Bundle) -> Vec<(OfficeId, Bundle)> {
         if self.pending.is_empty() {
             return Vec::new();
         }

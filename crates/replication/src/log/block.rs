@@ -1,5 +1,9 @@
 //! Blocks: the unit in which entry headers are stored and cached, 64 in order of arrival. A block has no bodies. It
 //! records the ancestry of each entry, so that a query about an old entry needs no earlier block.
+//!
+//! Entries form a causal graph, and each belongs to a *branch*: a linear chain within one office's log. An entry's ancestry
+//! is a vector [`Clock`]. To save space, a block stores it in two parts: a bit set of the ancestors inside the block, and a
+//! clock for those outside. Most entries inherit that clock from a parent in the block, and store none.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -76,13 +80,13 @@ pub(crate) struct Block {
     /// The index of the first entry.
     first: Index,
     nodes: Vec<Node>,
-    /// For each entry, a bit set of itself and its ancestors in this block.
-    under: Vec<u64>,
+    /// For each entry, a bit set of itself and its ancestors in this block. Bit `n` stands for `nodes[n]`.
+    ancestors: Vec<u64>,
     /// For each branch, a bit set of its entries in this block.
-    of: BTreeMap<u32, u64>,
+    by_branch: BTreeMap<u32, u64>,
     /// By position, the ancestry that an entry gets from parents in earlier blocks, unless its ancestors in this block
     /// imply it.
-    before: BTreeMap<u8, Clock>,
+    outside: BTreeMap<u8, Clock>,
 }
 
 impl Block {
@@ -145,66 +149,78 @@ impl Block {
         place: impl Fn(Index) -> (u32, u32),
         clock: impl Fn(Index) -> Clock,
     ) -> (u64, Clock) {
-        let under = self.below_parents(parents);
-        let mut before = Clock::new();
-        let mut outside: Vec<Index> =
-            parents.iter().copied().filter(|it| *it < self.first).collect();
+        let inside = self.ancestors_inside(parents);
+        let mut earlier: Vec<Index> =
+            parents.iter().copied().filter(|parent| *parent < self.first).collect();
+        earlier.sort_unstable();
+
         // The newest parent usually covers most of the others.
-        outside.sort_unstable();
-        for parent in outside.into_iter().rev() {
+        let mut outside = Clock::new();
+        for parent in earlier.into_iter().rev() {
             let (branch, nth) = place(parent);
-            let known = before.get(&branch).copied().unwrap_or(0);
-            if known.max(self.count(under, branch)) <= nth {
-                raise(&mut before, &clock(parent));
+            let covered =
+                outside.get(&branch).copied().unwrap_or(0).max(self.count(inside, branch));
+            if covered <= nth {
+                raise(&mut outside, &clock(parent));
             }
         }
-        before.retain(|branch, count| *count > self.count(under, *branch));
-        (under, before)
+        outside.retain(|branch, count| *count > self.count(inside, *branch));
+        (inside, outside)
     }
 
     /// Adds the next entry, with its ancestry from [`Block::below`].
-    pub(crate) fn push(&mut self, node: Node, under: u64, before: Clock) {
+    pub(crate) fn push(&mut self, node: Node, inside: u64, outside: Clock) {
         let place = self.nodes.len();
-        if !before.is_empty() {
-            self.before.insert(place as u8, before);
+        if !outside.is_empty() {
+            self.outside.insert(place as u8, outside);
         }
-        let own = 1 << place;
-        *self.of.entry(node.branch).or_default() |= own;
-        self.under.push(under | own);
+        let own_bit = 1 << place;
+        *self.by_branch.entry(node.branch).or_default() |= own_bit;
+        self.ancestors.push(inside | own_bit);
         self.nodes.push(node);
     }
 
-    fn below_parents(&self, parents: &[Index]) -> u64 {
-        let inside = parents.iter().filter_map(|it| it.checked_sub(self.first));
-        inside.fold(0, |under, it| under | self.under.get(it as usize).copied().unwrap_or(0))
+    /// The bit set of these parents and their ancestors in this block.
+    fn ancestors_inside(&self, parents: &[Index]) -> u64 {
+        parents.iter().fold(0, |set, parent| set | self.ancestors_of(*parent))
     }
 
-    /// The number of a branch's entries among the entries in `under` and their ancestors.
-    fn count(&self, under: u64, branch: u32) -> u32 {
-        let inside = self.of.get(&branch).map_or(0, |of| of & under);
-        if let Some(last) = inside.checked_ilog2() {
+    /// The bit set of an entry and its ancestors. Empty if the entry is not in this block.
+    fn ancestors_of(&self, index: Index) -> u64 {
+        let place = index.checked_sub(self.first);
+        place.and_then(|place| self.ancestors.get(place as usize)).copied().unwrap_or(0)
+    }
+
+    /// The clocks that the entries in a bit set get from earlier blocks.
+    fn outside_clocks(&self, set: u64) -> impl Iterator<Item = &Clock> {
+        let in_set = self.outside.iter().filter(move |(place, _)| (set >> **place) & 1 == 1);
+        in_set.map(|(_, clock)| clock)
+    }
+
+    /// The number of a branch's entries among the entries in a bit set and their ancestors.
+    fn count(&self, set: u64, branch: u32) -> u32 {
+        let in_branch = self.by_branch.get(&branch).map_or(0, |entries| entries & set);
+        if let Some(last) = in_branch.checked_ilog2() {
             // An entry descends from all earlier ones in its branch.
             return self.nodes[last as usize].nth + 1;
         }
-        let before = self.before.iter().filter(|it| under >> *it.0 & 1 == 1);
-        before.filter_map(|(_, clock)| clock.get(&branch)).max().copied().unwrap_or(0)
+        self.outside_clocks(set).filter_map(|clock| clock.get(&branch)).max().copied().unwrap_or(0)
     }
 
     /// One component of an entry's vector clock.
     pub(crate) fn knows(&self, index: Index, branch: u32) -> u32 {
-        let under = self.under.get(index.wrapping_sub(self.first) as usize);
-        under.map_or(0, |under| self.count(*under, branch))
+        self.count(self.ancestors_of(index), branch)
     }
 
     /// An entry's vector clock, which includes the entry.
     pub(crate) fn clock(&self, index: Index) -> Clock {
+        let ancestors = self.ancestors_of(index);
         let mut clock = Clock::new();
-        let under = self.under.get(index.wrapping_sub(self.first) as usize).copied().unwrap_or(0);
-        for (_, before) in self.before.iter().filter(|it| under >> *it.0 & 1 == 1) {
-            raise(&mut clock, before);
+        for outside in self.outside_clocks(ancestors) {
+            raise(&mut clock, outside);
         }
-        for branch in self.of.keys() {
-            let count = self.count(under, *branch);
+        for branch in self.by_branch.keys() {
+            let count = self.count(ancestors, *branch);
             if count > 0 {
                 clock.insert(*branch, count);
             }
@@ -220,40 +236,42 @@ impl Block {
 
     /// `None` if the bytes are not a valid block. `first` is the index of its first entry.
     pub(crate) fn decode(first: Index, bytes: &[u8]) -> Option<Self> {
-        let Columns { hashes, branches, of, parents, depths, times, counters, rest, before } =
-            exactly(bytes).ok()?;
-        let (count, mut branches, mut before) = (hashes.len(), branches, before);
-        let lengths = [of.len(), parents.len(), depths.len(), times.len(), counters.len()];
-        if count > BLOCK as usize || lengths != [count; 5] || rest.len() != count {
+        let mut columns: Columns = exactly(bytes).ok()?;
+        if !columns.has_valid_lengths() {
             return None;
         }
+
         let mut block = Self::new(first);
-        let (mut depths, mut times) = (sums(depths), sums(times));
-        let places = hashes.into_iter().zip(of).zip(parents).zip(counters).zip(rest);
-        for ((((hash, of), parents), counter), (rules, kind, verdict)) in places {
-            let (branch, next, next_seq) = branches.get_mut(usize::from(of))?;
-            let (branch, nth, seq) = (*branch, *next, *next_seq);
-            (*next, *next_seq) = (nth.checked_add(1)?, seq.checked_add(1)?);
-            let own = first.checked_add(block.len())?;
-            let back = |it: u32| own.checked_sub(it).filter(|parent| *parent < own);
-            let parents = parents.into_iter().map(back).collect::<Option<Box<[Index]>>>()?;
-            let (depth, time) = (depths.next()? as u32, times.next()?);
-            let under = block.below_parents(&parents);
-            let before = before.remove(&(block.len() as u8)).unwrap_or_default();
+        let mut depths = sums(columns.depths);
+        let mut times = sums(columns.times);
+        for (place, distances) in columns.parents.into_iter().enumerate() {
+            // The entry takes its branch's next position and sequence number.
+            let next_in_branch = columns.branches.get_mut(usize::from(columns.of[place]))?;
+            let (branch, nth, seq) = *next_in_branch;
+            *next_in_branch = (branch, nth.checked_add(1)?, seq.checked_add(1)?);
+
+            let index = first.checked_add(block.len())?;
+            let parent =
+                |distance: u32| index.checked_sub(distance).filter(|parent| *parent < index);
+            let parents = distances.into_iter().map(parent).collect::<Option<Box<[Index]>>>()?;
+            let inside = block.ancestors_inside(&parents);
+            let outside = columns.before.remove(&(place as u8)).unwrap_or_default();
+
+            let (rules, kind, verdict) = columns.rest[place];
             let node = Node {
-                hash,
+                hash: columns.hashes[place],
                 branch,
                 nth,
                 seq,
-                depth,
+                depth: depths.next()? as u32,
                 parents,
-                time,
+                time: times.next()?,
                 rules,
                 kind,
-                counter,
+                counter: columns.counters[place],
                 verdict,
             };
-            block.push(node, under, before);
+            block.push(node, inside, outside);
         }
         Some(block)
     }
@@ -274,44 +292,63 @@ struct Columns {
     counters: Vec<u32>,
     /// The rules, kind and verdict.
     rest: Vec<(u8, u16, Verdict)>,
+    /// [`Block::outside`].
     before: BTreeMap<u8, Clock>,
 }
 
 impl Columns {
     fn of(block: &Block) -> Self {
         let nodes = || block.nodes.iter();
-        let (mut branches, mut of): (Vec<(u32, u32, u64)>, _) = (Vec::new(), Vec::new());
+        let mut branches: Vec<(u32, u32, u64)> = Vec::new();
+        let mut of = Vec::new();
         for node in nodes() {
-            let known = branches.iter().position(|it| it.0 == node.branch);
-            of.push(known.unwrap_or(branches.len()) as u8);
-            if known.is_none() {
+            let listed = branches.iter().position(|(branch, ..)| *branch == node.branch);
+            of.push(listed.unwrap_or(branches.len()) as u8);
+            if listed.is_none() {
                 branches.push((node.branch, node.nth, node.seq));
             }
         }
-        let back = |(own, node): (Index, &Node)| node.parents.iter().map(|it| own - it).collect();
+
+        let distances = |(index, node): (Index, &Node)| {
+            node.parents.iter().map(|parent| index - parent).collect()
+        };
         Self {
-            hashes: nodes().map(|it| it.hash).collect(),
+            hashes: nodes().map(|node| node.hash).collect(),
             branches,
             of,
-            parents: (block.first..).zip(nodes()).map(back).collect(),
-            depths: differences(nodes().map(|it| i64::from(it.depth))),
-            times: differences(nodes().map(|it| it.time)),
-            counters: nodes().map(|it| it.counter).collect(),
-            rest: nodes().map(|it| (it.rules, it.kind, it.verdict)).collect(),
-            before: block.before.clone(),
+            parents: (block.first..).zip(nodes()).map(distances).collect(),
+            depths: differences(nodes().map(|node| i64::from(node.depth))),
+            times: differences(nodes().map(|node| node.time)),
+            counters: nodes().map(|node| node.counter).collect(),
+            rest: nodes().map(|node| (node.rules, node.kind, node.verdict)).collect(),
+            before: block.outside.clone(),
         }
+    }
+
+    /// Whether the entries fit into a block, and each of their columns has one value for each.
+    fn has_valid_lengths(&self) -> bool {
+        let count = self.hashes.len();
+        let lengths = [
+            self.of.len(),
+            self.parents.len(),
+            self.depths.len(),
+            self.times.len(),
+            self.counters.len(),
+            self.rest.len(),
+        ];
+        count <= BLOCK as usize && lengths.iter().all(|length| *length == count)
     }
 }
 
 /// Delta-encodes a sequence. [`sums`] reverses it.
 fn differences(numbers: impl Iterator<Item = i64>) -> Vec<i64> {
     let mut last = 0_i64;
-    numbers.map(|it| it.wrapping_sub(std::mem::replace(&mut last, it))).collect()
+    numbers.map(|number| number.wrapping_sub(std::mem::replace(&mut last, number))).collect()
 }
 
 fn sums(differences: Vec<i64>) -> impl Iterator<Item = i64> {
-    differences.into_iter().scan(0_i64, |sum, it| {
-        *sum = sum.wrapping_add(it);
+    differences.into_iter().scan(0_i64, |sum, difference| {
+        *sum = sum.wrapping_add(difference);
         Some(*sum)
     })
 }

@@ -1,6 +1,10 @@
 //! The causal graph: the stored entries and their parents, and the frontier, heads and ancestry that follow from them.
 //! Local indexes follow the order of arrival, with parents before children. The graph does not interpret bodies.
 //!
+//! An *entry* is a signed record in one office's *log*, and its *parents* are the newest entries that its author held.
+//! *Heads* are the entries without children. The *frontier* has the last entry of each log. An entry's *verdict* is
+//! accepted, rejected or, if this release cannot interpret it, *deferred*.
+//!
 //! Each log is a chain. If its author signed several histories, it forks into several *branches*. Each entry has a
 //! vector clock over the branches (C. Fidge, 1988; F. Mattern, 1989), so an ancestry test takes one lookup. A block
 //! stores these clocks compactly.
@@ -127,8 +131,11 @@ impl Default for Graph {
 fn row_cache<K: Hash + Eq, V>(rows: usize) -> RefCell<LruCache<K, V>> {
     // A bounded cache allocates its table in advance, so a huge limit has to mean none.
     const BOUNDED_ROWS_MAX: usize = 1 << 20;
-    let limit = NonZeroUsize::new(rows).filter(|_| rows <= BOUNDED_ROWS_MAX);
-    limit.map_or_else(LruCache::unbounded, LruCache::new).into()
+    let cache = match NonZeroUsize::new(rows) {
+        Some(limit) if rows <= BOUNDED_ROWS_MAX => LruCache::new(limit),
+        _ => LruCache::unbounded(),
+    };
+    RefCell::new(cache)
 }
 
 fn block_key(number: u32) -> [u8; 4] {
@@ -201,34 +208,34 @@ impl Graph {
         let mut is_sound = hashes <= length;
         self.pages.each(Table::Branches, &[], |_, row| {
             let branch = postcard::from_bytes::<Branch>(row).ok();
-            let branch = branch.filter(|it| {
-                let count = it.count as usize;
-                let rest = count.checked_sub(it.latest.len()).map(|it| it as u32 % CHAIN);
-                let all = [it.first, it.last].into_iter().chain(it.after);
-                count > 0
-                    && rest == Some(0)
-                    && all.chain(it.latest.iter().copied()).all(|at| at < length)
-            });
+            let branch = branch.filter(|branch| branch.is_sound(length));
             is_sound &= branch.is_some();
             branches.extend(branch);
             is_sound
         });
-        let held: u64 = branches.iter().map(|it| u64::from(it.count)).sum();
-        is_sound &= held == u64::from(length) && heads.iter().chain(&tips).all(|it| *it < length);
+        let in_branches: u64 = branches.iter().map(|branch| u64::from(branch.count)).sum();
+        is_sound &= in_branches == u64::from(length);
+        is_sound &= heads.iter().chain(&tips).all(|at| *at < length);
         if !is_sound {
             return Err("the log's metadata is inconsistent".into());
         }
         if length == 0 {
             return Ok(None);
         }
-        (self.length, self.heads, self.tips, self.rejected) = (length, heads, tips, rejected);
+
+        self.length = length;
+        self.heads = heads;
+        self.tips = tips;
+        self.rejected = rejected;
+        self.open = open;
         for (number, branch) in (0..).zip(&branches) {
             let log = self.logs.entry(branch.log).or_default();
             log.branches.push(number);
             log.length = log.length.max(branch.seq + u64::from(branch.count) - 1);
         }
-        (self.branches, self.open) = (branches, open);
+        self.branches = branches;
         self.last = self.read((length - 1) / BLOCK)?;
+
         let forked = self.logs.values().filter(|log| log.branches.len() > 1);
         for number in forked.flat_map(|log| log.branches.clone()).collect::<Vec<_>>() {
             let Branch { log, seq, after, first, .. } = self.branches[number as usize];
@@ -260,9 +267,9 @@ impl Graph {
         let first = number * BLOCK;
         let block = row.and_then(|row| Block::decode(first, &row));
         let length = BLOCK.min(self.length - first);
-        let is_whole = |it: &Block| {
+        let is_whole = |block: &Block| {
             let is_known = |node: &Node| (node.branch as usize) < self.branches.len();
-            it.len() == length && it.nodes().iter().all(is_known)
+            block.len() == length && block.nodes().iter().all(is_known)
         };
         let block = block.filter(is_whole);
         block.map(Arc::new).ok_or_else(|| format!("cannot read the entries starting at {first}"))
@@ -292,7 +299,7 @@ impl Graph {
     }
 
     /// Stores the full last block, and starts a new one.
-    fn turn(&mut self) {
+    fn close_block(&mut self) {
         let number = self.last_block();
         let full = std::mem::replace(&mut self.last, Arc::new(Block::new(self.length)));
         self.pages.put(Table::Entries, &block_key(number), full.encode());
@@ -386,7 +393,7 @@ impl Graph {
 
     /// The lowest sequence number at which a log forks.
     pub fn first_fork(&self, log: &LogId) -> Option<u64> {
-        self.forks.get(log)?.first_key_value().map(|it| *it.0)
+        self.forks.get(log)?.first_key_value().map(|(seq, _)| *seq)
     }
 
     /// Each fork's log and sequence number.
@@ -453,30 +460,16 @@ impl Graph {
     /// Adds an entry whose parents are stored. Its predecessor in its log must be the first parent.
     pub fn append(&mut self, header: &Header, parents: Box<[Index]>) -> Index {
         if self.last.len() == BLOCK {
-            self.turn();
+            self.close_block();
         }
         let index = self.length;
         let Header { hash, log, seq, time, rules, kind, counter, verdict, .. } = *header;
-        let prev = (seq > 1).then(|| parents.first().copied()).flatten();
+
+        // It continues its predecessor's branch, unless another entry already does.
+        let prev = if seq > 1 { parents.first().copied() } else { None };
         let branch = match prev {
             Some(prev) if !self.is_followed(&log, Some(prev)) => self.node(prev).branch,
-            _ => {
-                self.branches.push(Branch {
-                    log,
-                    first: index,
-                    after: prev,
-                    seq,
-                    count: 0,
-                    last: index,
-                    hash,
-                    latest: Vec::new(),
-                    dates: Dates::default(),
-                    all_dates: Dates::default(),
-                });
-                let branch = self.branches.len() as u32 - 1;
-                self.logs.entry(log).or_default().branches.push(branch);
-                branch
-            }
+            _ => self.start_branch(header, index, prev),
         };
         let nth = self.branches[branch as usize].count;
         self.extend(branch, index, hash, time);
@@ -485,34 +478,72 @@ impl Graph {
         if seq == 1 || prev.is_some_and(|prev| self.node(prev).branch != branch) {
             self.note_fork(log, seq, prev, index);
         }
+
         for parent in &parents {
             self.heads.remove(parent);
         }
         self.heads.insert(index);
         self.hashes.add(hash, index);
-        let depth =
-            parents.iter().map(|it| self.node(*it).depth.saturating_add(1)).max().unwrap_or(0);
-        let node =
-            Node { hash, branch, nth, seq, depth, parents, time, rules, kind, counter, verdict };
+
+        let depths = parents.iter().map(|parent| self.node(*parent).depth.saturating_add(1));
+        let depth = depths.max().unwrap_or(0);
+        self.push_node(Node {
+            hash,
+            branch,
+            nth,
+            seq,
+            depth,
+            parents,
+            time,
+            rules,
+            kind,
+            counter,
+            verdict,
+        });
+        self.count_verdict(index, verdict);
+        self.make_tip(index);
+        self.digest.set(None);
+        index
+    }
+
+    /// Adds an empty branch for the entry that is about to get this index, and returns its number.
+    fn start_branch(&mut self, header: &Header, index: Index, prev: Option<Index>) -> u32 {
+        self.branches.push(Branch {
+            log: header.log,
+            first: index,
+            after: prev,
+            seq: header.seq,
+            count: 0,
+            last: index,
+            hash: header.hash,
+            latest: Vec::new(),
+            dates: Dates::default(),
+            all_dates: Dates::default(),
+        });
+        let number = self.branches.len() as u32 - 1;
+        self.logs.entry(header.log).or_default().branches.push(number);
+        number
+    }
+
+    /// Adds a vertex to the last block, with the ancestry that it gets from its parents.
+    fn push_node(&mut self, node: Node) {
         let place = |at| {
             let node = self.node(at);
             (node.branch, node.nth)
         };
         let clock = |at| self.block(at / BLOCK).clock(at);
-        let (under, before) = self.last.below(&node.parents, place, clock);
-        Arc::make_mut(&mut self.last).push(node, under, before);
+        let (inside, outside) = self.last.below(&node.parents, place, clock);
+        Arc::make_mut(&mut self.last).push(node, inside, outside);
         self.length += 1;
-        self.count(index, verdict);
-        self.build_upon(index);
-        self.digest.set(None);
-        index
     }
 
     /// Records a fork if several entries follow `prev`.
     fn note_fork(&mut self, log: LogId, seq: u64, prev: Option<Index>, new: Index) {
         // Each either starts a branch, or follows `prev` in its branch.
-        let branches = self.logs[&log].branches.iter().map(|it| &self.branches[*it as usize]);
-        let firsts = branches.filter(|it| it.seq == seq && it.after == prev).map(|it| it.first);
+        let branches =
+            self.logs[&log].branches.iter().map(|number| &self.branches[*number as usize]);
+        let starting_here = branches.filter(|branch| branch.seq == seq && branch.after == prev);
+        let firsts = starting_here.map(|branch| branch.first);
         let next = prev.and_then(|prev| {
             let node = self.node(prev);
             self.nth(node.branch, node.nth + 1)
@@ -538,27 +569,32 @@ impl Graph {
             self.cache.borrow_mut().put(number, block);
         }
         match before {
-            Verdict::Deferred => drop(self.deferred.remove(&index)),
+            Verdict::Deferred => {
+                self.deferred.remove(&index);
+            }
             Verdict::Rejected(_) => self.rejected -= 1,
             Verdict::Accepted => {}
         }
-        self.count(index, verdict);
+        self.count_verdict(index, verdict);
         // Its descendants are still deferred, so it becomes a tip.
         if before == Verdict::Deferred {
-            self.build_upon(index);
+            self.make_tip(index);
         }
     }
 
-    fn count(&mut self, index: Index, verdict: Verdict) {
+    /// Adds an entry to the deferred or the rejected ones.
+    fn count_verdict(&mut self, index: Index, verdict: Verdict) {
         match verdict {
-            Verdict::Deferred => drop(self.deferred.insert(index)),
+            Verdict::Deferred => {
+                self.deferred.insert(index);
+            }
             Verdict::Rejected(_) => self.rejected += 1,
             Verdict::Accepted => {}
         }
     }
 
     /// Makes an entry a tip in place of its parents, unless it is deferred.
-    fn build_upon(&mut self, index: Index) {
+    fn make_tip(&mut self, index: Index) {
         let node = self.node(index);
         if node.verdict != Verdict::Deferred {
             for parent in &node.parents {
@@ -593,13 +629,14 @@ impl Graph {
     }
 
     /// The current values of a multi-value register: those whose entries are accepted and have no accepted descendant
-    /// in `said`.
-    pub fn standing<'a, T>(&self, said: &'a BTreeMap<Index, T>) -> Vec<&'a T> {
-        let counts = |it: &(&Index, &T)| self.node(*it.0).verdict == Verdict::Accepted;
-        let said: Vec<(&Index, &'a T)> = said.iter().filter(counts).collect();
-        let is_last =
-            |at: Index| !said.iter().any(|(new, _)| **new != at && self.is_ancestor(at, &[**new]));
-        said.iter().filter(|it| is_last(*it.0)).map(|it| it.1).collect()
+    /// in `written`.
+    pub fn standing<'a, T>(&self, written: &'a BTreeMap<Index, T>) -> Vec<&'a T> {
+        let accepted =
+            written.iter().filter(|(at, _)| self.node(**at).verdict == Verdict::Accepted);
+        let accepted: Vec<(Index, &'a T)> = accepted.map(|(at, value)| (*at, value)).collect();
+        let is_replaced =
+            |at: Index| accepted.iter().any(|(new, _)| *new != at && self.is_ancestor(at, &[*new]));
+        accepted.iter().filter(|(at, _)| !is_replaced(*at)).map(|(_, value)| *value).collect()
     }
 
     /// The vector clock of these entries and their ancestors.
@@ -620,12 +657,16 @@ impl Graph {
     pub fn heads_of(&self, clock: &Clock) -> Vec<Index> {
         let last = |(branch, count): (&u32, &u32)| self.nth(*branch, count.checked_sub(1)?);
         let last: Vec<Index> = clock.iter().filter_map(last).collect();
+
+        // The branches whose last entry is an ancestor of another branch's.
         let mut covered = BTreeSet::new();
         for at in &last {
             let own = self.node(*at).branch;
-            let below = self.clock([*at]).into_iter();
-            let all_of = |it: &(u32, u32)| it.0 != own && clock.get(&it.0) == Some(&it.1);
-            covered.extend(below.filter(all_of).map(|it| it.0));
+            for (branch, count) in self.clock([*at]) {
+                if branch != own && clock.get(&branch) == Some(&count) {
+                    covered.insert(branch);
+                }
+            }
         }
         last.into_iter().filter(|at| !covered.contains(&self.node(*at).branch)).collect()
     }
@@ -642,24 +683,30 @@ impl Graph {
             let node = self.node(at);
             (node.branch, node.nth)
         };
-        let knows = move |it: Index| it >= at && self.knows(it, branch) > nth;
+        let descends = move |entry: Index| entry >= at && self.knows(entry, branch) > nth;
         self.branches_of(office).filter_map(move |own| {
-            let count = self.branches[own as usize].count;
-            let (mut before, mut after) = (0, count);
-            while before < after {
-                let middle = before + (after - before) / 2;
-                match self.nth(own, middle).is_some_and(knows) {
-                    true => after = middle,
-                    false => before = middle + 1,
-                }
-            }
-            let first = self.nth(own, before)?;
+            let first = self.search_branch(own, descends)?;
             // The order of arrival decides which history continues a branch and which starts one, and must not affect
-            // the result.
+            // the result. So a branch's first entry does not count if its predecessor in the log already descends.
             let node = self.node(first);
-            let before = node.parents.first().filter(|_| node.seq > 1);
-            before.is_none_or(|it| !knows(*it)).then_some(first)
+            let predecessor = if node.seq > 1 { node.parents.first() } else { None };
+            predecessor.is_none_or(|entry| !descends(*entry)).then_some(first)
         })
+    }
+
+    /// A binary search for a branch's first entry that passes a test, which all later ones must pass too.
+    fn search_branch(&self, branch: u32, test: impl Fn(Index) -> bool) -> Option<Index> {
+        let mut low = 0;
+        let mut high = self.branches[branch as usize].count;
+        while low < high {
+            let middle = low + (high - low) / 2;
+            if self.nth(branch, middle).is_some_and(&test) {
+                high = middle;
+            } else {
+                low = middle + 1;
+            }
+        }
+        self.nth(branch, low)
     }
 
     /// The digest of the frontier: SHA-256 over its lines, sorted by log.
@@ -696,7 +743,7 @@ impl Graph {
             for branch in self.logs.get(log).into_iter().flat_map(|log| &log.branches) {
                 let begins = self.branches[*branch as usize].seq;
                 let nth = u32::try_from(seq.saturating_sub(begins)).unwrap_or(u32::MAX);
-                let Some(first) = self.nth(*branch, nth).filter(|it| *it < end) else { continue };
+                let Some(first) = self.nth(*branch, nth).filter(|at| *at < end) else { continue };
                 wanted.first = wanted.first.min(first);
                 let known = wanted.from.entry(*branch).or_insert(nth);
                 *known = nth.min(*known);

@@ -1,5 +1,8 @@
 //! The index from hashes to entries. Recent entries are in memory. The excess is flushed in hash order, so that
 //! adjacent hashes share a write: each costs a fraction of a page, and no step writes many pages.
+//!
+//! On disk, a *bucket* is one row for all hashes with the same first two bytes. A *round* flushes the buckets in order,
+//! a few with each save, and then starts again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +13,7 @@ use fasti_base::ids::EntryHash;
 use crate::log::block::Index;
 
 /// The bytes per entry in a row of [`Table::Hashes`]: the four hash bytes after the two-byte key, and the index.
-const PLACE: usize = 8;
+const ITEM_BYTES: usize = 8;
 
 /// The in-memory part of the index, and the progress of flushing it.
 #[derive(Clone, Debug)]
@@ -36,6 +39,13 @@ pub(crate) struct Hashes {
 
 fn bucket(hash: &EntryHash) -> [u8; 2] {
     [hash.0[0], hash.0[1]]
+}
+
+/// The hash that starts with a bucket's key, and continues with one repeated byte.
+fn padded(key: [u8; 2], filler: u8) -> EntryHash {
+    let mut hash = [filler; 32];
+    hash[..2].copy_from_slice(&key);
+    EntryHash(hash)
 }
 
 impl Hashes {
@@ -64,7 +74,7 @@ impl Hashes {
         self.count += usize::from(shard.insert(hash, at).is_none());
     }
 
-    fn young_from(&self, first: EntryHash) -> impl Iterator<Item = (&EntryHash, &Index)> {
+    fn recent_from(&self, first: EntryHash) -> impl Iterator<Item = (&EntryHash, &Index)> {
         self.young.range(first.0[0]..).flat_map(move |(_, shard)| shard.range(first..))
     }
 
@@ -72,13 +82,13 @@ impl Hashes {
     pub(crate) fn find(&self, pages: &Pages, prefix: &[u8]) -> Vec<Index> {
         let mut first = EntryHash([0; 32]);
         first.0[..prefix.len()].copy_from_slice(prefix);
-        let young = self.young_from(first).take_while(|it| it.0.0.starts_with(prefix));
-        let mut found: Vec<Index> = young.map(|it| *it.1).collect();
+        let recent = self.recent_from(first).take_while(|(hash, _)| hash.0.starts_with(prefix));
+        let mut found: Vec<Index> = recent.map(|(_, at)| *at).collect();
         if found.is_empty() && self.is_used {
             let row = pages.read(Table::Hashes, &prefix[..2]).unwrap_or_default();
-            let (places, _) = row.as_chunks::<PLACE>();
-            let places = places.iter().filter(|it| it[..4] == prefix[2..6]);
-            found.extend(places.map(|[.., a, b, c, d]| Index::from_be_bytes([*a, *b, *c, *d])));
+            let (items, _) = row.as_chunks::<ITEM_BYTES>();
+            let matching = items.iter().filter(|item| item[..4] == prefix[2..6]);
+            found.extend(matching.map(|[.., a, b, c, d]| Index::from_be_bytes([*a, *b, *c, *d])));
         }
         found
     }
@@ -86,33 +96,46 @@ impl Hashes {
     /// Flushes the excess entries. `length` is the graph's entry count.
     pub(crate) fn save(&mut self, pages: &mut Pages, length: Index) {
         while self.count > self.room || self.is_overdue {
-            let mut first = EntryHash([0; 32]);
-            first.0[..2].copy_from_slice(&(self.next as u16).to_be_bytes());
-            let next = self.young_from(first).next().map(|it| bucket(it.0));
-            let Some(key) = next.filter(|_| self.next <= u32::from(u16::MAX)) else {
-                (self.next, self.stored, self.round) = (0, self.round, length);
-                self.is_overdue = false;
-                continue;
-            };
-            let mut row = pages.read(Table::Hashes, &key).unwrap_or_default();
-            let known = row.len();
-            let mut last = EntryHash([0xff; 32]);
-            last.0[..2].copy_from_slice(&key);
-            let shard = Arc::make_mut(self.young.entry(key[0]).or_default());
-            for (hash, at) in shard.extract_if(first..=last, |_, _| true) {
-                self.count -= 1;
-                let place = [&hash.0[2..6], &at.to_be_bytes()].concat();
-                // It may have been flushed before a restart.
-                if !row.chunks_exact(PLACE).any(|it| it == place) {
-                    row.extend(place);
-                }
+            match self.next_bucket() {
+                Some(key) => self.flush_bucket(pages, key),
+                None => self.start_round(length),
             }
-            if row.len() > known {
-                pages.put(Table::Hashes, &key, row);
-            }
-            self.is_used = true;
-            self.next = u32::from(u16::from_be_bytes(key)) + 1;
         }
+    }
+
+    /// The next bucket in this round that has entries in memory.
+    fn next_bucket(&self) -> Option<[u8; 2]> {
+        let prefix = u16::try_from(self.next).ok()?;
+        let (hash, _) = self.recent_from(padded(prefix.to_be_bytes(), 0)).next()?;
+        Some(bucket(hash))
+    }
+
+    fn start_round(&mut self, length: Index) {
+        self.next = 0;
+        self.stored = self.round;
+        self.round = length;
+        self.is_overdue = false;
+    }
+
+    /// Moves a bucket's entries from memory into its row.
+    fn flush_bucket(&mut self, pages: &mut Pages, key: [u8; 2]) {
+        let mut row = pages.read(Table::Hashes, &key).unwrap_or_default();
+        let old_length = row.len();
+        let shard = Arc::make_mut(self.young.entry(key[0]).or_default());
+        for (hash, at) in shard.extract_if(padded(key, 0)..=padded(key, 0xff), |_, _| true) {
+            self.count -= 1;
+            let item = [&hash.0[2..6], &at.to_be_bytes()].concat();
+            // It may have been flushed before a restart.
+            if !row.chunks_exact(ITEM_BYTES).any(|stored| stored == item) {
+                row.extend(item);
+            }
+        }
+
+        if row.len() > old_length {
+            pages.put(Table::Hashes, &key, row);
+        }
+        self.is_used = true;
+        self.next = u32::from(u16::from_be_bytes(key)) + 1;
     }
 }
 

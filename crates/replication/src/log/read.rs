@@ -1,4 +1,7 @@
 //! Reads entries without a [`Replica`](crate::replica::Replica), on any thread and from any disk.
+//!
+//! An entry's *index* is its position in this node's order of arrival. Headers are stored in *blocks* of consecutive
+//! entries, and bodies separately.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,7 +10,7 @@ use std::sync::Arc;
 use fasti_base::disk::{Disk, DiskError, Table, decoded, read};
 use fasti_base::ids::{EntryHash, LogId};
 
-use crate::log::block::{At, BLOCK, Block, Clock, Index};
+use crate::log::block::{At, BLOCK, Block, Clock, Index, Node};
 use crate::log::entry::{Entry, Link};
 use crate::log::graph::bodies::{self, Said};
 use crate::log::graph::{Branch, GRAPH, Stored, Wanted};
@@ -30,7 +33,7 @@ pub struct Entries<'a> {
 /// [`DiskError`]
 pub fn count(disk: &dyn Disk) -> Result<u32, DiskError> {
     let stored: Option<Stored> = read(disk, Table::Meta, GRAPH.as_bytes())?;
-    Ok(stored.map_or(0, |it| it.length))
+    Ok(stored.map_or(0, |stored| stored.length))
 }
 
 /// A counter that changes whenever the body of a stored entry does.
@@ -73,7 +76,7 @@ impl<'a> Entries<'a> {
     pub fn node(&mut self, at: Index) -> Result<At, DiskError> {
         let number = at / BLOCK;
         // The last block may have grown since it was cached.
-        if let Some(node) = self.blocks.get(&number).and_then(|it| Arc::clone(it).at(at)) {
+        if let Some(node) = self.blocks.get(&number).and_then(|block| Arc::clone(block).at(at)) {
             return Ok(node);
         }
         let damaged = || DiskError::damaged(Table::Entries);
@@ -119,8 +122,10 @@ impl<'a> Entries<'a> {
         Ok(log)
     }
 
-    fn said(&mut self, at: Index) -> Result<Said, DiskError> {
-        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
+    /// An entry's signature, subject and body. They are in its block's row, or else in a row of their own.
+    fn read_body(&mut self, at: Index) -> Result<Said, DiskError> {
+        let number = at / BLOCK;
+        let place = (at % BLOCK) as usize;
         let damaged = || DiskError::damaged(Table::Bodies);
         loop {
             if let Some((known, all)) = &self.bodies
@@ -148,18 +153,20 @@ impl<'a> Entries<'a> {
     /// [`DiskError`], also if the entry does not exist.
     pub fn row(&mut self, index: u32) -> Result<Row, DiskError> {
         let node = self.node(index)?;
-        let Said { signature, about, body } = self.said(index)?;
+        let Said { signature, about, body } = self.read_body(index)?;
         let mut parents = Vec::with_capacity(node.parents.len());
         for parent in &node.parents {
             parents.push(self.node(*parent)?.hash);
         }
+
+        // The founding entry follows nothing, and each other log follows it. A later entry follows its first parent.
         let prev = match (node.seq, index) {
             (1, 0) => EntryHash([0; 32]),
             (1, _) => self.node(0)?.hash,
             _ if parents.is_empty() => return Err(DiskError::damaged(Table::Entries)),
             _ => parents.remove(0),
         };
-        let (rules, time, kind, counter) = (node.rules, node.time, node.kind, node.counter);
+        let Node { rules, time, kind, counter, .. } = *node;
         let link = Link { rules, parents, time, kind, about, counter, body };
         let entry = Entry { log: self.log(node.branch)?, seq: node.seq, prev, link };
         Ok(Row { hash: node.hash, signature, verdict: node.verdict, entry })

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::ids::OfficeId;
 use fasti_base::mutation::{Mutation, is};
 
-use crate::log::graph::{Index, Node};
+use crate::log::graph::{Graph, Index, Node};
 use crate::membership::roles::Rank;
 use crate::membership::roster::{Context, Proposal, Roster};
 use crate::statement::Statement;
@@ -32,8 +32,22 @@ pub(crate) type Statements = [(Index, Statement)];
 /// The effective removals, demotions and replacements, with the keys that each replacement revokes.
 type Effective = BTreeMap<Index, Vec<OfficeId>>;
 
+/// An undecided removal whose author may write it.
+struct Candidate {
+    at: Index,
+    priority: Priority,
+}
+
+/// The lowest value is decided first: admins before other authors, and then the senior one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Priority {
+    is_by_non_admin: bool,
+    seniority: Rank,
+}
+
 /// The roster that results from these statements.
 pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
+    let graph = context.graph;
     let removals: Vec<&(Index, Statement)> =
         statements.iter().filter(|(_, statement)| statement.revokes()).collect();
     // An office can leave as a non-admin while, in another history, it is promoted and demotes the other admins.
@@ -41,97 +55,119 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
     let needs_admin_check = statements
         .iter()
         .any(|(_, statement)| matches!(statement, Statement::Amend(_) | Statement::Replace(_)));
-    let (mut counting, mut decided) = (Effective::new(), BTreeSet::new());
-    let (mut roster, mut has_kept_last_admin) = (fold(context, statements, &counting), false);
+
+    let mut effective = Effective::new();
+    let mut decided = BTreeSet::new();
+    let mut roster = fold(context, statements, &effective);
+    let mut has_kept_last_admin = false;
     loop {
-        let open = removals.iter().filter(|(at, _)| !decided.contains(at));
-        let open: Vec<((bool, Rank), Index)> = open
-            .filter_map(|(at, statement)| Some((rank(context, &roster, *at, statement)?, *at)))
-            .collect();
-        let hash = |at: Index| context.graph.node(at).hash;
-        let first = |of: &mut dyn Iterator<Item = &((bool, Rank), Index)>| {
-            let order = |(rank, at): &&((bool, Rank), Index)| (*rank, hash(*at));
-            let found =
-                if is(Mutation::JuniorStays) { of.max_by_key(order) } else { of.min_by_key(order) };
-            found.map(|it| it.1)
-        };
-        let Some(mut next) = first(&mut open.iter()) else {
-            roster.has_kept_last_admin = has_kept_last_admin;
-            return roster;
-        };
-        let is_below =
-            |at: Index, next: Index| at != next && context.graph.is_ancestor(at, &[next]);
-        while let Some(at) = first(&mut open.iter().filter(|it| is_below(it.1, next))) {
-            next = at;
-        }
+        let undecided = removals.iter().filter(|(at, _)| !decided.contains(at));
+        let candidates = Vec::from_iter(undecided.filter_map(|(at, statement)| {
+            Some(Candidate { at: *at, priority: priority(context, &roster, *at, statement)? })
+        }));
+        let Some(next) = choose_next(graph, &candidates) else { break };
+
         // Undecided removals among its ancestors never become effective.
-        decided.extend(removals.iter().map(|it| it.0).filter(|at| is_below(*at, next)));
+        decided.extend(removals.iter().map(|(at, _)| *at).filter(|at| precedes(graph, *at, next)));
         decided.insert(next);
-        let revoked = match removals.iter().find(|(at, _)| *at == next) {
-            Some((_, Statement::Replace(replace))) => {
-                roster.revoked_by(context.graph, replace, next)
-            }
+
+        let revoked_keys = match removals.iter().find(|(at, _)| *at == next) {
+            Some((_, Statement::Replace(replace))) => roster.revoked_by(graph, replace, next),
             _ => Some(Vec::new()),
         };
-        let Some(revoked) = revoked else { continue };
-        counting.insert(next, revoked);
-        let result = fold(context, statements, &counting);
+        // A replacement can lose to an earlier decision.
+        let Some(revoked_keys) = revoked_keys else { continue };
+
+        effective.insert(next, revoked_keys);
+        let result = fold(context, statements, &effective);
         if needs_admin_check && !result.has_admin() {
-            counting.remove(&next);
+            effective.remove(&next);
             has_kept_last_admin = true;
         } else {
             roster = result;
         }
     }
+    roster.has_kept_last_admin = has_kept_last_admin;
+    roster
+}
+
+/// The removal to decide next: the one with the best priority, or first the best among its ancestors, and so on.
+fn choose_next(graph: &Graph, candidates: &[Candidate]) -> Option<Index> {
+    let mut next = best(graph, candidates.iter())?;
+    loop {
+        let ancestors = candidates.iter().filter(|candidate| precedes(graph, candidate.at, next));
+        match best(graph, ancestors) {
+            Some(ancestor) => next = ancestor,
+            None => return Some(next),
+        }
+    }
+}
+
+/// The candidate with the best priority. Its entry's hash breaks a tie.
+fn best<'a>(graph: &Graph, candidates: impl Iterator<Item = &'a Candidate>) -> Option<Index> {
+    let order = |candidate: &&Candidate| (candidate.priority, graph.node(candidate.at).hash);
+    let best = if is(Mutation::JuniorStays) {
+        candidates.max_by_key(order)
+    } else {
+        candidates.min_by_key(order)
+    };
+    best.map(|candidate| candidate.at)
+}
+
+/// Whether one entry is a strict ancestor of another.
+fn precedes(graph: &Graph, earlier: Index, later: Index) -> bool {
+    earlier != later && graph.is_ancestor(earlier, &[later])
 }
 
 /// The roster, given the removals decided so far.
-fn fold(context: &Context<'_>, statements: &Statements, counting: &Effective) -> Roster {
+fn fold(context: &Context<'_>, statements: &Statements, effective: &Effective) -> Roster {
+    // The cuts and demotions come first, because they decide which of the statements are valid.
     let mut roster = Roster::default();
-    for (at, statement) in statements.iter().filter(|(at, _)| counting.contains_key(at)) {
+    for (at, statement) in statements.iter().filter(|(at, _)| effective.contains_key(at)) {
         match statement {
             Statement::Remove(remove) => roster.cut(remove.office, &context.graph.clock([*at])),
             Statement::Amend(amend) => roster.demote(amend, *at),
             Statement::Replace(_) => {
                 let known = context.graph.clock([*at]);
-                for key in &counting[at] {
+                for key in &effective[at] {
                     roster.cut(*key, &known);
                 }
             }
             _ => {}
         }
     }
+
     for (at, statement) in statements {
         let node = context.graph.node(*at);
         let proposal = proposal(context, &node, statement);
-        let counts = if statement.revokes() {
-            counting.contains_key(at)
+        let is_valid = if statement.revokes() {
+            effective.contains_key(at)
         } else {
             roster.judge_held(context, &proposal, *at).is_ok()
         };
-        if counts {
+        if is_valid {
             roster.fold(context.graph, &proposal, *at);
         }
-        for key in counting.get(at).into_iter().flatten() {
+        for key in effective.get(at).into_iter().flatten() {
             roster.remove(&proposal, *key, *at);
         }
     }
     roster
 }
 
-/// A removal's priority: admins come first, by seniority. `None` if its author may not write it.
-fn rank(
+/// A removal's priority. `None` if its author may not write it.
+fn priority(
     context: &Context<'_>,
     roster: &Roster,
     at: Index,
     statement: &Statement,
-) -> Option<(bool, Rank)> {
+) -> Option<Priority> {
     let node = context.graph.node(at);
     let proposal = proposal(context, &node, statement);
     roster.judge_held(context, &proposal, at).ok()?;
     // A non-admin that leaves must not influence which admin stays, not even through its choice of ancestors.
     let is_admin = roster.is_admin(context.graph, &proposal);
-    Some((!is_admin, roster.rank(context.graph, &proposal)?))
+    Some(Priority { is_by_non_admin: !is_admin, seniority: roster.rank(context.graph, &proposal)? })
 }
 
 /// The [`Proposal`] for a stored entry.

@@ -2,6 +2,9 @@
 //!
 //! A demotion revokes the grants among its ancestors. A revoked grant still covers the entries that the demotion
 //! descends from, and no others: nodes cannot tell a concurrent entry from a backdated one.
+//!
+//! For example, Boston approves a policy while London concurrently takes its approver role away. The demotion does not
+//! descend from the approval, so the approval is rejected. Boston's earlier approvals, which London held, stay valid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,6 +100,7 @@ impl Roles {
             && self.grants.iter().filter(is_older).eq(other.grants.iter().filter(is_older))
     }
 
+    /// The roles from the grants that `includes` selects, without the revoked ones.
     fn list(
         &self,
         includes: impl Fn(Index) -> bool,
@@ -107,9 +111,11 @@ impl Roles {
         for (at, grant) in &grants {
             roles.extend(grant.roles.iter().filter(|role| !is_revoked(**at, **role)));
         }
+
         if grants.iter().any(|(_, grant)| grant.is_promotion) {
             roles.remove(&Role::Auditor);
         }
+        // An admin or approver that loses that role remains an office, unless it loses that role too.
         if !grants.is_empty() && !WRITERS.iter().any(|role| roles.contains(role)) {
             let writes = |(at, grant): &(&Index, &Grant)| {
                 grant.gives(Role::Office) && !is_revoked(**at, Role::Office)
@@ -119,17 +125,24 @@ impl Roles {
         roles.into_iter().collect()
     }
 
+    /// Whether a demotion of a granted role precedes an entry, or is concurrent with it.
     fn is_revoked_for(&self, view: Viewpoint<'_>, grant: Index, role: Role) -> bool {
         let Viewpoint { graph, parents, entry } = view;
-        let entry = entry.filter(|_| !is(Mutation::KeepDemoted));
         self.demotions_of(graph, grant, role).any(|demotion| {
+            if graph.is_ancestor(demotion, parents) {
+                return true;
+            }
+            let Some(hash) = entry else { return false };
+            if is(Mutation::KeepDemoted) {
+                return false;
+            }
             // An entry that is not stored yet has no descendants.
-            let was_known =
-                |hash| graph.index(hash).is_some_and(|at| graph.is_ancestor(at, &[demotion]));
-            graph.is_ancestor(demotion, parents) || entry.is_some_and(|hash| !was_known(hash))
+            let was_known = graph.index(hash).is_some_and(|at| graph.is_ancestor(at, &[demotion]));
+            !was_known
         })
     }
 
+    /// The demotions that descend from a grant, and revoke this role.
     fn demotions_of(&self, graph: &Graph, grant: Index, role: Role) -> impl Iterator<Item = Index> {
         let revokes = move |(at, roles): &(&Index, &Vec<Role>)| {
             **at != grant && roles.contains(&role) && graph.is_ancestor(grant, &[**at])

@@ -1,5 +1,9 @@
 //! The keys that are or were members, with their names and roles. It is a fold over the membership statements, each validated
 //! against its ancestors. `removal` decides which removals are effective.
+//!
+//! An admin *invites* an office with a single-use *ticket*, and any writing member *admits* the office that presents it. A
+//! key's *successor* is the next key of the same office. A removal *cuts* the removed key's entries that it does not
+//! descend from. *Seniority* decides between admins that remove each other.
 
 mod fold;
 mod keys;
@@ -61,7 +65,7 @@ impl Member {
 
     /// Its earliest removal, by the authors' clocks.
     pub fn removal(&self) -> Option<&Removal> {
-        self.removals.values().min_by_key(|it| (it.time, it.by))
+        self.removals.values().min_by_key(|removal| (removal.time, removal.by))
     }
 
     /// The entries that admitted it.
@@ -78,6 +82,7 @@ struct TicketState {
     used_at: Vec<Index>,
 }
 
+/// An invitation, with its entry and its author.
 #[derive(Clone, Debug)]
 struct Promise {
     at: Index,
@@ -166,7 +171,8 @@ impl Roster {
 
     /// Whether an office's entries have the same verdicts in both rosters. `newest` is the entry that just arrived.
     pub(crate) fn is_same_of(&self, other: &Self, office: &OfficeId, newest: Index) -> bool {
-        let admissions = |roster: &Self| roster.known(office).map(|it| it.admissions.clone());
+        let admissions =
+            |roster: &Self| roster.known(office).map(|member| member.admissions.clone());
         let has_same_roles = match (self.roles.get(office), other.roles.get(office)) {
             (Some(ours), Some(theirs)) => ours.is_equivalent(theirs, newest),
             (ours, theirs) => ours.is_none() && theirs.is_none(),
@@ -184,6 +190,11 @@ impl Roster {
     /// Whether a key has a valid admission, even if it was removed later.
     pub fn is_admitted(&self, key: &OfficeId) -> bool {
         self.known(key).is_some_and(|member| !member.admissions.is_empty())
+    }
+
+    /// The admissions of a current or former member's key.
+    fn admissions_of(&self, key: &OfficeId) -> impl Iterator<Item = &Admission> + use<'_> {
+        self.known(key).into_iter().flat_map(|member| member.admissions.values())
     }
 
     /// An office's seniority, if it has one of these roles.
@@ -234,10 +245,11 @@ impl Roster {
         let seniority = |office: &OfficeId| self.roles.get(office)?.best_admin_rank();
         self.removed.iter().filter_map(move |(office, member)| {
             let own = seniority(office)?;
-            let is_as_senior = |it: &Removal| seniority(&it.by).is_some_and(|by| by <= own);
-            let stands = member.removals.values().any(is_as_senior);
-            let last = member.removals.values().map(|it| it.time).max()?;
-            (!stands).then_some((office, last))
+            let is_by_senior =
+                |removal: &Removal| seniority(&removal.by).is_some_and(|by| by <= own);
+            let is_final = member.removals.values().any(is_by_senior);
+            let last = member.removals.values().map(|removal| removal.time).max()?;
+            (!is_final).then_some((office, last))
         })
     }
 
@@ -263,12 +275,13 @@ impl Roster {
     /// Whether these entries or their ancestors include an effective removal of a key.
     pub fn is_removed_under(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
         let removed = self.removed.get(office);
-        let mut removals = removed.into_iter().flat_map(|it| it.removals.values());
+        let mut removals = removed.into_iter().flat_map(|member| member.removals.values());
         removals.any(|removal| graph.is_ancestor(removal.at, parents))
     }
 }
 
 impl TicketState {
+    /// An invitation among these entries and their ancestors.
     fn promise_under(&self, graph: &Graph, parents: &[Index]) -> Option<&Promise> {
         self.invites.values().find(|promise| graph.is_ancestor(promise.at, parents))
     }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::codec::exactly;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -129,7 +128,7 @@ impl System {
     /// tell.
     pub fn unconfirmed(&self, uid: &str) -> Option<Option<i64>> {
         let name = name_of(uid);
-        let named = self.unconfirmed.iter().find(|it| it.0 == name);
+        let named = self.unconfirmed.iter().find(|(other, _)| *other == name);
         let all_named = self.unconfirmed.len() as u64 == self.pending + self.dead;
         match named {
             Some((_, since)) => Some(Some(*since)),
@@ -142,6 +141,6 @@ impl System {
 impl SignedNotice {
     /// The body as a report on external systems, if it is one.
     pub fn systems(&self) -> Option<Systems> {
-        (self.topic == Topic::Systems).then(|| exactly(&self.body).ok()).flatten()
+        self.body_as(Topic::Systems)
     }
 }

@@ -1,4 +1,8 @@
 //! Stores and applies one entry, and updates the verdicts that it changes.
+//!
+//! An entry's *verdict* is accepted, rejected, or *deferred* if this release cannot interpret it. It is *void* if no other
+//! entry can reverse its rejection. Its *subject* is a hash of the UID of the event that it concerns. An *erasure* rejects
+//! the earlier entries about some subjects, and destroys their bodies. The *state machine* derives the calendars.
 
 use std::collections::BTreeSet;
 

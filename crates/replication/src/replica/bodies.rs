@@ -1,4 +1,7 @@
 //! Destroys erased entry bodies, and recovers missing ones.
+//!
+//! An entry's hash covers only a commitment to its body, so the body can be absent. It is *erased* if an admin's erasure
+//! covers the entry's *subject*, the event that it concerns. Otherwise it is *missing*, and peers are asked for it.
 
 use fasti_base::level::Level;
 
@@ -91,20 +94,24 @@ impl Replica {
         }
     }
 
+    /// Stores a missing body, and validates its entry with it.
     fn fill_body(&mut self, state: &mut dyn StateMachine, at: Index, body: Body) {
-        let (node, body) = (self.graph.node(at), Ok(body));
+        let node = self.graph.node(at);
+        let body = Ok(body);
         let Some(Said { about, .. }) = self.graph.said(at) else { return };
         if self.graph.deferred.contains(&at) {
             self.graph.replace_body(at, |stored| *stored = body);
             self.erasures.remove_missing(at);
             return self.retry_deferred(state);
         }
+
         let position = Position { kind: node.kind, about, counter: node.counter };
         let author = self.graph.author(at);
         let decoded = self.validator().decode(author, node.rules, position, &body, &node.parents);
         let Some(decoded) = decoded else { return };
         self.graph.replace_body(at, |stored| *stored = body);
         self.cancel_body_request(at);
+
         let proposal = decoded.as_ref().map(|found| proposal(&self.context(), &node, found));
         let verdict = self.validator().validate(state, position, &node.parents, proposal);
         if verdict.is_void() {

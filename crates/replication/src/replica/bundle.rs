@@ -1,4 +1,7 @@
 //! Checks on a bundle of remote entries. A bundle is stored whole or not at all.
+//!
+//! A *bundle* is a set of runs. A *run* has consecutive entries of one office's log, and the last one's signature covers them
+//! all. `verify` is false for runs whose signatures and authors the caller has already checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +49,7 @@ impl NewRun {
     ) -> Result<Option<Self>, Refused> {
         let hashes = run.hashes();
         let stored = hashes.iter().take_while(|hash| context.graph.index(hash).is_some()).count();
-        let Some(last) = hashes.last().filter(|_| stored < hashes.len()) else { return Ok(None) };
+        let Some(last) = hashes[stored..].last() else { return Ok(None) };
         if verify && !context.verifier.verify(&run.log.author, &last.0, &run.signature) {
             return Err(Refused::Bad("invalid signature"));
         }
@@ -63,7 +66,8 @@ impl NewRun {
     pub(super) fn into_entries(
         self,
     ) -> impl Iterator<Item = (EntryHash, Entry, Option<Signature>)> {
-        let (count, signature) = (self.entries.len(), self.signature);
+        let count = self.entries.len();
+        let signature = self.signature;
         let numbered = (1..).zip(self.entries);
         numbered.map(move |(nth, (hash, entry))| (hash, entry, (nth == count).then_some(signature)))
     }
@@ -75,8 +79,14 @@ pub(super) fn is_bulk(runs: &[NewRun]) -> bool {
     const FEW: usize = 32;
     const BACKLOG: usize = 256;
     let count = entries(runs).count();
-    let subjects = || entries(runs).map(|(_, entry)| entry.link.about).collect::<BTreeSet<_>>();
-    count > BACKLOG || count > FEW && subjects().len() < count
+    if count > BACKLOG {
+        return true;
+    }
+    let repeats_subject = || {
+        let subjects = BTreeSet::from_iter(entries(runs).map(|(_, entry)| entry.link.about));
+        subjects.len() < count
+    };
+    count > FEW && repeats_subject()
 }
 
 /// The checks that need no stored entry.
@@ -100,7 +110,8 @@ pub(super) fn check_sizes(runs: &[NewRun], is_activated: bool) -> Result<(), Ref
     let links = || entries(runs).map(|(_, entry)| &entry.link);
     let is_large =
         |link: &Link| link.body.as_ref().is_ok_and(|body| body.statement.len() > BODY_BYTES_MAX);
-    if links().any(is_large) && !(is_activated || links().any(|link| link.kind == ACTIVATE)) {
+    let allows_large = is_activated || links().any(|link| link.kind == ACTIVATE);
+    if !allows_large && links().any(is_large) {
         return Err(Refused::Bad("an entry's body is too large"));
     }
     Ok(())
@@ -108,13 +119,15 @@ pub(super) fn check_sizes(runs: &[NewRun], is_activated: bool) -> Result<(), Ref
 
 /// Each run must continue its log from a stored entry or from another run.
 pub(super) fn check_chains(context: &Context<'_>, runs: &[NewRun]) -> Result<(), Refused> {
-    let (graph, network) = (context.graph, *context.network);
+    let graph = context.graph;
+    let network = *context.network;
     let mut positions = BTreeMap::new();
     for (hash, entry) in entries(runs) {
         if positions.insert(*hash, (entry.log, entry.seq)).is_some() {
             return Err(Refused::Bad("duplicate entry"));
         }
     }
+
     for (hash, entry) in runs.iter().filter_map(|run| run.entries.first()) {
         if entry.seq == 1 {
             let is_founding = hash.0 == network.0;
@@ -158,7 +171,10 @@ pub(super) fn check_authors(
             named.insert(entry.log.author);
         }
     }
-    unknown().find(|office| !named.contains(office)).map(Refused::UnknownAuthor).map_or(Ok(()), Err)
+    match unknown().find(|office| !named.contains(office)) {
+        Some(stranger) => Err(Refused::UnknownAuthor(stranger)),
+        None => Ok(()),
+    }
 }
 
 /// A topological order, as the index of the run that supplies each next entry.
@@ -173,24 +189,25 @@ pub(super) fn causal_order(graph: &Graph, runs: &[NewRun]) -> Result<Vec<usize>,
     if !missing.is_empty() {
         return Err(Refused::Missing(missing.into_iter().collect()));
     }
+
     let mut ordered = BTreeSet::new();
-    // For each run, the next entry and the number of its parents already checked.
-    let mut cursors = vec![(0, 0); runs.len()];
+    let mut cursors = vec![Cursor::default(); runs.len()];
+    // The runs that wait for an entry, by its hash.
     let mut blocked: BTreeMap<EntryHash, Vec<usize>> = BTreeMap::new();
     let mut ready: Vec<usize> = (0..runs.len()).rev().collect();
     let mut order = Vec::with_capacity(new.len());
     while let Some(run) = ready.pop() {
-        let (next, checked) = &mut cursors[run];
-        while let Some((hash, entry)) = runs[run].entries.get(*next) {
-            let parents = std::iter::once(&entry.prev).chain(&entry.link.parents);
-            let blocks = |parent: &&EntryHash| new.contains(parent) && !ordered.contains(*parent);
-            if let Some(parent) = parents.skip(*checked).inspect(|_| *checked += 1).find(blocks) {
-                blocked.entry(*parent).or_default().push(run);
+        let cursor = &mut cursors[run];
+        while let Some((hash, entry)) = runs[run].entries.get(cursor.entry) {
+            let is_unordered =
+                |parent: &EntryHash| new.contains(parent) && !ordered.contains(parent);
+            if let Some(parent) = cursor.next_parent(entry, is_unordered) {
+                blocked.entry(parent).or_default().push(run);
                 break;
             }
             ordered.insert(*hash);
             order.push(run);
-            (*next, *checked) = (*next + 1, 0);
+            *cursor = Cursor { entry: cursor.entry + 1, checked_parents: 0 };
             ready.extend(blocked.remove(hash).unwrap_or_default());
         }
     }
@@ -198,6 +215,31 @@ pub(super) fn causal_order(graph: &Graph, runs: &[NewRun]) -> Result<Vec<usize>,
         return Err(Refused::Bad("entries form a cycle"));
     }
     Ok(order)
+}
+
+/// The progress of [`causal_order`] in one run.
+#[derive(Clone, Default)]
+struct Cursor {
+    entry: usize,
+    checked_parents: usize,
+}
+
+impl Cursor {
+    /// Advances past the entry's next parent that passes a test, and returns it.
+    fn next_parent(
+        &mut self,
+        entry: &Entry,
+        test: impl Fn(&EntryHash) -> bool,
+    ) -> Option<EntryHash> {
+        let parents = std::iter::once(&entry.prev).chain(&entry.link.parents);
+        for parent in parents.skip(self.checked_parents) {
+            self.checked_parents += 1;
+            if test(parent) {
+                return Some(*parent);
+            }
+        }
+        None
+    }
 }
 
 fn entries(runs: &[NewRun]) -> impl Iterator<Item = &(EntryHash, Entry)> {

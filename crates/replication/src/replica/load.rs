@@ -26,27 +26,35 @@ impl Replica {
             .pages
             .collect(Table::Meta, EARLIER_KEYS, |key, _| key.try_into().ok().map(OfficeId));
         self.erasures = Erasures::load(&self.pages);
+
         self.startup = Startup::open(&self.pages);
         if !self.startup.is_current(&self.graph) {
             self.notify(state, Update::Reindexing);
         }
         let indexed = self.startup.entries(&self.graph, &mut self.pages);
-        let (mut of_roster, mut others) = (Vec::new(), Vec::new());
+
+        let mut of_roster = Vec::new();
+        let mut others = Vec::new();
         for at in indexed {
             let verdict = self.graph.node(at).verdict;
             if verdict == Verdict::Deferred {
                 self.graph.deferred.insert(at);
             } else if let Some(statement) = self.statement(at) {
                 self.membership.roster.name_all(statement.admits());
-                match statement.is_of_roster() {
-                    _ if verdict.is_void() => {}
-                    true => of_roster.push((at, statement)),
-                    false => others.push(at),
+                if verdict.is_void() {
+                    continue;
+                }
+                if statement.is_of_roster() {
+                    of_roster.push((at, statement));
+                } else {
+                    others.push(at);
                 }
             } else if let Some(stored) = self.graph.said(at) {
                 self.request_body(state, at, &stored.about);
             }
         }
+
+        // The roster is complete before the other statements are replayed.
         let Self { graph, network, verifier, membership, .. } = self;
         let context = Context { graph, network, verifier: &**verifier };
         membership.load(&context, of_roster, |at| graph.node(at).verdict == Verdict::Accepted);

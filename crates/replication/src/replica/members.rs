@@ -53,8 +53,10 @@ impl Replica {
 
     /// Whether this node can retract a key's proposals. Below level 3, only that key can.
     pub fn acts_for(&self, key: &OfficeId) -> bool {
-        *key == self.office()
-            || self.levels().active() >= KEY_REPLACEMENT.level && self.is_own_key(key)
+        if *key == self.office() {
+            return true;
+        }
+        self.levels().active() >= KEY_REPLACEMENT.level && self.is_own_key(key)
     }
 
     /// This office, whatever its key.
@@ -76,8 +78,9 @@ impl Replica {
     /// Whether this node still depends on its first peers: it lacks its own admission, or is rebuilding the log and
     /// may lack theirs.
     pub fn is_newcomer(&self) -> bool {
-        (self.is_rebuilding || !self.is_member())
-            && !self.roster().removed().contains_key(&self.office())
+        let was_removed = self.roster().removed().contains_key(&self.office());
+        let is_incomplete = self.is_rebuilding || !self.is_member();
+        is_incomplete && !was_removed
     }
 
     /// Whether the node was recovered from its key, and is still fetching the log.
@@ -121,7 +124,8 @@ impl Replica {
     }
 
     fn named(&self, key: &OfficeId) -> Option<&Member> {
-        self.roster().known(&if *key == self.office() { self.admitted_key() } else { *key })
+        let key = if *key == self.office() { self.admitted_key() } else { *key };
+        self.roster().known(&key)
     }
 
     /// An office's name and the start of its key, because names need not be unique.

@@ -71,7 +71,8 @@ impl Replica {
         &self,
         entries: impl Iterator<Item = Index>,
     ) -> (Vec<(Index, Statement)>, Vec<Index>) {
-        let (mut of_roster, mut others) = (Vec::new(), Vec::new());
+        let mut of_roster = Vec::new();
+        let mut others = Vec::new();
         for at in entries {
             match self.small_statement(at).filter(Statement::is_of_roster) {
                 Some(statement) => of_roster.push((at, statement)),

@@ -1,5 +1,8 @@
-//! Verdicts. Each depends on the entry, its ancestors, and the known removals and erasures, but
-//! never on the order of arrival.
+//! Computes an entry's *verdict*: accepted, rejected, or *deferred* if this release cannot interpret it yet.
+//!
+//! A verdict depends on the entry, its ancestors, and the known removals and erasures, but never on the order of arrival.
+//! An entry's *subject* is a hash of the UID of the event that it concerns. An edit's *counter* is the number of its last
+//! CRDT operation on that event. An *activation* raises the network's feature level.
 
 use fasti_base::ids::OfficeId;
 use fasti_base::level::{Activate, Level};

@@ -74,8 +74,12 @@ impl Annotation {
     /// Like [`Self::read`], but `None` without a readable body of a kind that can have one.
     pub fn try_read(graph: &Graph, at: Index) -> Option<Self> {
         let kind = graph.node(at).kind;
-        let body = may_follow(kind).then(|| graph.body(at))??;
-        Some(Statement::decode_annotated(kind, &body.statement).ok()?.1.unwrap_or_default())
+        if !may_follow(kind) {
+            return None;
+        }
+        let body = graph.body(at)?;
+        let (_, annotation) = Statement::decode_annotated(kind, &body.statement).ok()?;
+        Some(annotation.unwrap_or_default())
     }
 
     /// The content that only the annotation has, for searches: the reason, and the values that a merge did not write.
@@ -95,10 +99,10 @@ impl Annotation {
 
     /// The bytes that follow the statement.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        match *self == Self::default() {
-            true => Vec::new(),
-            false => postcard::to_stdvec(self).unwrap_or_default(),
+        if *self == Self::default() {
+            return Vec::new();
         }
+        postcard::to_stdvec(self).unwrap_or_default()
     }
 
     /// `None` if the bytes are not a well-formed annotation of this statement.

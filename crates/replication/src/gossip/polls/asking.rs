@@ -1,4 +1,7 @@
 //! The author's side of a poll: when to ask, and when to announce that an edit has settled.
+//!
+//! In a large network, the author of an edit sends a *poll*, and each office replies with the entries that it holds. The edit
+//! has *settled* once every office that can write has it. The author then sends its poll again, with that *settlement*.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::time::{Instant, MILLISECOND, Now, SECOND};
@@ -28,8 +31,10 @@ pub(super) struct Asking {
     pause_end: Instant,
     /// The edits that were polled and have not settled, oldest first.
     unsettled: Vec<EntryHash>,
+    /// The poll that was sent last.
     last: Option<Poll>,
     retry_due: Option<Instant>,
+    /// When the replies are counted next.
     count_due: Option<Instant>,
 }
 
@@ -53,8 +58,9 @@ impl Asking {
             self.last = Some(Poll { edit, is_retry: false, settlement });
             return true;
         }
-        let retries =
-            self.retry_due.take_if(|due| *due <= now).is_some() && !self.unsettled.is_empty();
+
+        let is_retry_due = self.retry_due.take_if(|due| *due <= now).is_some();
+        let retries = is_retry_due && !self.unsettled.is_empty();
         if let Some(poll) = &mut self.last {
             poll.is_retry |= retries;
         }
@@ -71,10 +77,15 @@ impl Gossip {
         if has_news && !asking.unsettled.is_empty() {
             asking.count_due.get_or_insert(now.monotonic.after(COUNT_DELAY));
         }
-        let counts = asking.count_due.take_if(|due| *due <= now.monotonic).is_some();
-        let settlement = counts.then(|| self.take_settlement(replica)).flatten();
-        let is_new = self.polls.asking.start(now.monotonic) || settlement.is_some();
-        let Some(poll) = self.polls.asking.last.as_mut().filter(|_| is_new) else { return };
+        let is_count_due = asking.count_due.take_if(|due| *due <= now.monotonic).is_some();
+
+        let settlement = if is_count_due { self.take_settlement(replica) } else { None };
+        let has_started = self.polls.asking.start(now.monotonic);
+        if !has_started && settlement.is_none() {
+            return;
+        }
+
+        let Some(poll) = &mut self.polls.asking.last else { return };
         poll.settlement = settlement.or(poll.settlement.take());
         let poll = poll.clone();
         let frame = Message::Poll(self.polls.sign(replica, now, Topic::Poll, &poll)).encode();
@@ -84,7 +95,11 @@ impl Gossip {
     /// Removes the edits that all offices have acknowledged, and returns the settlement of the newest.
     fn take_settlement(&mut self, replica: &Replica) -> Option<Settlement> {
         let graph = replica.graph();
-        let heads = Some(graph.heads()).filter(|heads| heads.len() <= HEADS_MAX)?;
+        let heads = graph.heads();
+        if heads.len() > HEADS_MAX {
+            return None;
+        }
+
         let edits = self.polls.asking.unsettled.iter().filter_map(|edit| graph.index(edit));
         let newest = self.held_by_all(replica, edits.collect()).pop_last()?;
         self.polls.asking.unsettled.retain(|edit| graph.index(edit) > Some(newest));

@@ -1,4 +1,8 @@
 //! Replies to other offices' polls, and their route back to the author.
+//!
+//! In a large network, the author of an edit sends a *poll*. Each office replies with the entries that it holds, and with
+//! the status of its *deliveries* to external systems. While deliveries are pending, it replies again when their number
+//! changes.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::time::{Instant, MILLISECOND, Now};
@@ -20,7 +24,7 @@ const CHECKS_MAX: u32 = 8;
 const HOPS_MAX: u8 = 32;
 
 /// A poll that needs a reply, or another one because deliveries were pending.
-pub(super) struct OwedReply {
+pub(super) struct DueReply {
     pub(super) due: Instant,
     edit: EntryHash,
     checks: u32,
@@ -28,7 +32,7 @@ pub(super) struct OwedReply {
     reported: Option<u64>,
 }
 
-impl OwedReply {
+impl DueReply {
     pub(super) fn new(edit: EntryHash, now: Instant) -> Self {
         Self { due: now.after(FIRST_DELAY), edit, checks: 0, reported: None }
     }
@@ -42,11 +46,15 @@ impl Gossip {
         now: Now,
         status: impl FnOnce() -> (S, u64),
     ) {
-        let due: Vec<_> =
-            self.polls.owed.extract_if(.., |_, owed| owed.due <= now.monotonic).collect();
+        let due: Vec<_> = self
+            .polls
+            .unanswered
+            .extract_if(.., |_, due_reply| due_reply.due <= now.monotonic)
+            .collect();
         if due.is_empty() {
             return;
         }
+
         let (status, pending) = status();
         let reply = current_acknowledgment(replica).map(|ack| Reply {
             acknowledgment: (self.counter(&self.office, Topic::Acknowledgement), ack),
@@ -55,18 +63,20 @@ impl Gossip {
                 postcard::to_stdvec(&status).unwrap_or_default(),
             ),
         });
-        for (author, mut owed) in due {
+
+        for (author, mut due_reply) in due {
             if let Some(reply) = &reply
-                && replica.graph().index(&owed.edit).is_some()
-                && owed.reported.replace(pending) != Some(pending)
+                && replica.graph().index(&due_reply.edit).is_some()
+                && due_reply.reported != Some(pending)
             {
+                due_reply.reported = Some(pending);
                 let notice = self.polls.sign(replica, now, Topic::Reply, reply);
                 self.route_reply(author, 0, notice);
             }
-            owed.checks += 1;
-            if owed.reported != Some(0) && owed.checks < CHECKS_MAX {
-                owed.due = now.monotonic.after(FIRST_DELAY << owed.checks);
-                self.polls.owed.insert(author, owed);
+            due_reply.checks += 1;
+            if due_reply.reported != Some(0) && due_reply.checks < CHECKS_MAX {
+                due_reply.due = now.monotonic.after(FIRST_DELAY << due_reply.checks);
+                self.polls.unanswered.insert(author, due_reply);
             }
         }
     }

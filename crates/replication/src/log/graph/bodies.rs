@@ -1,8 +1,12 @@
-//! Stores bodies separately from headers. Each entry of the last block has its own row. Each earlier block has one
-//! columnar row, which compresses well, unless its bodies are large.
+//! Stores the bodies of log entries separately from their headers.
 //!
-//! A signature covers all earlier entries of its log, so a block needs only the last one of each log. The others are
-//! dropped as long as the entries between two possible cuts still fit into a chunk (see `chunks`).
+//! Entries are numbered in order of arrival, and grouped into *blocks*. Each entry of the last block has its own row, in
+//! [`Table::Young`]. Each earlier block has one columnar row in [`Table::Bodies`], which compresses well, unless its bodies
+//! are large.
+//!
+//! A signature covers all earlier entries of its log, so a block needs only the last one of each log. But entries are sent
+//! to peers in chunks, and a chunk can end only at a *cut*: a point at which every log's last entry is signed. The other
+//! signatures are therefore dropped only as long as the entries between two cuts still fit into a chunk (see `chunks`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -64,7 +68,9 @@ struct Columns<'a> {
 fn encode(all: &[Said]) -> Vec<u8> {
     let mut columns = Columns::default();
     for (place, Said { signature, about, body }) in (0..).zip(all) {
-        columns.signatures.extend(signature.map(|it| (place, it)));
+        if let Some(signature) = signature {
+            columns.signatures.insert(place, *signature);
+        }
         columns.abouts.push(*about);
         match body {
             Ok(Body { salt, person, statement }) => {
@@ -72,23 +78,23 @@ fn encode(all: &[Said]) -> Vec<u8> {
                 columns.people.push(person);
                 columns.statements.push(statement);
             }
-            Err(erased) => drop(columns.erased.insert(place, *erased)),
+            Err(erased) => {
+                columns.erased.insert(place, *erased);
+            }
         }
     }
     postcard::to_stdvec(&columns).unwrap_or_default()
 }
 
 pub(in crate::log) fn decode(row: &[u8]) -> Option<Arc<[Said]>> {
-    let (Columns { mut signatures, abouts, erased, salts, people, statements }, []) =
-        postcard::take_from_bytes(row).ok()?
-    else {
-        return None;
-    };
+    let (columns, trailing) = postcard::take_from_bytes::<Columns<'_>>(row).ok()?;
+    let Columns { mut signatures, abouts, erased, salts, people, statements } = columns;
     let count = abouts.len().checked_sub(erased.len())?;
-    if abouts.len() != BLOCK as usize || [salts.len(), people.len(), statements.len()] != [count; 3]
-    {
+    let has_all_bodies = salts.len() == count && people.len() == count && statements.len() == count;
+    if !trailing.is_empty() || abouts.len() != BLOCK as usize || !has_all_bodies {
         return None;
     }
+
     let mut bodies = salts.into_iter().zip(people).zip(statements);
     let said = (0..).zip(abouts).map(|(place, about)| {
         let body = match erased.get(&place) {
@@ -119,7 +125,8 @@ impl Graph {
 
     /// An entry's signature, subject and body.
     pub fn said(&self, at: Index) -> Option<Said> {
-        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
+        let number = at / BLOCK;
+        let place = (at % BLOCK) as usize;
         let cache = &mut *self.bodies.borrow_mut();
         if let Some(bodies) = cache.get(&number) {
             return bodies.get(place).cloned();
@@ -127,6 +134,7 @@ impl Graph {
         if let Some(said) = self.pages.read_as(Table::Young, &at.to_be_bytes()) {
             return Some(said);
         }
+
         let row = self.pages.read(Table::Bodies, &number.to_be_bytes())?;
         let bodies = self.pages.sound(Table::Bodies, decode(&row))?;
         cache.put(number, Arc::clone(&bodies));
@@ -156,7 +164,9 @@ impl Graph {
             self.pages.put_as(Table::Young, &key, &said);
             return;
         }
-        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
+
+        let number = at / BLOCK;
+        let place = (at % BLOCK) as usize;
         let Some(row) = self.pages.read(Table::Bodies, &number.to_be_bytes()) else { return };
         let Some(all) = self.pages.sound(Table::Bodies, decode(&row)) else { return };
         let mut all = all.to_vec();
@@ -177,7 +187,10 @@ impl Graph {
         if bytes > ROW_BYTES_MAX || large_bytes > LARGE_BODIES_BYTES_MAX {
             return;
         }
-        entries().for_each(|at| self.pages.remove(Table::Young, &at.to_be_bytes()));
+
+        for at in entries() {
+            self.pages.remove(Table::Young, &at.to_be_bytes());
+        }
         self.pages.put(Table::Bodies, &number.to_be_bytes(), encode(&all));
     }
 }
@@ -191,20 +204,25 @@ fn size(all: &[Said]) -> usize {
 /// entry is unsigned, and advances from the start of the block to its end.
 fn thin_out(all: &mut [Said], branches: &[u32], open: &mut BTreeSet<u32>) -> usize {
     let bytes = size(all);
-    let mut cuts = Vec::from_iter(open.is_empty().then_some(0));
-    for (place, (said, branch)) in all.iter().zip(branches).enumerate() {
-        match said.signature {
+    let mut cuts = Vec::new();
+    if open.is_empty() {
+        cuts.push(0);
+    }
+    for (place, (entry, branch)) in all.iter().zip(branches).enumerate() {
+        match entry.signature {
             Some(_) => open.remove(branch),
             None => open.insert(*branch),
         };
-        cuts.extend(open.is_empty().then_some(place + 1));
+        if open.is_empty() {
+            cuts.push(place + 1);
+        }
     }
-    let (Some(first), Some(last)) = (cuts.first().copied(), cuts.last().copied()) else {
-        return bytes;
-    };
+    let (Some(&first), Some(&last)) = (cuts.first(), cuts.last()) else { return bytes };
     if bytes > STRETCH_BYTES_MAX {
         return bytes;
     }
+
+    // Between the first and the last cut, each branch keeps only its last signature.
     let stretch = &mut all[first..last];
     let mut signed = BTreeSet::new();
     for (said, branch) in stretch.iter_mut().zip(&branches[first..last]).rev() {

@@ -1,5 +1,8 @@
 //! Branches: linear chains of entries within one log, searchable by position and by time. Most of a branch is on disk,
 //! in [`Table::Chains`].
+//!
+//! An office's log is one branch, unless its author forked it. A branch lists the local indexes of its entries. Each
+//! [`CHAIN`] of them are stored in one row, a *chain*. The remainder, `latest`, stays in the [`Branch`] itself.
 
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
@@ -72,14 +75,28 @@ impl Branch {
     pub(super) fn line(&self) -> Line {
         Line { log: self.log, seq: self.seq + u64::from(self.count) - 1, hash: self.hash }
     }
+
+    /// Whether a stored branch is consistent with a graph of this many entries.
+    pub(super) fn is_sound(&self, graph_length: Index) -> bool {
+        let in_chains = (self.count as usize).checked_sub(self.latest.len());
+        let has_full_chains = in_chains.is_some_and(|count| (count as u32).is_multiple_of(CHAIN));
+        let ends = [self.first, self.last].into_iter().chain(self.after);
+        let mut entries = ends.chain(self.latest.iter().copied());
+        self.count > 0 && has_full_chains && entries.all(|at| at < graph_length)
+    }
+
+    /// The number of its entries that are stored in chains.
+    fn chained(&self) -> u32 {
+        self.count - self.latest.len() as u32
+    }
 }
 
 impl Graph {
     /// The entry at a position in a branch.
     pub fn nth(&self, branch: u32, nth: u32) -> Option<Index> {
-        let Branch { count, latest, .. } = &self.branches[branch as usize];
-        match nth.checked_sub(count - latest.len() as u32) {
-            Some(place) => latest.get(place as usize).copied(),
+        let stored = &self.branches[branch as usize];
+        match nth.checked_sub(stored.chained()) {
+            Some(place) => stored.latest.get(place as usize).copied(),
             None => self.full_chain(branch, nth / CHAIN).get((nth % CHAIN) as usize).copied(),
         }
     }
@@ -98,12 +115,12 @@ impl Graph {
 
     /// The entries in one row of a branch.
     pub(super) fn chain(&self, branch: u32, number: u32) -> Vec<Index> {
-        let Branch { count, latest, .. } = &self.branches[branch as usize];
-        if number >= (count - latest.len() as u32) / CHAIN {
-            return latest.clone();
+        let stored = &self.branches[branch as usize];
+        if number >= stored.chained() / CHAIN {
+            return stored.latest.clone();
         }
-        let all = self.row(branch, number).steps.into_iter().scan(0_u32, |last, it| {
-            *last = last.wrapping_add(it);
+        let all = self.row(branch, number).steps.into_iter().scan(0_u32, |last, step| {
+            *last = last.wrapping_add(step);
             Some(*last)
         });
         all.filter(|at| *at < self.length).collect()
@@ -116,50 +133,65 @@ impl Graph {
     /// The last entry of each history within a clock. The result does not depend on the order of arrival, which decides
     /// the history that continues a forked branch.
     pub fn ends(&self, clock: &Clock) -> Vec<Index> {
-        let there = clock.iter().filter(|it| *it.1 > 0);
-        let followed: BTreeSet<Index> =
-            there.clone().filter_map(|it| self.branches[*it.0 as usize].after).collect();
-        let last = there.filter_map(|(branch, count)| self.nth(*branch, count - 1));
+        let included = clock.iter().filter(|(_, count)| **count > 0);
+        // An entry from which an included branch starts ends no history.
+        let followed: BTreeSet<Index> = included
+            .clone()
+            .filter_map(|(branch, _)| self.branches[*branch as usize].after)
+            .collect();
+        let last = included.filter_map(|(branch, count)| self.nth(*branch, count - 1));
         last.filter(|at| !followed.contains(at)).collect()
     }
 
     /// The position of a branch's last entry with a time in this range.
     pub fn last_dated(&self, branch: u32, dates: &RangeInclusive<i64>) -> Option<u32> {
-        self.chains_dated(branch, dates).rev().find_map(|it| self.dated(branch, it, dates).pop())
+        self.chains_dated(branch, dates)
+            .rev()
+            .find_map(|chain| self.dated(branch, chain, dates).pop())
     }
 
     /// The position of a branch's first entry with a time in this range.
     pub fn first_dated(&self, branch: u32, dates: &RangeInclusive<i64>) -> Option<u32> {
         let mut chains = self.chains_dated(branch, dates);
-        chains.find_map(|it| self.dated(branch, it, dates).first().copied())
+        chains.find_map(|chain| self.dated(branch, chain, dates).first().copied())
     }
 
+    /// The numbers of the rows to search for these times: all of a branch's, or none.
     fn chains_dated(&self, branch: u32, dates: &RangeInclusive<i64>) -> Range<u32> {
         let Branch { count, all_dates, .. } = &self.branches[branch as usize];
-        0..if all_dates.may_have(dates) { count / CHAIN + 1 } else { 0 }
+        if all_dates.may_have(dates) { 0..count / CHAIN + 1 } else { 0..0 }
     }
 
     /// The positions of one row's entries with a time in this range.
     fn dated(&self, branch: u32, number: u32, dates: &RangeInclusive<i64>) -> Vec<u32> {
-        let Branch { count, latest, dates: of_latest, .. } = &self.branches[branch as usize];
-        let is_latest = number >= (count - latest.len() as u32) / CHAIN;
-        let of_chain = if is_latest { *of_latest } else { self.row(branch, number).dates };
-        let all = if of_chain.may_have(dates) { self.chain(branch, number) } else { Vec::new() };
-        let places = (number * CHAIN..).zip(all);
-        places.filter(|it| dates.contains(&self.node(it.1).time)).map(|it| it.0).collect()
+        let stored = &self.branches[branch as usize];
+        let is_latest = number >= stored.chained() / CHAIN;
+        let chain_dates = if is_latest { stored.dates } else { self.row(branch, number).dates };
+        if !chain_dates.may_have(dates) {
+            return Vec::new();
+        }
+
+        let positions = (number * CHAIN..).zip(self.chain(branch, number));
+        let matching = positions.filter(|(_, at)| dates.contains(&self.node(*at).time));
+        matching.map(|(position, _)| position).collect()
     }
 
+    /// Adds an entry to the end of a branch, and stores `latest` as a chain once it is full.
     pub(super) fn extend(&mut self, number: u32, index: Index, hash: EntryHash, time: i64) {
         let branch = &mut self.branches[number as usize];
-        (branch.last, branch.hash, branch.count) = (index, hash, branch.count + 1);
+        branch.last = index;
+        branch.hash = hash;
+        branch.count += 1;
         branch.latest.push(index);
         branch.dates.add(time);
         branch.all_dates.add(time);
+
         if branch.latest.len() as u32 == CHAIN {
-            let (mut last, all) = (0, std::mem::take(&mut branch.latest).into_iter());
+            let entries = std::mem::take(&mut branch.latest).into_iter();
+            let mut previous = 0;
             let row = Chain {
                 dates: std::mem::take(&mut branch.dates),
-                steps: all.map(|it| it - std::mem::replace(&mut last, it)).collect(),
+                steps: entries.map(|at| at - std::mem::replace(&mut previous, at)).collect(),
             };
             let key = chain_key(number, (branch.count - 1) / CHAIN);
             self.pages.put_as(Table::Chains, &key, &row);

@@ -1,4 +1,7 @@
 //! Applies valid membership statements to the roster.
+//!
+//! The *roster* lists the keys that are or were members. A [`Proposal`] is a statement with its author and its parents, and
+//! `at` is the index of its entry. A [`Rank`] is an office's seniority, which it gets from the admin who invited or promoted it.
 
 use std::collections::BTreeSet;
 
@@ -24,6 +27,7 @@ impl Roster {
         }
     }
 
+    /// A current or former member. An unknown key becomes a member.
     fn office(&mut self, office: OfficeId) -> &mut Member {
         match self.removed.get_mut(&office) {
             Some(removed) => removed,
@@ -61,8 +65,9 @@ impl Roster {
     fn found(&mut self, graph: &Graph, proposal: &Proposal<'_>, found: &Found, at: Index) {
         self.named.insert(proposal.author);
         let rank = Rank { depth: 0, time: proposal.time, entry: proposal.hash };
-        let (name, roles) = (found.name.clone(), WRITERS.to_vec());
-        self.add(graph, proposal.author, Admission { at, name, roles, predecessor: None }, rank);
+        let admission =
+            Admission { at, name: found.name.clone(), roles: WRITERS.to_vec(), predecessor: None };
+        self.add(graph, proposal.author, admission, rank);
     }
 
     fn amend(&mut self, graph: &Graph, proposal: &Proposal<'_>, amend: &Amend, at: Index) {
@@ -95,6 +100,7 @@ impl Roster {
         ticket.used_at.push(at);
         let shared =
             if ticket.used_by.len() > 1 { ticket.used_by.clone() } else { BTreeSet::new() };
+
         let Invite { name, mut roles, .. } = promise.invite;
         // Otherwise a demoted admin could backdate the use of its own ticket, and return as an admin under a new key.
         let inviter = self.rank_of(&promise.by, proposal.viewpoint(graph), &[Role::Admin]);
@@ -116,6 +122,7 @@ impl Roster {
         removed.removals.insert(proposal.hash, removal);
     }
 
+    /// Admits the new key of a rotation, with its author's seniority.
     fn succeed(&mut self, graph: &Graph, proposal: &Proposal<'_>, succeed: &Succeed, at: Index) {
         let Some(rank) = self.rank(graph, proposal) else { return };
         self.inherit(graph, proposal, (proposal.author, succeed.office), rank, at);

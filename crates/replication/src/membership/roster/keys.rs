@@ -1,4 +1,8 @@
 //! Which keys belong to one office, across rotations and replacements.
+//!
+//! In a *rotation*, an office admits its own next key, and later removes the old one. In a *replacement*, an admin does both
+//! for it. Either way, the new key's admission names the old key as its *predecessor*, and the new key is the old one's
+//! *successor*. An office's *identity* is its first key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +15,7 @@ use crate::statement::Replace;
 impl Roster {
     /// Whether `new` is a direct successor of `old`.
     pub fn succeeds(&self, new: &OfficeId, old: &OfficeId) -> bool {
-        let admissions = self.known(new).into_iter().flat_map(|it| it.admissions.values());
-        admissions.into_iter().any(|it| it.predecessor == Some(*old))
+        self.admissions_of(new).any(|admission| admission.predecessor == Some(*old))
     }
 
     /// A key's office, identified by its first key. Only the admissions among these entries and their ancestors count.
@@ -20,13 +23,16 @@ impl Roster {
         OfficeIdentity::from_first_key(self.first_key(office, |at| graph.is_ancestor(at, parents)))
     }
 
+    /// Follows a key's predecessors, through the admissions whose entries `includes` selects.
     fn first_key(&self, office: OfficeId, includes: impl Fn(Index) -> bool) -> OfficeId {
         let mut found = office;
         // The bound ends a cycle of successions. A key that leads into one is its own office.
         for _ in 0..=self.members.len() + self.removed.len() {
-            let admissions = self.known(&found).into_iter().flat_map(|it| it.admissions.values());
-            let succeeds = |it: &Admission| it.predecessor.filter(|_| includes(it.at));
-            match admissions.into_iter().find_map(succeeds) {
+            let included = |admission: &Admission| {
+                let predecessor = admission.predecessor?;
+                includes(admission.at).then_some(predecessor)
+            };
+            match self.admissions_of(&found).find_map(included) {
                 Some(predecessor) => found = predecessor,
                 None => return found,
             }
@@ -39,18 +45,15 @@ impl Roster {
         self.with_successors(office.first_key())
     }
 
+    /// A key, its successors, their successors, and so on.
     fn with_successors(&self, key: OfficeId) -> BTreeSet<OfficeId> {
         let mut keys = BTreeSet::from([key]);
         loop {
             let all = self.members.iter().chain(&self.removed);
-            let succeeds = |it: &Member| {
-                let mut admissions = it.admissions.values();
-                admissions.any(|it| it.predecessor.is_some_and(|old| keys.contains(&old)))
-            };
-            let new: Vec<OfficeId> = all
-                .filter(|(office, it)| !keys.contains(*office) && succeeds(it))
-                .map(|it| *it.0)
-                .collect();
+            let successors = all.filter(|(key, member)| {
+                !keys.contains(*key) && member.predecessors().any(|old| keys.contains(&old))
+            });
+            let new: Vec<OfficeId> = successors.map(|(key, _)| *key).collect();
             if new.is_empty() {
                 return keys;
             }
@@ -102,37 +105,50 @@ impl Roster {
     /// Among the successors of one key, the one with the lowest admission hash has a place. While a new key coexists
     /// with the old key that it has yet to remove, a third key has none.
     pub fn places(&self) -> BTreeSet<OfficeId> {
+        let first_successors = self.first_successors();
+        let gives_place = |key: &OfficeId, admission: &Admission| {
+            let Some(old) = &admission.predecessor else { return true };
+            if self.replacements.contains_key(&admission.at) {
+                return true;
+            }
+            let is_first = first_successors.get(old).is_some_and(|(_, first)| first == key);
+            is_first && !self.coexists_with_predecessors(old)
+        };
+
+        let placed = self.members.iter().filter(|(key, member)| {
+            member.admissions.values().any(|admission| gives_place(key, admission))
+        });
+        placed.map(|(key, _)| *key).collect()
+    }
+
+    /// For each key with successors, the one with the lowest admission hash, and that hash. A removed successor counts
+    /// only if it has a successor itself.
+    fn first_successors(&self) -> BTreeMap<OfficeId, (EntryHash, OfficeId)> {
         let all = || self.members.iter().chain(&self.removed);
-        let succeeded = |it: &Admission| it.predecessor;
-        let old_keys: BTreeSet<OfficeId> =
-            all().flat_map(|(_, it)| it.admissions.values().filter_map(succeeded)).collect();
+        let succeeded = BTreeSet::from_iter(all().flat_map(|(_, member)| member.predecessors()));
+
         let mut first: BTreeMap<OfficeId, (EntryHash, OfficeId)> = BTreeMap::new();
-        for (office, member) in all() {
-            if self.members.contains_key(office) || old_keys.contains(office) {
-                for (hash, admission) in &member.admissions {
-                    if let Some(old) = admission.predecessor {
-                        let this = (*hash, *office);
-                        first.entry(old).and_modify(|it| *it = this.min(*it)).or_insert(this);
-                    }
-                }
+        for (key, member) in all() {
+            if !self.members.contains_key(key) && !succeeded.contains(key) {
+                continue;
+            }
+            for (hash, admission) in &member.admissions {
+                let Some(old) = admission.predecessor else { continue };
+                let candidate = (*hash, *key);
+                let lowest = first.entry(old).or_insert(candidate);
+                *lowest = candidate.min(*lowest);
             }
         }
-        let is_member = |office: &OfficeId| self.members.contains_key(office);
-        let is_concurrent = |old: &OfficeId| {
-            let mut admissions =
-                self.members.get(old).into_iter().flat_map(|it| it.admissions.values());
-            is_member(old) && admissions.all(|it| it.predecessor.as_ref().is_some_and(is_member))
+        first
+    }
+
+    /// Whether a member is a new key whose predecessors are all still members.
+    fn coexists_with_predecessors(&self, key: &OfficeId) -> bool {
+        let Some(member) = self.members.get(key) else { return false };
+        let follows_member = |admission: &Admission| {
+            admission.predecessor.is_some_and(|old| self.members.contains_key(&old))
         };
-        let has_place = |office: &OfficeId, it: &Admission| match &it.predecessor {
-            None => true,
-            Some(_) if self.replacements.contains_key(&it.at) => true,
-            Some(old) => first.get(old).is_some_and(|it| it.1 == *office) && !is_concurrent(old),
-        };
-        self.members
-            .iter()
-            .filter(|(office, member)| member.admissions.values().any(|it| has_place(office, it)))
-            .map(|(office, _)| *office)
-            .collect()
+        member.admissions.values().all(follows_member)
     }
 
     /// The members, without the new keys that await their node's restart.
@@ -142,8 +158,7 @@ impl Roster {
 
     /// A key's direct predecessors that are still members.
     pub fn old_keys(&self, office: &OfficeId) -> BTreeSet<OfficeId> {
-        let admissions = self.known(office).into_iter().flat_map(|it| it.admissions.values());
-        let old = admissions.filter_map(|it| it.predecessor);
+        let old = self.admissions_of(office).filter_map(|admission| admission.predecessor);
         old.filter(|old| self.members.contains_key(old)).collect()
     }
 
@@ -156,20 +171,25 @@ impl Roster {
         at: Index,
     ) -> Option<Vec<OfficeId>> {
         let keys = self.keys(&self.origin(graph, replace.office, &[at]));
-        let is_other = |key: &OfficeId| *key != replace.request.key;
-        let removals = (keys.iter().filter_map(|key| self.removed.get(key)))
+
+        // The removals of the office's keys by other offices, and its replacements with another new key.
+        let removed_keys = keys.iter().filter_map(|key| self.removed.get(key));
+        let removals = removed_keys
             .flat_map(|member| member.removals.values())
             .filter(|removal| {
                 !keys.contains(&removal.by) && !self.replacements.contains_key(&removal.at)
             })
             .map(|removal| removal.at);
-        let replacements = (self.replacements.iter())
-            .filter(|(_, key)| keys.contains(*key) && is_other(key))
+        let replacements = self
+            .replacements
+            .iter()
+            .filter(|(_, key)| keys.contains(*key) && **key != replace.request.key)
             .map(|(rival, _)| *rival);
         let has_lost = removals.chain(replacements).any(|rival| !graph.is_ancestor(rival, &[at]));
         if has_lost || keys.contains(&graph.author(at)) {
             return None;
         }
+
         // Revoking a key again would accept the entries that its first revocation cut off.
         let kept = self.with_successors(replace.request.key);
         Some(keys.difference(&kept).copied().filter(|key| self.member(key).is_some()).collect())
@@ -177,11 +197,19 @@ impl Roster {
 
     /// Whether these entries or their ancestors admit a successor of a key, and do not remove that successor.
     pub fn has_successor(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
-        self.members.iter().chain(&self.removed).any(|(id, other)| {
-            let mut admissions = other.admissions.values();
-            admissions
-                .any(|it| it.predecessor == Some(*office) && graph.is_ancestor(it.at, parents))
-                && !self.is_removed_under(graph, id, parents)
+        let admits_successor = |admission: &Admission| {
+            admission.predecessor == Some(*office) && graph.is_ancestor(admission.at, parents)
+        };
+        self.members.iter().chain(&self.removed).any(|(key, member)| {
+            member.admissions.values().any(admits_successor)
+                && !self.is_removed_under(graph, key, parents)
         })
+    }
+}
+
+impl Member {
+    /// The keys that this one directly succeeds.
+    fn predecessors(&self) -> impl Iterator<Item = OfficeId> {
+        self.admissions.values().filter_map(|admission| admission.predecessor)
     }
 }

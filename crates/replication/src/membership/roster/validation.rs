@@ -1,4 +1,7 @@
 //! Whether a statement's author may write it, given the entry's ancestors.
+//!
+//! A *statement* is the content of a log entry, and a [`Proposal`] is a statement with its author and parents. The *roster*
+//! has the members and their roles. A removal *cuts* the removed key's entries that it does not descend from.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +9,7 @@ use fasti_base::ids::OfficeId;
 use fasti_base::mutation::{Mutation, is};
 
 use super::tickets::is_sound;
-use super::{Context, Proposal, Roster};
+use super::{Admission, Context, Proposal, Roster};
 use crate::log::graph::{Graph, Index};
 use crate::log::row::Rejection;
 use crate::membership::roles::Viewpoint;
@@ -21,10 +24,12 @@ impl Roster {
         at: Index,
     ) -> Result<(), Rejection> {
         self.judge(context, proposal)?;
-        let stays = matches!(proposal.statement, Statement::Admit(_))
+
+        // The ticket proves the invitation, so an admission survives the concurrent removal of its sponsor.
+        let survives_removal = matches!(proposal.statement, Statement::Admit(_))
             && !self.is_removed_under(context.graph, &proposal.author, proposal.parents)
             && !is(Mutation::GuestsGo);
-        let is_cut = !stays && self.is_cut(context.graph, &proposal.author, at);
+        let is_cut = !survives_removal && self.is_cut(context.graph, &proposal.author, at);
         if is_cut { Err(Rejection::Removed) } else { Ok(()) }
     }
 
@@ -34,7 +39,7 @@ impl Roster {
         context: &Context<'_>,
         proposal: &Proposal<'_>,
     ) -> Result<(), Rejection> {
-        let may = |roles: &[Role]| {
+        let require_role = |roles: &[Role]| {
             self.rank_as(context.graph, proposal, roles).map(drop).ok_or(Rejection::NotAllowed)
         };
         match proposal.statement {
@@ -42,8 +47,8 @@ impl Roster {
             Statement::Found(_) if proposal.hash.0 == context.network.0 => Ok(()),
             Statement::Found(_) => Err(Rejection::SecondFounding),
             Statement::Invite(invite) => {
-                may(&[Role::Admin])?;
-                is_sound(invite).then_some(()).ok_or(Rejection::Malformed)
+                require_role(&[Role::Admin])?;
+                require(is_sound(invite), Rejection::Malformed)
             }
             Statement::Admit(admit) => {
                 // The ticket proves the invitation, so the sponsor's concurrent demotion is irrelevant.
@@ -54,30 +59,31 @@ impl Roster {
             }
             Statement::Remove(remove) => self.check_remove(context.graph, proposal, remove),
             Statement::Succeed(succeed) => {
-                may(&WRITERS)?;
+                require_role(&WRITERS)?;
                 // Only one successor is allowed, or an office could create any number of members.
-                let good = !self.has_successor(context.graph, &proposal.author, proposal.parents)
-                    && !self.is_known_under(context.graph, &succeed.office, proposal.parents)
-                    && succeed.is_proved(context.network, &proposal.author, context.verifier);
-                good.then_some(()).ok_or(Rejection::BadAdmission)
+                let is_valid =
+                    !self.has_successor(context.graph, &proposal.author, proposal.parents)
+                        && !self.is_known_under(context.graph, &succeed.office, proposal.parents)
+                        && succeed.is_proved(context.network, &proposal.author, context.verifier);
+                require(is_valid, Rejection::BadAdmission)
             }
             Statement::Replace(replace) => {
-                may(&[Role::Admin])?;
+                require_role(&[Role::Admin])?;
                 self.check_replace(context, proposal, replace)
             }
             // Decoding has checked the form of edits.
-            Statement::Edit(_) => may(proposal.statement.authorized_roles()),
+            Statement::Edit(_) => require_role(proposal.statement.authorized_roles()),
             other if !other.is_well_formed() => Err(Rejection::Malformed),
             Statement::Amend(amend) => {
-                may(&[Role::Admin])?;
+                require_role(&[Role::Admin])?;
                 // Two admins that stepped down concurrently might leave none.
                 if amend.office == proposal.author && amend.revoke.contains(&Role::Admin) {
                     return Err(Rejection::NotAllowed);
                 }
                 let is_known = self.is_known_under(context.graph, &amend.office, proposal.parents);
-                is_known.then_some(()).ok_or(Rejection::NoEffect)
+                require(is_known, Rejection::NoEffect)
             }
-            other => may(other.authorized_roles()),
+            other => require_role(other.authorized_roles()),
         }
     }
 
@@ -87,30 +93,36 @@ impl Roster {
         proposal: &Proposal<'_>,
         remove: &Remove,
     ) -> Result<(), Rejection> {
-        let is_admin = self.is_admin(graph, proposal);
-        if is_admin && remove.office == proposal.author {
+        // The target need not be known, because a removal that is decided later can make its admission valid again.
+        let removes_itself = remove.office == proposal.author;
+        if self.is_admin(graph, proposal) {
             // Two admins that left concurrently might leave none.
-            return Err(Rejection::NotAllowed);
+            return require(!removes_itself, Rejection::NotAllowed);
         }
-        let author = self.known(&proposal.author);
-        let mut admissions = author.into_iter().flat_map(|it| it.admissions.values());
-        // A new key may remove the old one if it has all of the old key's remaining roles.
-        let of_old = self.known(&remove.office).into_iter().flat_map(|it| it.admissions.values());
-        let remaining = self.roles_of(&remove.office, proposal.viewpoint(graph));
-        let roles: BTreeSet<Role> = of_old
-            .filter(|it| graph.is_ancestor(it.at, proposal.parents))
-            .flat_map(|it| it.roles.iter().copied())
+
+        let is_own_key = removes_itself || self.may_remove_old_key(graph, proposal, &remove.office);
+        require(
+            is_own_key && self.rank_as(graph, proposal, &WRITERS).is_some(),
+            Rejection::NotAllowed,
+        )
+    }
+
+    /// A new key may remove its predecessor if it has all of that key's remaining roles.
+    fn may_remove_old_key(&self, graph: &Graph, proposal: &Proposal<'_>, old: &OfficeId) -> bool {
+        let is_ancestor = |admission: &Admission| graph.is_ancestor(admission.at, proposal.parents);
+        let remaining = self.roles_of(old, proposal.viewpoint(graph));
+        let needed: BTreeSet<Role> = self
+            .admissions_of(old)
+            .filter(|admission| is_ancestor(admission))
+            .flat_map(|admission| admission.roles.iter().copied())
             .filter(|role| remaining.contains(role))
             .collect();
-        let own = remove.office == proposal.author
-            || admissions.any(|it| {
-                it.predecessor == Some(remove.office)
-                    && graph.is_ancestor(it.at, proposal.parents)
-                    && roles.iter().all(|role| it.roles.contains(role))
-            });
-        let writes = || self.rank_as(graph, proposal, &WRITERS).is_some();
-        // The target need not be known, because a removal that is decided later can make its admission valid again.
-        (is_admin || own && writes()).then_some(()).ok_or(Rejection::NotAllowed)
+
+        self.admissions_of(&proposal.author).any(|admission| {
+            admission.predecessor == Some(*old)
+                && is_ancestor(admission)
+                && needed.iter().all(|role| admission.roles.contains(role))
+        })
     }
 
     fn check_replace(
@@ -129,6 +141,10 @@ impl Roster {
             && origin(request.previous) == origin(*office)
             && !is_known(&request.key)
             && request.is_proved(context.verifier);
-        is_valid.then_some(()).ok_or(Rejection::BadAdmission)
+        require(is_valid, Rejection::BadAdmission)
     }
+}
+
+fn require(condition: bool, otherwise: Rejection) -> Result<(), Rejection> {
+    if condition { Ok(()) } else { Err(otherwise) }
 }
