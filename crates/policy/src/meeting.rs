@@ -57,7 +57,8 @@ pub(crate) struct Room {
 impl Meeting {
     const MEMBERS: [&str; 7] = ["title", "time", "timeZone", "duration", "rule", "except", "room"];
 
-    /// Each period's meeting with its anchor, or `None` if the period has no meeting. `first` is the policy's first day.
+    /// Each period's meeting with its anchor, or `None` if the period has no meeting. A change that keeps the rule keeps its
+    /// rhythm. `first` is the policy's first day.
     pub(crate) fn by_period(event: &Object, first: Date) -> BTreeMap<Date, Option<(Self, Date)>> {
         let mut all: BTreeMap<Date, Option<(Self, Date)>> = BTreeMap::new();
         for (from, list) in amendments::values(event, &MEETING) {

@@ -4,8 +4,9 @@
 pub(super) fn groups(count: usize, links: impl Iterator<Item = (usize, usize)>) -> Vec<usize> {
     let mut parents = Vec::from_iter(0..count);
     for (a, b) in links {
-        let (a, b) = (root(&mut parents, a), root(&mut parents, b));
-        parents[a.max(b)] = a.min(b);
+        let a_root = root(&mut parents, a);
+        let b_root = root(&mut parents, b);
+        parents[a_root.max(b_root)] = a_root.min(b_root);
     }
     (0..count).map(|hunk| root(&mut parents, hunk)).collect()
 }

@@ -93,9 +93,11 @@ impl Hunk {
 /// The ranges of old lines that are replaced by ranges of new lines, around a longest common subsequence.
 fn diff(old: &[&str], new: &[&str]) -> Option<Vec<(Range<usize>, Range<usize>)>> {
     let prefix = old.iter().zip(new).take_while(|(a, b)| a == b).count();
-    let (old, new) = (&old[prefix..], &new[prefix..]);
+    let old = &old[prefix..];
+    let new = &new[prefix..];
     let suffix = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
-    let (old, new) = (&old[..old.len() - suffix], &new[..new.len() - suffix]);
+    let old = &old[..old.len() - suffix];
+    let new = &new[..new.len() - suffix];
     if old.len().saturating_mul(new.len()) > COMPARISONS_MAX {
         return None;
     }

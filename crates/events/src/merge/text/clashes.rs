@@ -1,7 +1,7 @@
 //! Decides which of the concurrent changes to a text exclude each other, or *clash*.
 //!
 //! The *sides* are concurrent versions of the *base*, numbered from the newest. Each consists of *units*, which are
-//! blocks or sentences. A *hunk* is one side's replacement of consecutive units, and an *edit* is a hunk that rewords a
+//! blocks or sentences. A *hunk* is one side's replacement of consecutive units, and an *edit* is a hunk that changes a
 //! single unit. Only hunks that *touch*, with no unit between them, can clash. A *move* is two hunks of one side, of
 //! which one removes a sentence that the other adds.
 //!
