@@ -3,6 +3,7 @@
 //!
 //! To show another member of the response, add it to [`response::Services`], and its rows to [`facts`].
 
+mod automerge;
 mod reach;
 mod response;
 
@@ -10,6 +11,7 @@ use fasti_api::Backups;
 use fasti_core::command::{Deliveries, MemberStatus, NodeSummary, PrivateVisibility};
 use jiff::Timestamp;
 
+use self::automerge::AutomergeStatus;
 pub(crate) use self::reach::reach;
 use self::response::{Services, Status};
 use super::member::{counted, roster};
@@ -22,7 +24,7 @@ use crate::cli::print::{Cell, PLAIN, RED, YELLOW, ago, card, cell, pretty, style
 type Fact = (&'static str, Cell);
 
 pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
-    let response = client.get("/v1/status")?;
+    let response = automerge::current_status(client)?;
     if json {
         return Ok(pretty(&response));
     }
@@ -40,7 +42,9 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
 
 /// The card's rows, in order. Most appear only if something needs attention.
 fn facts(node: &NodeSummary, services: &Services) -> Vec<Fact> {
-    let mut facts = overview(node);
+    let mut facts = identity(node);
+    facts.extend(services.automerge.iter().flat_map(AutomergeStatus::facts));
+    facts.extend(overview(node));
     facts.extend(network(node));
     facts.extend(privacy(node));
     facts.extend(catching_up(node, services));
@@ -52,15 +56,20 @@ fn facts(node: &NodeSummary, services: &Services) -> Vec<Fact> {
     facts
 }
 
+fn identity(node: &NodeSummary) -> Vec<Fact> {
+    vec![
+        ("office", cell(node.office.to_string())),
+        ("network", cell(node.network.to_string())),
+        ("frontier", cell(node.frontier.to_string())),
+    ]
+}
+
 fn overview(node: &NodeSummary) -> Vec<Fact> {
     let events = counted(node.events, "event", "events");
     let entries = counted(node.entries, "entry", "entries");
     let Deliveries { pending, dead } = node.deliveries;
     let style = if dead > 0 { RED } else { PLAIN };
     vec![
-        ("office", cell(node.office.to_string())),
-        ("network", cell(node.network.to_string())),
-        ("frontier", cell(node.frontier.to_string())),
         ("calendar", cell(format!("{events}, {entries}"))),
         ("deliveries", styled(format!("{pending} pending, {dead} dead"), style)),
     ]

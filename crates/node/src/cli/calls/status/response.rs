@@ -5,6 +5,7 @@ use fasti_core::command::NodeSummary;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::automerge::AutomergeStatus;
 use crate::cli::calls::documents::DocumentStatus;
 use crate::cli::calls::system::health::Systems;
 use crate::cli::client::read;
@@ -29,6 +30,8 @@ pub(super) struct Services {
     /// The backups that the node takes on a schedule.
     pub(super) backups: Option<Backups>,
     pub(super) documents: DocumentStatus,
+    /// The network's Automerge document, unless it is disabled.
+    pub(super) automerge: Option<AutomergeStatus>,
 }
 
 impl Status {
