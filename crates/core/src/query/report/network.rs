@@ -64,7 +64,7 @@ impl NetworkPlan {
 impl NetworkLog<'_> {
     /// Whether events await merging. Until they are merged, an erased or removed edit can still count as accepted.
     pub fn is_merging(self) -> bool {
-        self.calendars.merge_queue().is_pending()
+        self.calendars.merge_queue().has_work()
     }
 
     /// An entry's vertex in the causal graph.

@@ -46,6 +46,17 @@ impl MergeQueue {
         self.is_pending
     }
 
+    /// Like [`Self::is_pending`], but exact. It reads the table, so it also suits a snapshot.
+    pub(crate) fn has_work(&self) -> bool {
+        let mut has_work = false;
+        self.pages.each(Table::Refolds, &[], |_, row| {
+            let job = postcard::from_bytes::<Job>(row).ok();
+            has_work = job.is_some_and(|job| job.failed != Some(Release::THIS));
+            !has_work
+        });
+        has_work
+    }
+
     pub(crate) fn contains(&self, uid: &str) -> bool {
         self.is_pending && self.get(uid).is_some_and(|job| job.failed.is_none())
     }
