@@ -344,3 +344,18 @@ test('a closed office still counts in a version’s totals @slow', async () => {
   await expect(core.page.locator('.evidence')).toContainText(/former member/i);
   await expect(totals).toHaveText(['2 of 2', '0', '1 of 2']);
 });
+
+test('saving an event says that its conflict stays open', async () => {
+  await core.post('/v1/events', { '@type': 'Event', uid: 'picnic', title: 'Picnic', start: '2080-01-20T09:00:00', duration: 'PT1H' });
+  await apart(async () => {
+    await denver.patch('picnic', { title: 'Picnic at noon' });
+    await core.patch('picnic', { title: 'Picnic at the lake' });
+  });
+  await core.logIn();
+  await core.calendar('Day', '2080-01-20');
+  await core.edit(core.event('Picnic at'));
+  await core.enter('Title', 'Barbecue');
+  await expect(core.page.getByText('The conflict in "Title" stays open')).toBeVisible();
+  await core.go('today');
+  await expect(results(core.conflict('Barbecue'))).toHaveCount(3);
+});

@@ -120,6 +120,8 @@ pub(crate) struct Effect {
     pub(crate) cause: Cause,
     /// Whether its author edited a copy that shows no conflicts, which therefore stay open.
     pub(crate) is_from_copy: bool,
+    /// Whether the event's details stay at this office, and so leave the log's current values.
+    pub(crate) has_private_details: bool,
     /// The fields whose values are the results of a merge.
     pub(crate) merges: FieldNotes,
 }
@@ -170,7 +172,7 @@ pub(crate) fn interpret(
         is_catching_up,
     };
     let (named, cause) = (change.named(condition, calendars.today()), change.cause());
-    let is_from_copy = change.is_from_copy(&target);
+    let is_from_copy = change.is_from_copy(condition);
     let Layers { replicated, personal } =
         layers::divide(log, calendars, &target, writer.user, change, condition)?;
     let size = personal.as_ref().map_or(0, |data| serde_json::json!(data).to_string().len());
@@ -202,8 +204,9 @@ pub(crate) fn interpret(
         Interpretation::Edit(mut edit) => {
             (edit.0.personal, edit.0.effect.is_own_part) = (personal, is_own_part);
             (edit.0.effect.named, edit.0.effect.cause) = (named, cause);
-            // A conflict must not keep the public values of an event that becomes private.
-            edit.0.effect.is_from_copy = is_from_copy && edit.0.private.is_none();
+            edit.0.effect.is_from_copy = is_from_copy;
+            edit.0.effect.has_private_details =
+                matches!(edit.0.private, Some(PrivateUpdate::Set(_)));
             Interpretation::Edit(edit)
         }
         Interpretation::Unchanged(copy) if is_own_part || personal.is_some() => {
@@ -275,6 +278,7 @@ impl Effect {
             named: Named::default(),
             cause: Cause::Authored,
             is_from_copy: false,
+            has_private_details: false,
             merges: FieldNotes::new(),
         }
     }

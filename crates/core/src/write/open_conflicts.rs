@@ -181,6 +181,7 @@ impl OpenConflicts {
     /// See [`copies`].
     fn keep_unseen(&mut self, new: NewEdit<'_>, edits: &mut FieldEdits, effect: &mut Effect) {
         for conflict in std::mem::take(&mut self.watched) {
+            copies::drop_repeats(new, edits, effect, &conflict);
             let paths = copies::unseen_fields(new, edits, effect, &conflict);
             if paths.is_empty() {
                 self.watched.push(conflict);
@@ -191,10 +192,15 @@ impl OpenConflicts {
                 edits.insert(mark.clone(), None);
                 self.added_marks.push(mark);
             }
-            effect.warnings.push(format!(
-                "the conflict in {:?} stays open, with this value as another choice",
-                labels::of(&conflict)
-            ));
+            if matches!(conflict, Conflict::Split { .. }) {
+                // The marks keep the values, but not the choice of giving them to the continuation.
+                self.watched.push(conflict);
+            } else {
+                effect.warnings.push(format!(
+                    "the conflict in {:?} stays open, with this value as another choice",
+                    labels::of(&conflict)
+                ));
+            }
         }
     }
 

@@ -629,7 +629,11 @@ impl<'a> Transaction<'a> {
         let parents = branch.map(|branch| {
             Vec::from_iter(branch.parents.iter().filter_map(|hash| scope.log.graph().index(hash)))
         });
-        let is_from_copy = effect.is_from_copy || self.is_from_copy;
+        // The user who resolves a conflict has seen it, whichever kind of change the choice takes.
+        let is_from_copy = match self.resolution {
+            Some(_) => self.is_from_copy,
+            None => self.is_from_copy || effect.is_from_copy,
+        };
         let new = NewEdit {
             scope,
             uid,

@@ -7,6 +7,7 @@ mod cards;
 mod carry;
 mod choosing;
 mod concurrent;
+mod copies;
 mod generated;
 mod lasting;
 mod orders;

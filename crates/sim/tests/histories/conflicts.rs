@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::oracles::Findings;
-use super::oracles::requests::{Requests, UNLISTED, UNTOLD};
+use super::oracles::requests::{self, Requests, UNLISTED, UNTOLD};
 use super::passages::{LIST, TEXT};
 use super::run::run;
 use super::sample::{approve, bob, replace, start, webhook};
@@ -141,8 +141,9 @@ fn with_rivals(edits: [&Value; 2]) -> (World, Requests) {
         let mut body = json!({ "type": "policy_update", "payload": edit });
         body["payload"]["policy_id"] = json!("A");
         world.wait(2);
+        let known = requests::sentences(&mut world, office, "A");
         let written = world.expect(bob(office), "POST /v1/publish", &body);
-        requests.add(&mut world, bob(office), "A", &written["entry"]);
+        requests.add(&mut world, bob(office), "A", &written["entry"], &known);
     }
     world.reconnect();
     world.settle();
@@ -194,7 +195,15 @@ fn only_the_overruled_author_of_each_kind_of_conflict_gets_a_notice() {
 
 #[test]
 fn the_oracle_of_requests_finds_a_missing_duty_and_a_missing_notice() {
-    let (mut world, mut requests) = with_rivals([&json!({ "limit": 2 }), &json!({ "limit": 3 })]);
+    check_oracle_of_requests([&json!({ "limit": 2 }), &json!({ "limit": 3 })]);
+    check_oracle_of_requests([
+        &json!({ TEXT: "Ask HR. Pay 2." }),
+        &json!({ TEXT: "Ask HR. Pay 3." }),
+    ]);
+}
+
+fn check_oracle_of_requests(edits: [&Value; 2]) {
+    let (mut world, mut requests) = with_rivals(edits);
     // The losing value stays a request after an approval of the working copy.
     world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/approve", &json!({}));
     world.settle();

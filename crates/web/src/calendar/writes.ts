@@ -6,7 +6,7 @@ import { directory } from '../lib/directory.svelte';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
 import { dayZone } from '../lib/rooms';
-import { affectsPolicy, confirmSurprises, writeChecked } from '../lib/surprises';
+import { affectsPolicy, confirmSurprises, writeAndWarn, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { localAt, momentIn, readersZone } from '../lib/time';
 import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
@@ -45,7 +45,7 @@ const path = (uid: string) => `/v1/events/${segment(uid)}`;
 
 /** Every patch of an event goes through here, so that none changes a policy without its dry run. */
 export const patchEvent = (uid: string, patch: JsonObject, etag?: string, reason?: string) =>
-  (affectsPolicy(uid) ? writeChecked : ask)<{ pending?: boolean }>('PATCH', withQuery(path(uid), { reason }), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
+  (affectsPolicy(uid) ? writeChecked : writeAndWarn)<{ pending?: boolean }>('PATCH', withQuery(path(uid), { reason }), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
 
 export async function look(uid: string): Promise<Seen> {
   const { body, etag } = await ask<CalendarEvent>('GET', path(uid));

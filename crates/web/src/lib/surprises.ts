@@ -2,6 +2,7 @@
 
 import { ask, type Answer } from './api';
 import { confirm } from './confirm.svelte';
+import { notices } from './notices.svelte';
 import { t } from './texts';
 import { withReadableDays } from './time';
 
@@ -46,4 +47,11 @@ export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
   await confirmSurprises(...request);
   const [method, path, body, headers] = request;
   return ask<T>(method, path, body, headers);
+}
+
+/** Writes without a dry run, and then says what became of the conflicts that the write touched. */
+export async function writeAndWarn<T>(...[method, path, body, headers]: Request): Promise<Answer<T>> {
+  const answer = await ask<T & { warnings?: string[] }>(method, path, body, headers);
+  for (const text of readable(answer.body.warnings ?? [])) if (text.includes(' conflict in "')) notices.show({ text, isReminder: true });
+  return answer;
 }

@@ -73,6 +73,7 @@ fn import_copy(
     let booker = organizer.as_ref().unwrap_or(&subscription);
     let actor = Actor::system(&subscription.name);
     let tx = &mut node.transaction(&actor);
+    tx.set_from_copy();
     let booker_note = if booker.target.is_calendar() {
         let editor = copies::editor_of(&booker.name);
         BookerNote::prepare_import(tx, (uid.as_str(), editor), &edit, &observed)

@@ -220,6 +220,8 @@ pub(super) fn resolve_displaced(
     if !occurrence.is_empty() {
         patch = Object::from_iter([(OVERRIDES.to_owned(), json!({ occurrence: patch }))]);
     }
+    // The booking's card shows no conflict about the event's time.
+    tx.set_from_copy();
     write(tx, &uid, Change::Patch(patch), &Condition::Always)?;
     Ok(uid)
 }

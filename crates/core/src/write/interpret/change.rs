@@ -6,11 +6,13 @@ use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::Incarnation;
 use fasti_calendar::ical;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::overrides;
+use fasti_events::participant::PARTICIPANTS;
 use fasti_events::place::{KNOWN_AS, Place, REMOVED, content};
 use fasti_events::policy_terms::{Policy, PolicyKind};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
-use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
+use fasti_events::time_fields::{self, EXCLUDED, FIRST_DAY, LAST_DAY};
 use fasti_policy::effects::Named;
 use fasti_policy::write_back::WriteBack;
 use fasti_policy::{FieldOutcome, PolicyEvent, marks, text};
@@ -122,18 +124,29 @@ impl Change<'_> {
         }
     }
 
-    /// Whether its author edited a copy outside Fasti, which has only one value for each field.
-    pub(super) fn is_from_copy(&self, target: &Target<'_>) -> bool {
+    /// Whether its author started from a copy, which has only one value for each field.
+    pub(super) fn is_from_copy(&self, condition: &Condition) -> bool {
         match self {
-            Self::Upload { .. }
+            // An event has the same ETag with and without a conflict. Without one, the author sets a value whatever it was.
+            Self::Publish(_) | Self::Adopt { .. } | Self::Patch(_) | Self::Respond(_) => {
+                matches!(condition, Condition::Matches(_))
+            }
+            Self::PolicyRow { .. }
             | Self::WriteBack(_)
-            | Self::PolicyRow { .. }
-            | Self::ReplaceFromFile(_) => true,
-            // A copy that Fasti cannot write could never get the result of a resolution, so it decides.
-            Self::Import { edit, observed, .. } => target
-                .current()
-                .is_some_and(|copy| observed.may_write(&edit.owner, copy.event.object())),
-            _ => false,
+            | Self::Replace(_)
+            | Self::ReplaceFromFile(_)
+            | Self::Cancel
+            | Self::Upload { .. }
+            | Self::Remove
+            | Self::Import { .. }
+            | Self::Fields(_)
+            | Self::Calendar(_) => true,
+            Self::Choose { .. }
+            | Self::Revert(_)
+            | Self::Reinstate(_)
+            | Self::Undo(_)
+            | Self::Carry(..)
+            | Self::Reclassify => false,
         }
     }
 
@@ -357,6 +370,11 @@ fn choose(
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
     let fields = target.fields();
+    if !value.is_null() {
+        check_guest_exists(fields, path)?;
+        check_occurrence_exists(fields, path)?;
+    }
+
     let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
     if [FIRST_DAY, LAST_DAY].contains(&path) {
         edits = target.complete(edits)?;
@@ -375,6 +393,36 @@ fn choose(
         text::fit(fields, &mut edits, log.capacity().bytes);
     }
     Ok(edits)
+}
+
+/// A conflict in a guest's field outlasts an edit from a copy that removes the guest.
+fn check_guest_exists(fields: &Flat, path: &str) -> Result<(), CommandError> {
+    let segments = Vec::from_iter(path.split('/'));
+    let [PARTICIPANTS, id, _, ..] = segments[..] else { return Ok(()) };
+    if marks::under(fields, &format!("{PARTICIPANTS}/{id}/")).next().is_some() {
+        return Ok(());
+    }
+    Err(invalid("keep", "this guest was removed; keep the empty value, or invite them again first"))
+}
+
+/// Likewise for an occurrence that was dropped, or that moved with its series.
+fn check_occurrence_exists(fields: &Flat, path: &str) -> Result<(), CommandError> {
+    let Some(id) = overrides::recurrence_id(path) else { return Ok(()) };
+    let Some(name) = overrides::field_of(path) else { return Ok(()) };
+
+    let is_excluded = fields.get(&time_fields::path(id, EXCLUDED)) == Some(&Leaf::Bool(true));
+    let has_override = marks::under(fields, &overrides::prefix(id)).next().is_some();
+    let has_place = match name {
+        fasti_calendar::ADDED => true,
+        _ if is_excluded => name == EXCLUDED,
+        _ if has_override => true,
+        _ => overrides::not_in_rules(&event::unflatten(fields), [id].into_iter()).is_empty(),
+    };
+    if has_place {
+        return Ok(());
+    }
+    let problem = format!("the series has no occurrence at {id} now; keep the empty value");
+    Err(invalid("keep", problem))
 }
 
 fn has_text_copy(fields: &Flat) -> bool {

@@ -1,11 +1,15 @@
 //! Every request reaches an approver, and its author learns the result. No pending value is on nobody's list, and none ends
 //! without its author's act or a notice.
 //!
-//! It follows titles, limits and days, which are replaced whole. `merges` follows the passages of texts and lists.
+//! It follows titles, limits and days, which are replaced whole, and the sentences that an edit adds to a text. Such a
+//! request lasts while any of its sentences does.
+
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use super::{Fault, Findings, Rule};
+use crate::histories::passages::{self, TEXT};
 use crate::histories::step::{Actor, Office, User, policy_uid};
 use crate::histories::world::{World, items, text};
 
@@ -26,7 +30,14 @@ pub(crate) struct Request {
     entry: Value,
     /// Its place in the policy's event.
     pointer: String,
-    value: Value,
+    wanted: Wanted,
+}
+
+#[derive(Clone, Debug)]
+enum Wanted {
+    Value(Value),
+    /// The new sentences of a text, which later amendments inherit.
+    Sentences(BTreeSet<String>),
 }
 
 /// Where an office shows a requested value.
@@ -39,8 +50,15 @@ enum Place {
 }
 
 impl Requests {
-    /// Notes the values of a user's edit that was just answered as pending.
-    pub(crate) fn add(&mut self, world: &mut World, by: Actor, policy: &str, entry: &Value) {
+    /// Notes the values of a user's edit that was just answered as pending. `known` is the earlier result of [`sentences`].
+    pub(crate) fn add(
+        &mut self,
+        world: &mut World,
+        by: Actor,
+        policy: &str,
+        entry: &Value,
+        known: &BTreeSet<String>,
+    ) {
         let view = world.find(by, &format!("/v1/policies/{policy}"));
         if by.1 == User::Operator || view["changed"] != true {
             return;
@@ -50,17 +68,23 @@ impl Requests {
 
         for path in own.flat_map(|edit| items(&edit["fields"])) {
             let pointer = format!("/{}", text(path));
-            if FOLLOWED.iter().any(|end| pointer.ends_with(end))
-                && let Some(value) = view["content"].pointer(&pointer).cloned()
-            {
-                self.0.push(Request {
-                    by,
-                    policy: policy.into(),
-                    entry: entry.clone(),
-                    pointer,
-                    value,
-                });
-            }
+            let Some(value) = view["content"].pointer(&pointer) else { continue };
+            let added = &sentences_in(value) - known;
+
+            let wanted = if FOLLOWED.iter().any(|end| pointer.ends_with(end)) {
+                Wanted::Value(value.clone())
+            } else if is_text(&pointer) && !added.is_empty() {
+                Wanted::Sentences(added)
+            } else {
+                continue;
+            };
+            self.0.push(Request {
+                by,
+                policy: policy.into(),
+                entry: entry.clone(),
+                pointer,
+                wanted,
+            });
         }
     }
 
@@ -105,8 +129,10 @@ impl Requests {
 impl Request {
     fn place(&self, world: &mut World, office: Office) -> Place {
         let view = world.find(office.operator(), &format!("/v1/policies/{}", self.policy));
-        let has_value =
-            |version: &Value| version["content"].pointer(&self.pointer) == Some(&self.value);
+        let has_value = |version: &Value| match &self.wanted {
+            Wanted::Value(value) => version["content"].pointer(&self.pointer) == Some(value),
+            Wanted::Sentences(own) => !own.is_disjoint(&sentences_of(version)),
+        };
         if items(&view["approved"]).iter().chain([&view["adopted"]]).any(has_value) {
             return Place::Adopted;
         }
@@ -122,9 +148,16 @@ impl Request {
     }
 
     fn is_offered_in(&self, conflict: &Value) -> bool {
+        let value = match &self.wanted {
+            Wanted::Value(value) => value,
+            Wanted::Sentences(own) => {
+                let mut sides = items(&conflict["values"]).iter();
+                return sides.any(|side| !own.is_disjoint(&sentences_in(&side["value"])));
+            }
+        };
         items(&conflict["card"]["choices"]).iter().any(|choice| {
-            let is_value = conflict["path"] == self.pointer[1..] && choice["value"] == self.value;
-            is_value || [&choice["days"]["first"], &choice["days"]["last"]].contains(&&self.value)
+            let is_value = conflict["path"] == self.pointer[1..] && choice["value"] == *value;
+            is_value || [&choice["days"]["first"], &choice["days"]["last"]].contains(&value)
         })
     }
 
@@ -139,16 +172,39 @@ impl Request {
         let Some(position) = history.iter().position(|edit| edit["entry"] == self.entry) else {
             return true;
         };
-        let value = self.value.as_str().map_or_else(|| self.value.to_string(), str::to_owned);
+        let adopts = |effect: &Value| match &self.wanted {
+            Wanted::Value(value @ Value::String(_)) => effect["after"] == *value,
+            Wanted::Value(value) => text(&effect["after"]) == value.to_string().as_str(),
+            Wanted::Sentences(own) => !own.is_disjoint(&sentences_in(&effect["after"])),
+        };
         history[position + 1..].iter().any(|later| match later["decision"].as_str() {
             Some("proposed") => false,
             _ if is_by(later, self.by) => true,
-            Some("approved") => {
-                items(&later["effects"]).iter().any(|effect| effect["after"] == value)
-            }
+            Some("approved") => items(&later["effects"]).iter().any(adopts),
             _ => false,
         })
     }
+}
+
+/// The sentences in all periods of a policy's working copy.
+pub(crate) fn sentences(world: &mut World, office: Office, policy: &str) -> BTreeSet<String> {
+    sentences_of(&world.find(office.operator(), &format!("/v1/policies/{policy}")))
+}
+
+fn sentences_of(version: &Value) -> BTreeSet<String> {
+    let event = &version["content"];
+    let amendments = event["fasti:policy"]["amendments"].as_object().into_iter();
+    let periods = amendments.flat_map(|all| all.values()).chain([event]);
+    periods.flat_map(|fields| sentences_in(&fields[TEXT])).collect()
+}
+
+fn sentences_in(value: &Value) -> BTreeSet<String> {
+    passages::split(value).iter().cloned().collect()
+}
+
+/// False for the copy of the text in the payload.
+fn is_text(pointer: &str) -> bool {
+    pointer.rsplit('/').next() == Some(TEXT) && !pointer.contains("/payload/")
 }
 
 fn is_by(edit: &Value, Actor(office, user): Actor) -> bool {

@@ -14,7 +14,9 @@ use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::outcomes::Sent;
 use crate::histories::oracles::reasons::Reasoned;
 use crate::histories::oracles::times::LEAD_MAX;
-use crate::histories::oracles::{effects, overwrites, quiet, read_back, stages, surprises};
+use crate::histories::oracles::{
+    effects, overwrites, quiet, read_back, requests, stages, surprises,
+};
 use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
 use crate::histories::stored::Terms;
@@ -493,6 +495,7 @@ impl Run {
         let old = read(self);
         let outputs = Outputs::read(&mut self.world, office, policy, &before);
         let entries = &self.time.map(|_| self.entries(change.by, policy)).unwrap_or_default();
+        let sentences = requests::sentences(&mut self.world, office, policy);
         let now = self.world.now();
         let response = self.with_stage_check(office, policy, stages::EDIT, send);
         if !response.is_success() {
@@ -537,7 +540,8 @@ impl Run {
                 &mut self.findings,
             );
             read_back::nothing_in_force(&before, &after, &mut self.findings);
-            self.requests.add(&mut self.world, change.by, policy, &response.json["entry"]);
+            let entry = &response.json["entry"];
+            self.requests.add(&mut self.world, change.by, policy, entry, &sentences);
             let sides = [outputs, Outputs::read(&mut self.world, office, policy, &after)];
             Outputs::compare(sides, policy, &mut self.findings);
             return None;

@@ -49,6 +49,15 @@ pub(super) fn is_open(log: &Replica, calendars: &CalendarState, uid: &str) -> bo
     !find(log, calendars, uid).is_empty()
 }
 
+/// The fields whose edits a continuation lacks.
+pub(crate) fn missed_paths(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+) -> BTreeSet<String> {
+    find(log, calendars, uid).into_iter().flat_map(|split| split.edits.into_keys()).collect()
+}
+
 /// Each office's version of the whole series and, if they can be combined, the split with the edits.
 pub(crate) fn choices(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Outcome> {
     let splits = find(log, calendars, uid);

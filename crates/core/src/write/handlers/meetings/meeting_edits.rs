@@ -397,7 +397,6 @@ impl Outcome {
             let mut publication = PolicyEvent::new(PolicyKind::Update, payload)?;
             // The editor has seen the adopted meeting, so replacing it in an amendment is no surprise.
             publication.condition = Condition::Matches(vec![tx.event(&self.policy)?.etag]);
-            tx.set_from_copy();
             self.written = Some(events::publish(tx, &publication)?);
         }
         Ok(())

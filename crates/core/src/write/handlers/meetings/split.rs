@@ -9,7 +9,7 @@ use fasti_events::parsed::Event;
 use fasti_events::place::{KNOWN_AS, NAME};
 use fasti_events::privacy::Privacy;
 use fasti_events::room_label::remove_room_labels;
-use fasti_events::{responses, series_edit};
+use fasti_events::{overrides, responses, series_edit, time_fields};
 use fasti_policy::{self as policy, parts};
 use serde_json::Value;
 
@@ -20,6 +20,7 @@ use crate::query::views;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Audience, Content, Versions, present};
 use crate::state::retention::Kept;
+use crate::state::rules::conflicts::{self, Conflict, labels};
 use crate::state::rules::{holds, meetings, permissions, privacy, staff};
 use crate::write::handlers::events;
 use crate::write::handlers::rooms::claims;
@@ -55,6 +56,7 @@ pub(crate) fn split(
         return Ok(series);
     }
 
+    check_conflicts(tx, &uid, &first_id)?;
     let fields = patched(tx, &following, patch)?;
     let mut following = check_new(tx, &new_uid, &fields)?;
     ical::formatted::drop_outdated_twins(&original, &mut following);
@@ -175,6 +177,28 @@ fn check_splittable(
         return Ok(());
     };
     Err(CommandError::NotAllowed(problem.into()))
+}
+
+/// The continuation is a new event with the values that show, so it cannot keep a conflict about the occurrences that it takes.
+fn check_conflicts(tx: &Transaction<'_>, uid: &str, first_id: &str) -> Result<(), CommandError> {
+    let is_taken = |conflict: &Conflict| match conflict {
+        Conflict::Split { .. } => true,
+        Conflict::Time { id, .. } | Conflict::Dropped { id, .. } => {
+            id.is_empty() || id.as_str() >= first_id
+        }
+        Conflict::Field { path, .. } => match overrides::recurrence_id(path) {
+            Some(id) => id >= first_id,
+            None => time_fields::is_of_series(path),
+        },
+        _ => false,
+    };
+    match conflicts::within(tx.log(), tx.calendars(), uid).into_iter().find(is_taken) {
+        None => Ok(()),
+        Some(conflict) => Err(CommandError::NotAllowed(format!(
+            "this series has an open conflict in {:?}; resolve that before you split it",
+            labels::of(&conflict)
+        ))),
+    }
 }
 
 /// Refuses to move occurrences out of a legal hold. Only its own calendar's hold covers a new series.

@@ -72,7 +72,7 @@ fn edits_to_match(
     keep_booked(calendars, target.uid(), &mut wanted);
     let mut edits = event::carried_over(fields, &wanted);
 
-    // Writing a value again settles its conflict with a concurrent import of another copy.
+    // Below level 5, writing a value again settles its conflict with a concurrent import of another copy.
     // Writing the privacy makes this office keep all private details, even those that are shared now.
     for (path, leaf) in event::flatten(copy)? {
         if fields.get(&path) == Some(&leaf) && !event::is_kept(&path) {
