@@ -106,7 +106,7 @@ fn an_edit_is_written_once_whichever_write_of_its_batch_fails() {
         let office = office(&node);
         let mut editor = Editor::new(&office);
         let changes = [1, 2].map(|limit| {
-            editor.clock += 10;
+            editor.message = Some(format!("Write {limit}"));
             editor.set(json!({ "limit": limit }))
         });
         node.fail_write_after(failing, CommandError::Unavailable("the disk is full".into()));
@@ -154,7 +154,7 @@ fn a_written_edit_keeps_its_outcome_if_its_user_loses_their_role_before_the_answ
     let office = office(&node);
     let mut editor = Editor::new(&office.add("kim", "editor"));
     let changes = [1, 2].map(|limit| {
-        editor.clock += 10;
+        editor.message = Some(format!("Write {limit}"));
         editor.set(json!({ "limit": limit }))
     });
     node.fail_write_after(1, CommandError::Unavailable("the disk is full".into()));

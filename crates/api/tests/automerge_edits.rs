@@ -209,7 +209,8 @@ fn a_refused_write_says_why_and_its_correction_is_no_conflict() {
     let office = office(&node);
     let mut editor = Editor::new(&office);
     let typo = editor.set(json!({ "start_date": "2020-13-01", "limit": 5 }));
-    editor.clock += 60;
+    // A message makes it a write of its own.
+    editor.message = Some("Correct the month".into());
     let correction = editor.set(json!({ "start_date": "2020-12-01" }));
     for outcome in editor.answer(typo)["outcomes"].as_array().unwrap() {
         assert_eq!(outcome["outcome"], "not_applied");
@@ -270,14 +271,14 @@ fn a_new_policy_takes_only_an_unused_id() {
     );
     assert_eq!(office.get("/v1/policies/FAR/terms")["payload"]["start_date"], "2020-01-01");
 
-    // The policy lacks its first day at first.
+    // The policy lacks its first day at first. Each change has its own message, and so its own write.
     let changes = [
         json!({ "B": { "terms": { "title": "Parking" } } }),
         json!({ "B/terms/start_date": "2021-01-01" }),
         json!({ "B/terms/title": "Garages" }),
     ];
     let changes = changes.map(|values| {
-        editor.clock += 10;
+        editor.message = Some(values.to_string());
         editor.assign(&values)
     });
     let expected = [

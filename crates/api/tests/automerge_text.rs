@@ -1,5 +1,7 @@
 //! Text URLs, and the values of conflicts.
 
+use std::collections::BTreeSet;
+
 use automerge::transaction::Transactable as _;
 use automerge::{ChangeHash, ROOT, ReadDoc as _};
 use fasti_api::testing::TestNode;
@@ -252,4 +254,118 @@ fn a_lasting_conflict_shows_no_pending_or_rejected_passage() {
     office.add("ann", "approver").ok("POST /v1/policies/A/reject", json!({ "reason": "No" }));
     assert_eq!(after_pause(&mut kim)["A"].get("conflict_values"), None);
     assert!(!kim.history_has("Zanzibar"));
+}
+
+#[test]
+fn a_half_typed_year_is_not_published() {
+    let node = TestNode::start();
+    let (office, [text, _]) = start(&node);
+    office.publish("A", json!({ "start_date": "2088-07-01" }));
+    for (mut editor, year) in [(text, "2089"), (Editor::new(&office), "2087")] {
+        let before = terms(&office, "");
+        editor.wait(|document| document["policies"]["A"]["terms"] == before);
+        for day in ["0002-07-01", "0020-07-01", "0999-07-01"] {
+            let outcomes = editor.edit(json!({ "start_date": day }));
+            assert_eq!(outcomes, json!({ "start_date": "not_applied" }));
+            assert_eq!(terms(&office, ""), before);
+        }
+        let outcomes = editor.edit(json!({ "start_date": format!("{year}-07-01") }));
+        assert_eq!(outcomes, json!({ "start_date": "applied" }));
+
+        for unfinished in [
+            json!({ "fasti:deadlines": { "Report": "0020-07-01" } }),
+            json!({ "fasti:from": "0020-07-01", "limit": 5 }),
+        ] {
+            let change = editor.set(unfinished);
+            let reason = editor.answer(change)["outcomes"][0]["reason"].to_string();
+            assert!(reason.contains("unfinished"), "{reason}");
+        }
+    }
+}
+
+#[test]
+fn line_ends_show_as_line_feeds_and_an_edit_beside_them_is_no_conflict() {
+    for [first, second] in [["\r\n", "\r\n"], ["\n", "\r\n"], ["\r", "\r"]] {
+        let node = TestNode::start();
+        let (office, [mut kim, _]) = start(&node);
+        let text =
+            format!("Meals: 30 dollars.{first}Hotels: 120 dollars.{second}Taxis: 40 dollars.");
+        let with_line_feeds = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n");
+        office.publish("A", json!({ "description": text, "steps": ["Ask\r\nfirst", "Pay"] }));
+        let shown = with_line_feeds(&text);
+        kim.wait(|document| document["policies"]["A"]["terms"]["description"] == shown);
+        assert_eq!(kim.policy()["terms"]["steps"], json!(["Ask\nfirst", "Pay"]));
+
+        for (old, new) in [("40", "55"), ("120", "150")] {
+            let change = replace(&mut kim, "description", old, new);
+            assert_eq!(kim.outcomes(change), json!({ "description": "applied" }), "{text:?}");
+        }
+        let outcomes = kim.edit(json!({ "steps": ["Ask\nfirst!", "Pay"] }));
+        assert_eq!(outcomes, json!({ "steps": "applied" }));
+
+        let stored = terms(&office, "");
+        let expected = shown.replace("40", "55").replace("120", "150");
+        assert_eq!(with_line_feeds(stored["description"].as_str().unwrap()), expected);
+        assert_eq!(stored["steps"], json!(["Ask\nfirst!", "Pay"]));
+    }
+}
+
+#[test]
+fn a_policy_without_a_text_has_an_empty_one_to_type_into() {
+    for (needs_approval, outcome) in [(false, "applied"), (true, "pending")] {
+        let node = TestNode::start();
+        let (office, [mut kim, _]) = start(&node);
+        office.publish("A", json!({ "description": null }));
+        office.ok("PATCH /v1/policy-settings", json!({ "require_approval": needs_approval }));
+        kim.wait(|document| document["policies"]["A"]["terms"]["description"] == "");
+        assert_eq!(terms(&office, "")["description"], Value::Null);
+
+        let change = replace(&mut kim, "description", "", "Use marked bays.");
+        assert_eq!(kim.outcomes(change), json!({ "description": outcome }));
+        assert_eq!(office.get("/v1/events/policy-A")["description"], "Use marked bays.");
+        assert_eq!(after_pause(&mut kim)["A"]["terms"]["description"], "Use marked bays.");
+    }
+}
+
+#[test]
+fn typing_in_a_list_item_keeps_a_colleagues_tick_on_offer() {
+    let node = TestNode::start();
+    let (office, [mut kim, mut lee]) = start(&node);
+    let steps =
+        |text: &str, done: bool| json!([{ "text": "Book" }, { "text": text, "done": done }]);
+    office.publish("A", json!({ "steps": steps("Keep receipts", false) }));
+    for editor in [&mut kim, &mut lee] {
+        editor.wait(|document| document["policies"]["A"]["terms"]["steps"][0]["text"] == "Book");
+    }
+
+    let mut change = kim.set(json!({ "steps": steps("Keep receipts for", false) }));
+    lee.edit(json!({ "steps": steps("Keep receipts", true) }));
+    for words in ["for meals", "for meals and taxis"] {
+        kim.answer(change);
+        change = kim.set(json!({ "steps": steps(&format!("Keep receipts {words}"), false) }));
+    }
+    kim.answer(change);
+
+    let choices = office.get("/v1/conflicts")["conflicts"][0]["choices"].take();
+    let mut choices = choices.as_array().unwrap().iter();
+    assert!(choices.any(|choice| choice["keep"] == steps("Keep receipts", true)));
+}
+
+#[test]
+fn two_nodes_share_no_actor_for_users_of_one_name() {
+    let [mut first, mut second] = [1, 2].map(|_| {
+        let node = TestNode::start();
+        let (_, [mut kim, _]) = start(&node);
+        // The node resets this value under one of its low actors.
+        kim.edit(json!({ "fasti:from": "2030-01-01", "limit": 5 }));
+        kim.copy
+    });
+
+    let actors = |copy: &automerge::Automerge| {
+        let changes = copy.get_changes(&[]);
+        BTreeSet::from_iter(changes.iter().map(|change| change.actor_id().to_string()))
+    };
+    assert!(actors(&first).iter().any(|actor| actor.starts_with("00000000fa57100d")));
+    assert!(actors(&first).is_disjoint(&actors(&second)));
+    first.merge(&mut second).unwrap();
 }

@@ -120,8 +120,9 @@ fn an_edit_that_drops_a_hidden_key_is_a_conflict() {
 fn typing_through_an_invalid_date_is_no_conflict() {
     let node = TestNode::start();
     let mut editor = Editor::new(&office(&node));
+    // A message of its own makes each key a write.
     let changes = ["2020-04-02", "2020-04-0", "2020-04-", "2020-04-1", "2020-04-15"].map(|day| {
-        editor.clock += 6;
+        editor.message = Some(format!("Type {day}"));
         editor.set(json!({ "start_date": day }))
     });
     let outcomes = changes.map(|change| editor.outcomes(change)["start_date"].take());

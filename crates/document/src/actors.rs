@@ -39,22 +39,24 @@ pub(crate) fn node_actor(seed: &[u8]) -> ActorId {
     ActorId::from([&NODE_ACTOR_PREFIX, &Sha256::digest(seed)[..12]].concat())
 }
 
-/// The node's actor in a user's documents.
-pub(crate) fn editor_actor(user: &str) -> ActorId {
-    node_actor(user.as_bytes())
+/// The node's actor in one user's document. The document's ID is random, so no other node has this actor.
+pub(crate) fn editor_actor(document_id: &str, user: &str) -> ActorId {
+    node_actor(format!("{document_id} {user}").as_bytes())
 }
 
-pub(crate) fn low_actors() -> impl Iterator<Item = ActorId> {
-    (0..LOW_ACTORS).map(low_actor)
+/// `editor` is the document's [`editor_actor`].
+pub(crate) fn low_actors(editor: &ActorId) -> impl Iterator<Item = ActorId> {
+    (0..LOW_ACTORS).map(move |number| low_actor(editor, number))
 }
 
 /// The actor that removes rival values.
-pub(crate) fn removing_actor() -> ActorId {
-    low_actor(LOW_ACTORS)
+pub(crate) fn removing_actor(editor: &ActorId) -> ActorId {
+    low_actor(editor, LOW_ACTORS)
 }
 
-fn low_actor(number: u8) -> ActorId {
-    ActorId::from([&LOW_ACTOR_PREFIX[..], &[number]].concat())
+fn low_actor(editor: &ActorId, number: u8) -> ActorId {
+    let unique = &Sha256::digest(editor.to_bytes())[..7];
+    ActorId::from([&LOW_ACTOR_PREFIX[..], &[number], unique].concat())
 }
 
 /// A change whose first operation has the counter `start`.

@@ -7,16 +7,14 @@ use automerge::{Automerge, AutomergeError, ChangeHash, ObjId, ROOT, ReadDoc as _
 use serde_json::{Value, json};
 
 use crate::actors::Author;
-use crate::edits::{Authors, Batch, UNANSWERED_MAX};
+use crate::edits::{Authors, Batch};
 use crate::history::History;
 use crate::json;
-use crate::outcomes::{Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
+use crate::outcomes::{ANSWERS_KEPT, Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
 use crate::paths::{DAYS, EDITS, FROM};
 use crate::update::{Strings, Update};
 use crate::versions::Edit;
 
-/// The number of answers that `edits` keeps.
-const ANSWERS_KEPT: usize = UNANSWERED_MAX;
 /// Each field of a write repeats the reason, which can quote a value.
 const REASON_BYTES_MAX: usize = 1000;
 
@@ -132,10 +130,10 @@ pub(crate) fn write(
     let edits = update.root_map(EDITS)?;
     touched.iter().flatten().try_for_each(|key| update.set(&edits, key, None))?;
     expired.iter().try_for_each(|hash| update.set(&edits, &hash.to_string(), None))?;
+    let first_kept = batch.answers.len().saturating_sub(ANSWERS_KEPT);
+    let kept = batch.answers.iter().enumerate().skip(first_kept);
     // An app that deletes each answer would never finish if that had an answer too.
-    for (_, answer) in
-        batch.answers.iter().enumerate().filter(|(at, _)| !batch.tidying.contains(at))
-    {
+    for (_, answer) in kept.filter(|(at, _)| !batch.tidying.contains(at)) {
         let entry = if strings == Strings::Text { shortened(answer) } else { Some(json!(answer)) };
         update.set(&edits, &answer.change, entry.as_ref())?;
     }

@@ -39,7 +39,8 @@ pub(crate) fn settle<'a>(
     }
     let Places { heads, removals, .. } = places;
     if !removals.is_empty() {
-        add(history, removing_actor(), heads, history.max_op + 1, removals);
+        let actor = removing_actor(history.document.get_actor());
+        add(history, actor, heads, history.max_op + 1, removals);
     }
     history.apply()?;
     Ok(past.union(&history.ancestors(&Vec::from_iter(first..history.links.len()))))
@@ -140,7 +141,9 @@ impl Places<'_> {
         let history = &*self.history;
         let last_of = |actor: &ActorId| history.changes_of(actor).last().copied();
         let is_free = |actor: &ActorId| history.max_op_at(last_of(actor).as_slice()) < counter;
-        let Some(actor) = low_actors().find(is_free) else { return false };
+        let Some(actor) = low_actors(history.document.get_actor()).find(is_free) else {
+            return false;
+        };
         let deps = history.hashes(&[last_of(&actor).as_slice(), &[writer]].concat());
         add(self.history, actor, deps, counter, vec![put]);
         true

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::actors::{Author, editor_actor};
 use crate::ancestors::Ancestors;
-use crate::edits::{Batch, Reader, UNANSWERED_MAX};
+use crate::edits::{Batch, Reader, unanswered_max};
 use crate::error::{Error, MESSAGE_BYTES_MAX};
 use crate::history::History;
 use crate::intent::{Cache, Intent};
@@ -23,7 +23,7 @@ use crate::pending::WorkingCopy;
 use crate::shared::{Shared, policy_ids};
 use crate::update::{Strings, Update};
 use crate::versions::Unwritten;
-use crate::{answers, assignments, json};
+use crate::{answers, assignments, json, texts};
 
 /// It may have this much history, plus half the size of its current values.
 const HISTORY_BYTES: usize = 32 << 20;
@@ -32,8 +32,8 @@ const HISTORY_BYTES: usize = 32 << 20;
 const OVERRUN_BYTES: usize = 6 * MESSAGE_BYTES_MAX;
 /// Automerge's memory grows with the product of actors and changes.
 const ACTORS_MAX: usize = 1024;
-/// The number of stale policies that are read at once.
-const POLICIES_AT_ONCE: usize = 64;
+/// The number of stale policies that one step writes. Other users' documents get their turn between the steps.
+const POLICIES_AT_ONCE: usize = 32;
 
 /// The message of a node's change that sets `edits.stopped` starts with this.
 pub(crate) const STOPPED: &str = "stopped: ";
@@ -148,10 +148,7 @@ impl Editor {
     /// # Errors
     /// As for [`Self::answer`].
     pub fn current(&mut self, source: &Source<'_>) -> Result<&Automerge, Error> {
-        if self.history.unanswered.is_empty() {
-            self.resume(source.now);
-            self.write_stale(source)?;
-        }
+        while !self.catch_up(source)? {}
         Ok(&self.history.document)
     }
 
@@ -208,15 +205,25 @@ impl Editor {
     }
 
     /// Prepares a new or loaded document for use.
-    pub(crate) fn start(&mut self, user: &str) -> Result<(), Error> {
+    pub(crate) fn start(&mut self, id: &str, user: &str) -> Result<(), Error> {
         self.is_sealed = !self.history.unanswered.is_empty();
-        self.history.document.set_actor(editor_actor(user));
+        self.history.document.set_actor(editor_actor(id, user));
         self.history.apply()
     }
 
     pub(crate) fn mark_all_stale(&mut self, shared: &Shared) {
         let ids = [shared.document(), &self.history.document].into_iter().flat_map(policy_ids);
         self.stale.get_or_insert_default().extend(ids);
+    }
+
+    /// One step of [`Self::current`]. Returns whether it was the last.
+    pub(crate) fn catch_up(&mut self, source: &Source<'_>) -> Result<bool, Error> {
+        if !self.history.unanswered.is_empty() {
+            return Ok(true);
+        }
+        self.resume(source.now);
+        self.write_stale(source)?;
+        Ok(self.stale.is_none())
     }
 
     /// Ends the pauses that are over, and returns whether there were any.
@@ -260,7 +267,8 @@ impl Editor {
 
     /// Whether it takes another change from a client.
     pub(crate) fn has_room(&self) -> bool {
-        !self.is_sealed && self.history.unanswered.len() < UNANSWERED_MAX && !self.is_closed()
+        let is_below_limit = self.history.unanswered.len() < unanswered_max(self.strings);
+        !self.is_sealed && is_below_limit && !self.is_closed()
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -284,14 +292,15 @@ impl Editor {
         size.history.saturating_sub(HISTORY_BYTES + size.current() / 2)
     }
 
+    /// Writes the day, and the first of the stale policies.
     fn write_stale(&mut self, source: &Source<'_>) -> Result<(), Error> {
-        let mut policies = BTreeMap::new();
-        while let Some(stale) = &self.stale {
-            let (past, ids) = (
-                self.history.answered.clone(),
-                stale.iter().take(POLICIES_AT_ONCE - policies.len()),
-            );
-            policies.extend(self.wanted(source, &past, ids.cloned().collect())?);
+        let Some(stale) = &self.stale else { return Ok(()) };
+        let ids = stale.iter().take(POLICIES_AT_ONCE).cloned().collect();
+        let mut policies = self.wanted(source, &self.history.answered.clone(), ids)?;
+        self.stale.take_if(|stale| stale.is_empty());
+
+        loop {
+            let past = self.history.answered.clone();
             self.history.write(&past, CommitOptions::default(), |tx, size| {
                 let mut update = Update::new(tx, size, self.strings);
                 let map = write_root(&mut update, source.shared)?;
@@ -302,9 +311,10 @@ impl Editor {
                 }
                 Ok(())
             })?;
-            self.stale.take_if(|stale| stale.is_empty() && policies.is_empty());
+            if policies.is_empty() {
+                return Ok(());
+            }
         }
-        Ok(())
     }
 
     /// The values that some policies should have after `past`. They are then no longer stale.
@@ -320,8 +330,11 @@ impl Editor {
         for id in ids {
             let mut policy = source.shared.read(&[POLICIES, &id]);
             if strings == Strings::Text {
-                let working =
+                let mut working =
                     if self.overlay.has_pending(&id) { (source.working_copy)(&id)? } else { None };
+                policy.iter_mut().for_each(texts::prepare_policy);
+                working.iter_mut().for_each(|copy| texts::prepare_terms(&mut copy.terms));
+
                 // A user can delete only a new policy that was refused.
                 let exists = policy.is_some() || working.is_some();
                 let own = LazyCell::new(|| match exists && lacks_terms(history, &heads, &id) {
@@ -333,7 +346,10 @@ impl Editor {
                         Intent { history, cache: &mut self.meant, strings, policy: &id, name };
                     Arc::unwrap_or_clone(intent.at(&own, None).value)
                 });
-                policy.iter_mut().for_each(|policy| keep_empty_texts(history, &heads, &id, policy));
+                if let Some(policy) = &mut policy {
+                    keep_empty_texts(history, &heads, &id, policy);
+                    texts::restore_description(policy);
+                }
             }
             self.stale.iter_mut().for_each(|stale| _ = stale.remove(&id));
             policies.insert(id, policy);

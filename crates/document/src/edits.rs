@@ -1,7 +1,7 @@
 //! Interprets clients' changes as writes.
 //!
-//! Consecutive changes of one actor within a few seconds are a *run*. The document before a run has the base values, and the
-//! one after it has the new ones. A run becomes one write for each policy that it touches.
+//! Consecutive changes of one actor with one message are a *run*, however long it took to make them. The document before a run
+//! has the base values, and the one after it has the new ones. A run becomes one write for each policy that it touches.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -11,19 +11,16 @@ use serde_json::{Map, Value};
 
 use crate::history::History;
 use crate::intent::{Cache, Intent};
-use crate::json;
 use crate::operations::Operations;
-use crate::outcomes::{Answer, EditOutcome, OutcomeKind};
+use crate::outcomes::{ANSWERS_KEPT, Answer, EditOutcome, OutcomeKind};
 use crate::overlay::Overlay;
 use crate::paths::{DAYS, DIRECTIVES, EDITS, POLICIES, Path, TERMS};
 use crate::update::Strings;
 use crate::versions::{Edit, PendingValues, Unwritten, Versions};
+use crate::{json, texts};
 
-/// The limit on unanswered changes. The document keeps at least as many answers.
-pub(crate) const UNANSWERED_MAX: usize = 1000;
-
-/// The longest time between a run's first and last change. The write gets the last one's time.
-const RUN_SECONDS_MAX: u64 = 5;
+/// The fields of a scalar document that were last changed this close together share a write, and the latest time.
+const SAME_TIME_SECONDS: u64 = 5;
 /// A batch ends with the change that brings it to this many operations, touched paths or bytes of values.
 const BATCH_OPERATIONS: usize = 200_000;
 const BATCH_PATHS: usize = 16_384;
@@ -31,6 +28,14 @@ const BATCH_BYTES: usize = 4 << 20;
 
 const READ_ONLY: &str = "only a policy's terms can be edited";
 const NO_TERMS: &str = "a policy must have terms, and cannot be deleted; cancel it through the API";
+
+/// The limit on unanswered changes. A text document takes a whole batch of keystrokes, so that hours offline become one write.
+pub(crate) fn unanswered_max(strings: Strings) -> usize {
+    match strings {
+        Strings::Scalar => ANSWERS_KEPT,
+        Strings::Text => BATCH_PATHS,
+    }
+}
 
 /// The first unanswered changes of one user.
 #[derive(Default)]
@@ -100,6 +105,36 @@ impl Authors {
         groups.into_iter().map(|(_, names)| names).collect()
     }
 
+    /// Divides the fields by the time of their last change, earliest first. `times` has that of each change in the batch.
+    ///
+    /// A write has one time, which decides its clashes. A title from 9:00 must lose to a colleague's from 9:30, even if its
+    /// author went on to write a note at 10:00.
+    fn by_time(self, times: &[i64]) -> Vec<Self> {
+        let last_of = |names: &BTreeSet<String>| {
+            let has_day = DAYS.iter().any(|day| names.contains(*day));
+            let days = DAYS.into_iter().filter(|day| has_day && self.by_field.contains_key(*day));
+            let names = names.iter().map(String::as_str).chain(days);
+            names.flat_map(|name| self.of(name)).max().unwrap_or(self.last)
+        };
+        let mut groups = self.groups();
+        groups.sort_by_cached_key(last_of);
+
+        let mut writes = Vec::<Self>::new();
+        let mut first_time = None::<i64>;
+        for names in groups {
+            let last = last_of(&names);
+            if first_time.is_none_or(|time| time.abs_diff(times[last]) > SAME_TIME_SECONDS) {
+                first_time = Some(times[last]);
+                writes.push(Self::default());
+            }
+            if let Some(write) = writes.last_mut() {
+                write.by_field.extend(names.iter().map(|name| (name.clone(), self.of(name))));
+                write.last = last;
+            }
+        }
+        if writes.len() > 1 { writes } else { vec![self] }
+    }
+
     /// The changes that set a field. The write's last change answers for a field that none of them touched.
     pub(crate) fn of(&self, name: &str) -> Vec<usize> {
         let own = self.by_field.get(name).cloned().or(self.of_all.map(|at| vec![at]));
@@ -128,7 +163,6 @@ impl Run<'_> {
             |path: &Path| path.get(3).is_some_and(|name| !DIRECTIVES.contains(&&**name));
         change.actor_id() == self.last.actor_id()
             && change.deps() == [self.last.hash()]
-            && change.timestamp().abs_diff(self.first.timestamp()) <= RUN_SECONDS_MAX
             && message(change) == &*self.message
             && paths.iter().all(is_plain_field)
     }
@@ -142,6 +176,8 @@ pub(crate) struct Reader<'a> {
     strings: Strings,
     /// By the node's latest changes that their author had.
     pending: BTreeMap<Vec<ChangeHash>, PendingValues>,
+    /// The time of each change in the batch.
+    times: Vec<i64>,
     /// The size of the values that it has read.
     bytes: usize,
 }
@@ -154,7 +190,15 @@ impl<'a> Reader<'a> {
         strings: Strings,
     ) -> Self {
         meant.start_batch();
-        Self { history, overlay, meant, strings, pending: BTreeMap::new(), bytes: 0 }
+        Self {
+            history,
+            overlay,
+            meant,
+            strings,
+            pending: BTreeMap::new(),
+            times: Vec::new(),
+            bytes: 0,
+        }
     }
 
     /// `None` if every change is answered.
@@ -188,6 +232,7 @@ impl<'a> Reader<'a> {
                 batch.touched.insert(path);
             }
             batch.hashes.push(change.hash());
+            self.times.push(change.timestamp());
             batch.answers.push(Answer {
                 change: change.hash().to_string(),
                 number,
@@ -259,6 +304,32 @@ impl<'a> Reader<'a> {
             return batch
                 .refuse(&[authors.last], EditOutcome::refused(Some(id), &path, None, NO_TERMS));
         }
+
+        let has_clashes_by_time = self.strings == Strings::Scalar && !versions.is_new(id);
+        let writes = if has_clashes_by_time && authors.of_all.is_none() {
+            authors.by_time(&self.times)
+        } else {
+            vec![authors]
+        };
+
+        let count = writes.len();
+        for (number, authors) in (1..).zip(writes) {
+            let mut edit = self.edit(run, versions, id, &authors);
+            if number < count {
+                edit.key = format!("{number} {}", edit.key);
+            }
+            batch.edits.push_back((edit, authors));
+        }
+    }
+
+    /// The write of the fields that `authors` touched.
+    fn edit(
+        &mut self,
+        run: &Run<'_>,
+        versions: &Versions<'_>,
+        id: &str,
+        authors: &Authors,
+    ) -> Edit {
         let mut names = Vec::from_iter(authors.by_field.keys().cloned());
         if self.strings == Strings::Text && names.iter().any(|name| DAYS.contains(&name.as_str())) {
             names.extend(DAYS.map(String::from));
@@ -273,6 +344,9 @@ impl<'a> Reader<'a> {
             });
             edit.seen.extend(pending.get(id).cloned().unwrap_or_default());
         }
+        if self.strings == Strings::Text {
+            add_stored_forms(&mut edit.seen);
+        }
         self.bytes += edit.size();
         if !edit.is_new && authors.of_all.is_none() {
             edit.groups = authors.groups();
@@ -280,8 +354,8 @@ impl<'a> Reader<'a> {
         edit.key = format!("{} {id}", run.last.hash());
         edit.message = Arc::clone(&run.message);
         // Zero is the default of Automerge's Rust library.
-        edit.time = Some(run.last.timestamp()).filter(|time| *time > 0);
-        batch.edits.push_back((edit, authors));
+        edit.time = Some(self.times[authors.last]).filter(|time| *time > 0);
+        edit
     }
 
     /// Whether an edit may replace a pending value that its author knows only from an answer. Reading those is slow.
@@ -312,6 +386,13 @@ impl<'a> Reader<'a> {
                 edit.seen.push((json::escape(name), Value::clone(&before.origin)));
             }
         }
+    }
+}
+
+/// The user of a text document has also seen the values that it shows in another form.
+fn add_stored_forms(seen: &mut Vec<(String, Value)>) {
+    for (path, value) in seen.clone() {
+        seen.extend(texts::stored_forms(&value).into_iter().map(|form| (path.clone(), form)));
     }
 }
 

@@ -29,9 +29,11 @@
 //! | `read_only` | The notice for a client that edits through a read-only URL |
 //! | `wire`, `check`, `operations` | Validate a change's bytes, and then its references |
 //! | `edits`, `versions` | From changes to writes |
+//! | `unfinished` | Recognize a half-typed day |
 //! | `intent`, `replay`, `keystrokes` | Find the value that a user meant, where Automerge showed a mix or hid their keys |
 //! | `outcomes`, `answers` | From the writes' results to `edits[hash]` |
 //! | `overlay`, `pending` | The user's own values in a text document |
+//! | `texts` | Line ends and the description in a text document |
 //! | `update`, `assignments` | Change values without hiding the edits that are on their way |
 //! | `json`, `paths`, `diff`, `merge` | Read, compare and merge values |
 //! | [`network`] | The document that all offices share. It is independent of the others. |
@@ -63,6 +65,8 @@ mod read_only;
 mod replay;
 mod shared;
 mod sync;
+mod texts;
+mod unfinished;
 mod update;
 mod versions;
 mod wire;

@@ -267,7 +267,7 @@ impl Library {
             None => {
                 let (mut entry, mut editor) =
                     (self.new_entry(self.shared_id().to_owned()), Editor::fork(&mut self.shared));
-                editor.start(&owner.user)?;
+                editor.start(&entry.id, &owner.user)?;
                 self.unstored.extend(entry.append(editor.take_unstored(), editor.history.size));
                 self.editors.insert(owner.clone(), entry);
                 editor
@@ -281,7 +281,7 @@ impl Library {
         let read = AssertUnwindSafe(|| {
             let mut editor = Editor::new(owner.strings);
             entry.read(host, &self.unstored, |chunk| editor.load(chunk))?;
-            editor.start(&owner.user)?;
+            editor.start(&entry.id, &owner.user)?;
             editor.history.size = entry.size;
             editor.mark_all_stale(&self.shared);
             Ok(editor)

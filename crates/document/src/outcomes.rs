@@ -3,6 +3,9 @@
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
+/// The number of answers that `edits` keeps.
+pub(crate) const ANSWERS_KEPT: usize = 1000;
+
 /// The answer to one change: the value of `edits[hash]`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]

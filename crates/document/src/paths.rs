@@ -9,6 +9,9 @@ pub(crate) const STANDING: &str = "standing";
 pub(crate) const TERMS: &str = "terms";
 pub(crate) const EDITS: &str = "edits";
 pub(crate) const TITLE: &str = "title";
+pub(crate) const DESCRIPTION: &str = "description";
+pub(crate) const DEADLINES: &str = "fasti:deadlines";
+pub(crate) const CONFLICT_VALUES: &str = "conflict_values";
 /// Either day can be valid only with the other one.
 pub(crate) const DAYS: [&str; 2] = ["start_date", "end_date"];
 pub(crate) const FROM: &str = "fasti:from";

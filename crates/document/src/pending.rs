@@ -11,6 +11,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::merge::{merge_field, parts};
 use crate::paths::{STANDING, TERMS};
+use crate::texts;
 
 /// A policy's terms with all pending changes.
 #[derive(Clone, Debug)]
@@ -82,7 +83,8 @@ impl Pending {
                 _ => written,
             };
             field.refused = (is_kept && shown != own).then(|| [shown, own.clone()]);
-            let value = merge_field(name, &field.base, &own, adopted);
+            let mut value = merge_field(name, &field.base, &own, adopted);
+            texts::use_line_feeds(&mut value);
             let digest = Some(Sha256::digest(working.to_string()).into());
             let is_included = includes(working, adopted, &value);
             if std::mem::take(&mut field.is_new) {
@@ -96,6 +98,9 @@ impl Pending {
                 && *adopted != value
                 && (is_included || has_conflict || is_respelled);
             if is_pending && !is_kept {
+                if !is_included && !has_conflict {
+                    value = without_rejected(name, working, adopted, &value).unwrap_or(value);
+                }
                 field.base = adopted.clone();
                 values.push((name.clone(), value));
             }
@@ -115,6 +120,26 @@ fn includes(working: &Value, adopted: &Value, own: &Value) -> bool {
     let mut changed =
         own.iter().chain(&adopted).filter(|part| has(&own, part) != has(&adopted, part));
     changed.all(|part| has(&working, part) == has(&own, part))
+}
+
+/// `own` with only the changes that the working copy has too. `None` if it has none of them, or if the result would show
+/// another user's pending passage.
+///
+/// An approver rejects "Wine is free." while its author is adding "Laundry is paid." elsewhere. Her field stays pending, but
+/// only with the second sentence.
+fn without_rejected(name: &str, working: &Value, adopted: &Value, own: &Value) -> Option<Value> {
+    // The node stores its own fields in other spellings, which would look like rejections.
+    if name.starts_with("fasti:") {
+        return None;
+    }
+
+    // Seen from the value with all changes, each side removes those that it lacks.
+    let all = merge_field(name, adopted, own, working);
+    let common = merge_field(name, &all, own, working);
+
+    let known = BTreeSet::from_iter([adopted, own].into_iter().flat_map(parts));
+    let is_own = parts(&common).iter().all(|part| known.contains(part));
+    (is_own && common != *adopted).then_some(common)
 }
 
 /// Like [`includes`], for a change to an audience or a stay. Users type an office's name, which is stored with its key.

@@ -41,6 +41,7 @@ pub struct Connection {
     /// The heads and the requests of the last message to it.
     announced: Option<(Vec<ChangeHash>, Vec<ChangeHash>)>,
     takes_documents: bool,
+    is_preparing: bool,
 }
 
 impl Connection {
@@ -55,6 +56,7 @@ impl Connection {
             sent: Vec::new(),
             announced: None,
             takes_documents: false,
+            is_preparing: false,
         }
     }
 
@@ -66,6 +68,11 @@ impl Connection {
     /// Whether changes wait for their dependencies or their turn.
     pub fn holds_changes(&self) -> bool {
         !self.held.is_empty()
+    }
+
+    /// Whether the last exchange has updated only some of the document's policies, and so sent nothing.
+    pub fn is_preparing(&self) -> bool {
+        self.is_preparing
     }
 
     /// Takes encoded changes for [`Self::admit`], and returns their hashes.
@@ -86,7 +93,7 @@ impl Connection {
     }
 
     /// One step of the protocol: takes the client's message, if any, and returns the next one for it. Call it again
-    /// after each change of a document.
+    /// after each change of a document, and while it [is preparing](Self::is_preparing).
     ///
     /// # Errors
     /// As for [`Editor::answer`]. End the connection.
@@ -97,9 +104,10 @@ impl Connection {
         message: Option<Message>,
     ) -> Result<Option<Message>, Error> {
         let mut unreadable = None;
-        // A new text document gets its policies first: a client takes empty heads for a peer that lacks the document.
+        self.is_preparing = false;
+        // A new text document gets some policies first: a client takes empty heads for a peer that lacks the document.
         if editor.history.links.is_empty() {
-            editor.current(source)?;
+            editor.catch_up(source)?;
         }
         if let Some(mut message) = message {
             let changes = std::mem::replace(&mut message.changes, ChunkList::empty());
@@ -117,8 +125,9 @@ impl Connection {
             return Ok(None);
         }
         // An update could hide the edits that the client is about to send.
-        if self.need(&editor.history).is_empty() {
-            editor.current(source)?;
+        if self.need(&editor.history).is_empty() && !editor.catch_up(source)? {
+            self.is_preparing = true;
+            return Ok(None);
         }
         Ok(self.respond(&editor.history, source))
     }

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use crate::json::{self, NotJson};
 use crate::outcomes::Answer;
 use crate::paths::{DIRECTIVES, EDITS, FROM, POLICIES, STANDING, TERMS, TODAY};
+use crate::unfinished;
 
 /// The limit on the latest pending values that count as seen in one policy.
 const PENDING_VALUES_MAX: usize = 256;
@@ -56,10 +57,13 @@ pub struct Edit {
 impl Edit {
     /// Why it must be refused without an attempt to write it.
     pub fn problem(&self) -> Option<String> {
-        let name = self.not_json.first()?;
-        Some(format!(
-            "{name}: expected a JSON value, and not a date, counter, byte array or infinite number"
-        ))
+        if let Some(name) = self.not_json.first() {
+            return Some(format!(
+                "{name}: expected a JSON value, and not a date, counter, byte array or infinite number"
+            ));
+        }
+        let name = unfinished::field(&self.base, &self.terms)?;
+        Some(format!("{name}: the day is unfinished, because its year is below 1000"))
     }
 
     /// The writes to try if it is refused, so that one change's mistake does not refuse the changes that were folded with
@@ -188,9 +192,7 @@ impl Versions<'_> {
         let Self { document, before, after, node } = *self;
         let terms = |heads| json::map_at(document, &[POLICIES, id, TERMS], Some(heads));
         let (old, new) = (terms(before), terms(after));
-        // A text document also keeps a refused policy for a moment, with nothing but its terms.
-        let is_new = json::read(document, &[POLICIES, id, STANDING], node).is_none();
-        let mut edit = Edit { policy: id.to_owned(), is_new, ..Edit::default() };
+        let mut edit = Edit { policy: id.to_owned(), is_new: self.is_new(id), ..Edit::default() };
         let mut names = BTreeSet::from_iter(touched.cloned().chain(DIRECTIVES.map(String::from)));
         if edit.is_new || is_replaced {
             names.extend(old.iter().flat_map(|map| document.keys_at(map, before)));
@@ -216,6 +218,11 @@ impl Versions<'_> {
         }
         edit.today = read(&[TODAY]).as_str().map(String::from);
         edit
+    }
+
+    /// A text document also keeps a refused policy for a moment, with nothing but its terms.
+    pub(crate) fn is_new(&self, id: &str) -> bool {
+        json::read(self.document, &[POLICIES, id, STANDING], self.node).is_none()
     }
 
     pub(crate) fn pending_fields(&self, id: &str) -> Vec<Value> {

@@ -2,7 +2,7 @@
 
 use automerge::transaction::Transactable as _;
 use automerge::{ObjType, ROOT, ReadDoc as _, ScalarValue};
-use fasti_document::{FieldResult, OutcomeKind, WriteResult};
+use fasti_document::{FieldResult, OutcomeKind, Strings, WriteResult};
 use serde_json::{Value, json};
 
 use crate::support::{Client, Node, object, put_text};
@@ -35,18 +35,45 @@ fn keystrokes_become_one_write_and_each_has_its_outcome() {
 }
 
 #[test]
-fn changes_that_are_minutes_apart_keep_their_times_and_zero_is_no_time() {
+fn each_field_of_a_scalar_document_is_written_once_with_the_time_of_its_last_change() {
     let (mut node, mut client) = start();
-    client.set(0, "note", "First");
+    client.set(0, "owner", "Kim");
+    client.set(50, "note", "First");
+    client.set(60, "end_date", "2031-01-01");
     client.set(100, "title", "Trips");
+    client.set(398, "start_date", "2030-01-01");
     client.set(400, "note", "Second");
     client.settle(&mut node);
     let expected = json!([
-        [{}, { "note": "First" }, null],
+        [{}, { "owner": "Kim" }, null],
         [{ "title": "Meals" }, { "title": "Trips" }, 100],
-        [{ "note": "First" }, { "note": "Second" }, 400],
+        [{}, { "note": "Second", "start_date": "2030-01-01", "end_date": "2031-01-01" }, 400],
     ]);
     assert_eq!(writes(&node), expected);
+    client.assert_equals(&node);
+}
+
+#[test]
+fn typing_offline_is_one_write_however_long_it_takes() {
+    for (strings, keys) in [(Strings::Scalar, 300), (Strings::Text, 2500)] {
+        let mut node = Node::merging(strings, "Rules.");
+        let mut client = Client::new("kim", &mut node);
+        let typed = String::from_iter(" Trips need a plan.".chars().cycle().take(keys));
+        let mut last = None;
+        for (time, (at, key)) in (1..).zip(typed.char_indices()) {
+            last = Some(client.edit(time, |tx, terms| {
+                match object(tx, &["policies", "A", "terms", "x"]) {
+                    Some(text) => tx.splice_text(text, 6 + at, 0, &key.to_string()).unwrap(),
+                    None => tx.put(terms, "x", format!("Rules.{}", &typed[..=at])).unwrap(),
+                }
+            }));
+        }
+
+        client.settle(&mut node);
+        let text = format!("Rules.{typed}");
+        assert_eq!(writes(&node), json!([[{ "x": "Rules." }, { "x": text }, keys]]));
+        assert_eq!(client.outcomes(last.unwrap())[0]["outcome"], "applied");
+    }
 }
 
 #[test]

@@ -52,6 +52,31 @@ fn a_text_documents_history_grows_with_the_edit() {
 }
 
 #[test]
+fn a_first_sync_takes_many_steps_between_which_other_users_are_answered() {
+    let mut node = Node::of(Strings::Text);
+    let mut kim = Client::new("kim", &mut node);
+    let terms = node.policies["A"].clone();
+    node.policies.extend((0..200).map(|number| (format!("Q{number}"), terms.clone())));
+    node.update();
+    kim.sync(&mut node);
+
+    let mut lee = Client::unsynced("lee");
+    let request = lee.generate();
+    assert!(node.exchange(&mut lee, request).is_none());
+    let change = kim.set(1, "note", "Meanwhile");
+    kim.settle(&mut node);
+    assert_eq!(kim.outcomes(change)[0]["outcome"], "applied");
+
+    for _ in 0..3 {
+        assert!(node.exchange(&mut lee, None).is_none() && lee.connection.is_preparing());
+    }
+    let response = (0..100).find_map(|_| node.exchange(&mut lee, None)).unwrap();
+    // An app never sees a part of the policies.
+    lee.receive(response);
+    lee.assert_equals(&node);
+}
+
+#[test]
 fn a_full_document_finishes_its_changes_within_a_bound_and_only_it_is_replaced() {
     let mut node = Node::new();
     let [mut kim, _] = ["kim", "lee"].map(|user| Client::new(user, &mut node));

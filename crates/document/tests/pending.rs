@@ -68,6 +68,27 @@ fn a_decision_on_one_users_passage_leaves_the_others() {
 }
 
 #[test]
+fn a_sentence_that_is_rejected_while_its_author_types_elsewhere_leaves_her_copy() {
+    for has_colleague in [false, true] {
+        let (mut node, [mut kim, mut lee]) = start();
+        kim.update_text(&TEXT.replace("40.", "40. Wine is free."));
+        shown(&mut kim, &mut node);
+        kim.update_text(&format!("{} Laundry", kim.text()));
+        kim.settle(&mut node);
+
+        node.machine.working.clear();
+        if has_colleague {
+            lee.update_text(&TEXT.replace("receipts", "Zanzibar"));
+            lee.settle(&mut node);
+        }
+        // Her next keys arrive before her copy has changed.
+        kim.update_text(&format!("{} is paid.", kim.text()));
+        assert_eq!(shown(&mut kim, &mut node), format!("{TEXT} Laundry is paid."));
+        assert!(!history_has(&kim.copy, "Zanzibar"));
+    }
+}
+
+#[test]
 fn a_typed_office_stays_while_the_working_copy_lists_it() {
     let [core, denver, erie] = ["Core", "Denver", "Erie"]
         .map(|name| json!({ "name": name, "office": format!("key of {name}") }));
@@ -213,7 +234,7 @@ fn a_proposed_policy_stays_with_its_directive() {
     let policy = kim.json()["policies"]["B"].take();
     assert_eq!(
         policy["terms"],
-        json!({ "policy_id": "B", "title": "Parking", "fasti:review": "proposal" })
+        json!({ "policy_id": "B", "title": "Parking", "description": "", "fasti:review": "proposal" })
     );
     assert_eq!(
         [&policy["standing"], &lee.json()["policies"]["B"]],

@@ -293,15 +293,15 @@ pub(crate) fn read(document: &Automerge, id: &ObjId) -> Value {
 
 impl Client {
     pub(crate) fn new(user: &'static str, node: &mut Node) -> Self {
-        let copy = Automerge::new();
-        let mut client = Self {
-            connection: Connection::new(&copy.get_actor().to_string()),
-            copy,
-            state: State::new(),
-            user,
-        };
+        let mut client = Self::unsynced(user);
         client.sync(node);
         client
+    }
+
+    pub(crate) fn unsynced(user: &'static str) -> Self {
+        let copy = Automerge::new();
+        let connection = Connection::new(&copy.get_actor().to_string());
+        Self { connection, copy, state: State::new(), user }
     }
 
     pub(crate) fn peer(&self) -> String {
@@ -328,7 +328,7 @@ impl Client {
             let is_silent = message.is_none();
             match node.exchange(self, message) {
                 Some(response) => self.receive(response),
-                None if is_silent => return round,
+                None if is_silent && !self.connection.is_preparing() => return round,
                 None => {}
             }
         }
@@ -388,7 +388,13 @@ impl Client {
         let mut shown = read(&Automerge::load(&self.copy.save()).unwrap(), &ROOT);
         assert_eq!(shown, self.json());
         shown.as_object_mut().unwrap().shift_remove("edits");
-        assert_eq!(shown, node.json());
+        let mut expected = node.json();
+        if node.strings == Strings::Text {
+            for policy in expected["policies"].as_object_mut().unwrap().values_mut() {
+                policy["terms"].as_object_mut().unwrap().entry("description").or_insert(json!(""));
+            }
+        }
+        assert_eq!(shown, expected);
         assert_plain(&self.copy, &ROOT, node.strings);
     }
 }

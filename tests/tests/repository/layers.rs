@@ -48,6 +48,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "document",
         &[
             "actors ancestors diff error json merge outcomes paths",
+            "texts unfinished",
             "history keystrokes pending update versions wire",
             "catalog network operations overlay replay shared",
             "assignments check intent legacy read_only",

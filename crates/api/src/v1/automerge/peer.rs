@@ -85,7 +85,14 @@ impl Peer {
         message: Option<Message>,
     ) -> Result<Option<Vec<u8>>, SyncError> {
         let response = match self.owner.clone() {
-            Some(owner) => self.exchange_with_editor(&owner, message).await?,
+            Some(owner) => {
+                let mut response = self.exchange_with_editor(&owner, message).await?;
+                // Each step is a job of its own, so a first sync does not hold up other users.
+                while self.editor.as_ref().is_some_and(Connection::is_preparing) {
+                    response = self.exchange_with_editor(&owner, None).await?;
+                }
+                response
+            }
             None => self.exchange_with_reader(message).await?,
         };
         Ok(response.map(Message::encode))

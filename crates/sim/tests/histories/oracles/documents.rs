@@ -34,6 +34,17 @@ pub(crate) fn histories(world: &mut World, office: Office) -> Vec<(Option<Actor>
     all
 }
 
+/// A document as a text URL shows it: each policy has a description.
+pub(crate) fn as_text(document: &Value) -> Value {
+    let mut shown = document.clone();
+    for policy in shown["policies"].as_object_mut().into_iter().flat_map(|all| all.values_mut()) {
+        if policy["terms"]["description"].is_null() {
+            policy["terms"]["description"] = json!("");
+        }
+    }
+    shown
+}
+
 /// `copy` is that of a client that has just synced.
 pub(crate) fn check_copy(by: Actor, mut copy: Content, shared: &Value, findings: &mut Findings) {
     let edits = copy.json.as_object_mut().and_then(|root| root.shift_remove("edits"));

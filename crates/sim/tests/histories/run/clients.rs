@@ -226,8 +226,12 @@ impl Run {
     fn check_copy(&mut self, by: Actor, client: &mut Client) -> Value {
         let shared = Content::of(&documents::shared(&mut self.world, by.0)).json;
         let copy = client.content();
-        let expected =
-            client.own.check(&mut self.world, by, [&copy.json, &shared], &mut self.findings);
+        let public = if client.is_text { documents::as_text(&shared) } else { shared.clone() };
+        let mut expected =
+            client.own.check(&mut self.world, by, [&copy.json, &public], &mut self.findings);
+        if client.is_text {
+            expected = documents::as_text(&expected);
+        }
         let immutable = copy.immutable.first().filter(|_| client.is_text);
         self.findings.compare(documents::COPY, "An immutable string", None, immutable);
         documents::check_copy(by, copy, &expected, &mut self.findings);
