@@ -194,6 +194,25 @@ fn only_the_overruled_author_of_each_kind_of_conflict_gets_a_notice() {
 }
 
 #[test]
+fn an_author_is_told_if_a_pending_sentence_is_deleted_after_a_colleagues_edit() {
+    let [first, second] =
+        ["Ask Legal. Pay 1.", "Ask HR. Pay 1. Walk."].map(|text| json!({ TEXT: text }));
+    let (mut world, _) = with_rivals([&first, &second]);
+    let mut propose = |text: &str| {
+        let payload = json!({ "policy_id": "A", TEXT: text });
+        let body = json!({ "type": "policy_update", "payload": payload });
+        world.expect(bob(Denver), "POST /v1/publish", &body);
+        world.settle();
+        [Boston, Core].map(|office| world.get(bob(office), "/v1/duties")["duties"].take())
+    };
+    assert_eq!(propose("Ask Legal. Pay 2. Walk."), [json!([]), json!([])]);
+
+    let [at_boston, at_core] = propose("Ask Legal. Pay 2.");
+    assert_eq!(at_boston, json!([]));
+    assert!(text(&at_core[0]["overruled"][0]["value"]).contains("Walk."), "{at_core}");
+}
+
+#[test]
 fn the_oracle_of_requests_finds_a_missing_duty_and_a_missing_notice() {
     check_oracle_of_requests([&json!({ "limit": 2 }), &json!({ "limit": 3 })]);
     check_oracle_of_requests([

@@ -14,7 +14,9 @@ use crate::model::read_plan::EndedWork;
 use crate::model::{OverruledValue, Overruling, SignatureView};
 use crate::state::approvals::What;
 use crate::state::rules::adoption::{Scope, matching};
-use crate::state::rules::conflicts::overruled::{self, Candidate, Loser, Purpose, is_same_user};
+use crate::state::rules::conflicts::overruled::{
+    self, Candidate, Loser, Purpose, continued, is_same_user,
+};
 use crate::state::rules::conflicts::{labels, nested};
 use crate::state::rules::history::signature;
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -45,25 +47,34 @@ pub(crate) fn notices(record: &PolicyRecord<'_>, ended: &[EndedWork]) -> Vec<Ove
     let mut candidates = overruled::candidates(scope, &record.uid, edits, Purpose::Notices);
     candidates.retain(|candidate| candidate.may_need_notice && is_recent(candidate.edit));
 
-    let mut notices = Vec::new();
+    let mut by_edit = continued::losers(record, edits);
+    by_edit.retain(|edit, _| is_recent(*edit));
     for candidate in candidates.iter().rev().take(EXAMINED_MAX) {
-        let mut losers = overruled::by(scope, &record.uid, candidate);
+        let losers = by_edit.entry(candidate.edit).or_default();
+        let replaced = overruled::by(scope, &record.uid, candidate);
+        losers.retain(|loser| replaced.iter().all(|other| other.edit != loser.edit));
+        losers.extend(replaced);
+    }
+
+    let mut notices = Vec::new();
+    for &edit in edits.iter().rev() {
+        let Some(mut losers) = by_edit.remove(&edit) else { continue };
         losers.retain(|loser| {
-            let mut later = edits.iter().filter(|at| scope.precedes(candidate.edit, **at));
+            let mut later = edits.iter().filter(|at| scope.precedes(edit, **at));
             needs_notice(record, loser) && !later.any(|at| is_same_user(scope, *at, loser.edit))
         });
         let mut values = describe(scope, &record.uid, &losers);
         if !values.is_empty() {
-            let told = already_told(record, candidate.edit, ended);
+            let told = already_told(record, edit, ended);
             values.retain(|value| !told.iter().any(|author| is_same_signer(author, &value.by)));
         }
         if values.is_empty() {
             continue;
         }
 
-        let reason = Annotation::read(scope.log.graph(), candidate.edit).reason;
+        let reason = Annotation::read(scope.log.graph(), edit).reason;
         notices.push(Overruling {
-            by: signature(scope.log, candidate.edit),
+            by: signature(scope.log, edit),
             reason: (!reason.is_empty()).then_some(reason),
             values,
         });

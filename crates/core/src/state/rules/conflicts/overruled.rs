@@ -3,6 +3,7 @@
 //! The log has no statement for that. So the conflicts among an edit's ancestors are compared with those that it left.
 
 mod candidates;
+pub(crate) mod continued;
 
 use std::collections::BTreeSet;
 
