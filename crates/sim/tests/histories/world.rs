@@ -314,7 +314,7 @@ impl World {
     }
 
     /// Completes the start of a node.
-    pub(crate) fn resume(&mut self, office: Office) {
+    fn resume(&mut self, office: Office) {
         self.start_server(office);
         // A restored node waits for five seconds before it has caught up.
         self.wait(7);

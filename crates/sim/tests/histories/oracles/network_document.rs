@@ -169,8 +169,8 @@ pub(crate) fn check_rivals(
     let has_other_day = rivals.iter().any(|(name, _)| DAYS.contains(&name.as_str()));
     let starts =
         conflicts.iter().filter(|one| one["uid"] == policy["uid"] && one["kind"] == "time");
-    let starts = starts.flat_map(|conflict| items(&conflict["values"]));
-    let starts = BTreeSet::from_iter(starts.filter_map(|side| text(&side["value"]).get(..10)));
+    let starts = starts.flat_map(|conflict| items(&conflict["choices"]));
+    let starts = BTreeSet::from_iter(starts.filter_map(|choice| text(&choice["keep"]).get(..10)));
     if starts.len() > 1 && !has_other_day {
         findings.add(RIVALS, format!("{subject}\n  no other day is listed"));
     }

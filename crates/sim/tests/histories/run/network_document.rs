@@ -45,6 +45,9 @@ impl Run {
 
     /// Boston runs from a copy of its disk, and tells Core another story than it told Denver.
     fn fork_log(&mut self) {
+        // Without an earlier entry, both copies would begin a log of their own.
+        self.publish_limit(1000);
+
         let boston = Office::Boston;
         self.world.network.cut(Office::Core, Office::Denver);
         self.world.network.cut(Office::Core, boston);
@@ -52,10 +55,8 @@ impl Run {
         self.publish_limit(1001);
 
         self.world.network.cut(boston, Office::Denver);
-        self.world.network.cut(boston, Office::Core);
-        self.world.network.start(boston, Arc::new(copy));
         self.world.network.link(boston, Office::Core);
-        self.world.resume(boston);
+        self.world.restart(boston, Arc::new(copy));
         self.publish_limit(1002);
 
         for office in Office::ALL {
