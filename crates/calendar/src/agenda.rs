@@ -51,11 +51,24 @@ pub struct Agenda {
     range: Range<Timestamp>,
     zone: Zone,
     max: usize,
-    /// The most that an event may have, as far as is known.
+    /// The most occurrences that one event may contribute. It shrinks as the page fills.
     share: usize,
-    events: Vec<(Arc<str>, Vec<Occurrence>)>,
+    events: Vec<EventOccurrences>,
+    /// The number of occurrences in `events`.
     held: usize,
     is_partial: bool,
+}
+
+#[derive(Debug)]
+struct EventOccurrences {
+    uid: Arc<str>,
+    occurrences: Vec<Occurrence>,
+}
+
+impl EventOccurrences {
+    fn first_start(&self) -> Option<Timestamp> {
+        self.occurrences.first().map(|occurrence| occurrence.starts_at)
+    }
 }
 
 /// An occurrence with its event's UID.
@@ -97,53 +110,77 @@ impl Agenda {
             return false;
         }
         self.held += found.occurrences.len();
-        self.events.push((uid.into(), found.occurrences));
-        // Not each time, as all have to be looked at.
+        self.events.push(EventOccurrences { uid: uid.into(), occurrences: found.occurrences });
+
+        // A cut visits every event, so it waits until the page is a quarter over its limit.
         if self.held > self.max.saturating_add(self.max / 4) {
             self.cut();
         }
         true
     }
 
-    /// Leaves each event so many that all fit; of more events than there is room for, the first ones.
+    /// Truncates each event to its share. If there are more events than the limit, keeps the earliest.
     fn cut(&mut self) {
         if self.held <= self.max {
             return;
         }
-        let mut counts: Vec<usize> = self.events.iter().map(|it| it.1.len()).collect();
+        self.share = self.fair_share();
+        self.is_partial = true;
+        for event in &mut self.events {
+            event.occurrences.truncate(self.share);
+        }
+
+        if self.events.len() > self.max {
+            self.keep_earliest_events();
+        }
+        self.held = self.events.iter().map(|event| event.occurrences.len()).sum();
+    }
+
+    /// Small events keep all their occurrences, and the others divide the remaining room. With a limit of 10, events
+    /// with 2, 20 and 30 occurrences have a share of 4.
+    fn fair_share(&self) -> usize {
+        let mut counts: Vec<usize> =
+            self.events.iter().map(|event| event.occurrences.len()).collect();
         counts.sort_unstable();
-        let (mut room, mut left) = (self.max, counts.len());
+
+        let mut room = self.max;
+        let mut events_left = counts.len();
         for count in counts {
-            if count.saturating_mul(left) > room {
+            if count.saturating_mul(events_left) > room {
                 break;
             }
-            (room, left) = (room - count, left - 1);
+            room -= count;
+            events_left -= 1;
         }
-        self.share = (room / left.max(1)).max(1);
-        self.is_partial = true;
-        self.events.iter_mut().for_each(|it| it.1.truncate(self.share));
-        if self.events.len() > self.max {
-            let first = |it: &(Arc<str>, Vec<Occurrence>)| it.1.first().map(|it| it.starts_at);
-            self.events.sort_by(|a, b| (first(a), &a.0).cmp(&(first(b), &b.0)));
-            self.events.truncate(self.max);
-            let last = self.events.last().and_then(first);
-            let end = last.and_then(|last| last.checked_add(SignedDuration::from_secs(1)).ok());
-            self.range.end = end.map_or(self.range.end, |end| end.min(self.range.end));
+        (room / events_left.max(1)).max(1)
+    }
+
+    /// Keeps `max` events, and ends the searched range just after the start of the last one.
+    fn keep_earliest_events(&mut self) {
+        self.events.sort_by(|a, b| (a.first_start(), &a.uid).cmp(&(b.first_start(), &b.uid)));
+        self.events.truncate(self.max);
+
+        if let Some(last_start) = self.events.last().and_then(EventOccurrences::first_start)
+            && let Ok(end) = last_start.checked_add(SignedDuration::from_secs(1))
+        {
+            self.range.end = end.min(self.range.end);
         }
-        self.held = self.events.iter().map(|it| it.1.len()).sum();
     }
 
     /// Returns the collected occurrences, sorted and truncated to the limit.
     pub fn finish(mut self) -> Page {
         self.cut();
-        let items = self.events.into_iter().flat_map(|(uid, occurrences)| {
+        let items = self.events.into_iter().flat_map(|EventOccurrences { uid, occurrences }| {
             occurrences
                 .into_iter()
                 .map(move |occurrence| AgendaItem { uid: Arc::clone(&uid), occurrence })
         });
         let mut items: Vec<AgendaItem> = items.collect();
-        let key = |it: &AgendaItem| (it.occurrence.starts_at, it.occurrence.recurrence_id);
-        items.sort_by(|a, b| (key(a).0, &a.uid, key(a).1).cmp(&(key(b).0, &b.uid, key(b).1)));
+        items.sort_by(|a, b| {
+            (a.occurrence.starts_at.cmp(&b.occurrence.starts_at))
+                .then_with(|| a.uid.cmp(&b.uid))
+                .then_with(|| a.occurrence.recurrence_id.cmp(&b.occurrence.recurrence_id))
+        });
         Page { items, is_partial: self.is_partial }
     }
 }

@@ -1,4 +1,7 @@
-//! The parts of an event's schedule that Fasti cannot apply, whichever way the event came in.
+//! Finds and repairs the parts of an event's schedule that Fasti cannot apply, such as a misspelled time zone.
+//!
+//! An imported event preserves its original iCalendar lines in the [`KEPT`] member. A zone or rule that was not
+//! recognized at import exists only there, so a repair reads those lines again.
 
 use std::sync::Arc;
 
@@ -93,7 +96,8 @@ pub fn repair(event: &Object, zone: Option<&Zone>) -> Option<Object> {
     let dropped = ical::dropped::zones(event);
     if !dropped.is_empty() || ical::dropped::rule(event).is_some() {
         let recognized = dropped.first().and_then(|name| ical::iana_name(name));
-        let zone = recognized.as_deref().or(zone.map(Zone::name)).filter(|_| !dropped.is_empty());
+        let fallback = if dropped.is_empty() { None } else { zone.map(Zone::name) };
+        let zone = recognized.as_deref().or(fallback);
         read_again(&mut repaired, zone);
     }
     if let Some(zone) = zone {

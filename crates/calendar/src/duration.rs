@@ -11,14 +11,17 @@ use crate::zone::Zone;
 pub(crate) struct Duration {
     /// Added first, on the local clock.
     days: i32,
-    /// Added then.
+    /// Added second, as elapsed time.
     exact: SignedDuration,
 }
 
 impl Duration {
-    /// Reads such as `P1DT2H`.
+    /// Parses a duration such as `P1DT2H`. Years and months are invalid.
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let span = text.starts_with('P').then(|| text.parse::<Span>().ok())??;
+        if !text.starts_with('P') {
+            return None;
+        }
+        let span: Span = text.parse().ok()?;
         if span.is_negative() || span.get_years() != 0 || span.get_months() != 0 {
             return None;
         }
@@ -35,15 +38,14 @@ impl Duration {
         })
     }
 
-    /// What lies between two local times, in whole days and a rest of hours; nothing where the second is
-    /// the earlier one.
+    /// The time between two local times, as whole days and a remainder. It is zero if `to` is earlier.
     pub(crate) fn between(from: DateTime, to: DateTime) -> Self {
         let exact = to.duration_since(from).max(SignedDuration::ZERO);
         let days = exact.as_secs() / 86_400;
         Self { days: days as i32, exact: exact - SignedDuration::from_secs(days * 86_400) }
     }
 
-    /// When it ends.
+    /// The end of an occurrence. `start` and `starts_at` are its start, in local time and as a timestamp.
     pub(crate) fn end(
         &self,
         start: DateTime,
@@ -57,9 +59,9 @@ impl Duration {
         nominal.checked_add(self.exact).ok()
     }
 
-    /// No shorter than it ever is, in seconds.
+    /// An upper bound on the elapsed seconds, in any zone and on any date.
     pub(crate) fn seconds_max(&self) -> i64 {
-        // A day is longer than 24 hours by what the clocks are set back, which was never a day.
+        // Setting the clocks back lengthens a day. One extra day covers that.
         let days = if self.days == 0 { 0 } else { i64::from(self.days) + 1 };
         (days * 86_400).saturating_add(self.exact.as_secs()).saturating_add(1)
     }

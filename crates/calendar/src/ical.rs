@@ -60,10 +60,10 @@ pub struct Problem {
     pub reason: String,
 }
 
-/// Members that are not the event's own: who keeps it derives them.
+/// The members that the node derives, which are not part of the event's content.
 const DERIVED: [&str; 4] = ["uid", "created", "updated", KEPT];
 
-/// A property for a member of JSCalendar that has no other form, with the member's name and its value in JSON.
+/// The property for a JSCalendar member that iCalendar cannot express, as in `JSPROP;JSPTR=locale:"de"`.
 const JSPROP: &str = "JSPROP";
 
 /// Reads an iCalendar file. Unreadable parts are skipped and listed in [`Contents::problems`].
@@ -109,7 +109,7 @@ fn read_components(
     let report =
         read_entries(components, &ReadOptions::default(), |entry| take(entry.line, entry.event));
     problems.extend(report.problems);
-    problems.sort_by_key(|it| it.line);
+    problems.sort_by_key(|problem| problem.line);
     problems
 }
 
@@ -125,38 +125,48 @@ fn read_event(
     let read = reading::event(main, overrides, zones, problems)?;
     let clock = writing::clock(&read);
     event.extend(read);
-    take_members(&mut event, main);
-    let mut came = kept::groups_of(main, overrides, &clock, zones);
-    came.remove(&(String::new(), JSPROP.to_owned()));
-    kept::keep(&came, &mut event);
+    apply_json_members(&mut event, main);
+
+    let mut original = kept::groups_of(main, overrides, &clock, zones);
+    original.remove(&(String::new(), JSPROP.to_owned()));
+    kept::keep(&original, &mut event);
     Ok(event)
 }
 
-/// Takes the members that are written in JSON (`JSPROP`), unless a line that says the same was changed since.
-fn take_members(event: &mut Object, main: &Component) {
-    let mut told = Object::new();
+/// Applies the members in `JSPROP` lines, except those whose standard lines were edited after the export.
+///
+/// For example, an event with two locations is exported with the first in `LOCATION` and both in `JSPROP`. If an app
+/// then changes `LOCATION`, the `JSPROP` line is outdated and is ignored.
+fn apply_json_members(event: &mut Object, main: &Component) {
+    let members = json_members(main);
+    if members.is_empty() {
+        return;
+    }
+
+    let mut with_members = event.clone();
+    for (name, value) in &members {
+        set(&mut with_members, name, value.clone());
+    }
+    let if_unedited = read_back(&with_members);
+    for (name, value) in members {
+        if if_unedited.get(&name) == event.get(&name) {
+            set(event, &name, value);
+        }
+    }
+}
+
+fn json_members(main: &Component) -> Object {
+    let mut members = Object::new();
     for line in main.lines_of(JSPROP) {
         let name = line.param("JSPTR").unwrap_or_default().to_owned();
         if let Ok(value) = serde_json::from_str(&values::text(&line.value))
             && !name.is_empty()
             && !DERIVED.contains(&&*name)
         {
-            told.insert(name, value);
+            members.insert(name, value);
         }
     }
-    if told.is_empty() {
-        return;
-    }
-    let mut whole = event.clone();
-    for (name, value) in &told {
-        set(&mut whole, name, value.clone());
-    }
-    let as_read = read_back(&whole);
-    for (name, value) in told {
-        if as_read.get(&name) == event.get(&name) {
-            set(event, &name, value);
-        }
-    }
+    members
 }
 
 fn set(event: &mut Object, name: &str, value: Value) {
@@ -166,29 +176,33 @@ fn set(event: &mut Object, name: &str, value: Value) {
     }
 }
 
-/// What is read again of what is written of an event, without the members that are written in JSON.
+/// The event after a round trip through iCalendar without `JSPROP` lines.
 fn read_back(event: &Object) -> Object {
     lines_of(event, &StoredCache::default().of(event)).1
 }
 
-/// The lines of an event, and what is read again of them: as they came in, unless they say something else than the event
-/// does. Others may have kept any line, which only calendar apps would show.
+/// The lines to export for an event, and the event that a reader would get from them.
+///
+/// Preserved lines are used unless they contradict the event. Any editor can store any preserved line, which only
+/// calendar apps would show.
 fn lines_of(event: &Object, own_zones: &[Arc<Stored>]) -> (Groups, Object) {
-    let came = kept::restore(event, &|_| true);
-    let as_read = read_groups(event, &came, own_zones);
-    let is_told = |it: &Object, name: &str| it.get(name) == event.get(name);
+    let original = kept::restore(event, &|_| true);
+    let as_read = read_groups(event, &original, own_zones);
+    let is_intact = |read: &Object, name: &str| read.get(name) == event.get(name);
     let names = event.keys().chain(as_read.keys()).map(String::as_str);
-    let untold: Vec<&str> =
-        names.filter(|name| !DERIVED.contains(name) && !is_told(&as_read, name)).collect();
-    if untold.is_empty() {
-        return (came, as_read);
+    let altered: Vec<&str> =
+        names.filter(|name| !DERIVED.contains(name) && !is_intact(&as_read, name)).collect();
+    if altered.is_empty() {
+        return (original, as_read);
     }
-    // What has no meaning to us can't say it.
-    let plain = kept::restore(event, &|group| group.starts_with("X-"));
-    let plain_as_read = read_groups(event, &plain, own_zones);
-    match untold.iter().any(|name| is_told(&plain_as_read, name)) {
-        true => (plain, plain_as_read),
-        false => (came, as_read),
+
+    // `X-` properties map to no member, so they cannot be the cause.
+    let generated = kept::restore(event, &|group| group.starts_with("X-"));
+    let generated_as_read = read_groups(event, &generated, own_zones);
+    if altered.iter().any(|name| is_intact(&generated_as_read, name)) {
+        (generated, generated_as_read)
+    } else {
+        (original, as_read)
     }
 }
 
@@ -234,20 +248,25 @@ pub fn components_of(file: &[u8]) -> Vec<Component> {
 /// as `Europe/Berlin` does. A TZID such as `EST` keeps its definition, because files define such names differently.
 pub fn zone(definition: &Component) -> Option<Zone> {
     let name = definition.line("TZID")?.value.trim();
-    Zones::of(std::iter::once(definition)).find(name).map(|it| it.zone)
+    Zones::of(std::iter::once(definition)).find(name).map(|named| named.zone)
 }
 
 /// The recurrence ID of each component in `calendar`, which is the iCalendar form of `event`. It is `None` for the
 /// series' main component and for time zones.
 pub fn recurrence_ids(event: &Object, calendar: &Component) -> Vec<Option<String>> {
-    let (clock, zones) = (writing::clock(event), Zones::of(calendar.components.iter()));
-    calendar.components.iter().map(|it| reading::recurrence_id(it, &clock, &zones)).collect()
+    let clock = writing::clock(event);
+    let zones = Zones::of(calendar.components.iter());
+    calendar
+        .components
+        .iter()
+        .map(|component| reading::recurrence_id(component, &clock, &zones))
+        .collect()
 }
 
 /// The event after a round trip through iCalendar, or an empty object if it cannot be read back.
 pub fn as_read(event: &Object) -> Object {
     let file = read(write(std::slice::from_ref(event)).as_bytes());
-    file.events.into_iter().next().map(|it| it.1).unwrap_or_default()
+    file.events.into_iter().next().map(|(_, event)| event).unwrap_or_default()
 }
 
 /// The members that another program changed between two readings of an event.
@@ -277,8 +296,9 @@ pub fn is_always_free(event: &Object) -> bool {
 /// Returns one iCalendar file with these events, tasks and journal entries.
 pub fn write(events: &[Object]) -> String {
     let mut text = String::new();
-    let of_one = if let [event] = events { kept::calendar_lines(event) } else { Vec::new() };
-    let mut writer = Writer::with(of_one, &mut text);
+    let calendar_lines =
+        if let [event] = events { kept::calendar_lines(event) } else { Vec::new() };
+    let mut writer = Writer::with(calendar_lines, &mut text);
     events.iter().for_each(|event| writer.add(event, &mut text));
     writer.end(&mut text);
     text
@@ -287,7 +307,7 @@ pub fn write(events: &[Object]) -> String {
 /// Writes an iCalendar file one event at a time, so that the events need not all be in memory.
 #[derive(Debug)]
 pub struct Writer {
-    /// The zones that are defined already: each stands before the first event that names it.
+    /// The zones that are already defined. Each definition precedes the first event that uses it.
     zones: BTreeSet<String>,
     own_zones: StoredCache,
 }
@@ -295,7 +315,8 @@ pub struct Writer {
 impl Writer {
     /// Writes the start of a file to `out`. `properties` are the calendar's own, as names and unescaped text values.
     pub fn begin(properties: &[(&str, &str)], out: &mut String) -> Self {
-        let lines = properties.iter().map(|(name, it)| Line::new(name, &[], &values::escaped(it)));
+        let lines =
+            properties.iter().map(|(name, text)| Line::new(name, &[], &values::escaped(text)));
         Self::with(lines.collect(), out)
     }
 
@@ -320,7 +341,11 @@ impl Writer {
         let own_zones = self.own_zones.of(event);
         let components = components(event, &own_zones);
         let definitions = definitions(event, &components, &own_zones, &mut self.zones);
-        definitions.iter().map(Cow::as_ref).chain(&components).for_each(|it| it.write(out));
+        definitions
+            .iter()
+            .map(Cow::as_ref)
+            .chain(&components)
+            .for_each(|component| component.write(out));
     }
 
     /// Appends the closing `END:VCALENDAR` line to `out`.
@@ -331,9 +356,16 @@ impl Writer {
 
 const END: &str = "END:VCALENDAR\r\n";
 
+/// The components to export for an event: the main one, and then its overrides.
 fn components(event: &Object, own_zones: &[Arc<Stored>]) -> Vec<Component> {
-    // What these lines can't say is written in JSON.
     let (mut groups, as_read) = lines_of(event, own_zones);
+    add_json_members(&mut groups, event, &as_read);
+    add_timestamps(&mut groups, event);
+    exported(event, &groups)
+}
+
+/// Adds a `JSPROP` line for each member that the standard lines do not convey.
+fn add_json_members(groups: &mut Groups, event: &Object, as_read: &Object) {
     let names: BTreeSet<&String> = event.keys().chain(as_read.keys()).collect();
     for name in names.into_iter().filter(|name| !DERIVED.contains(&name.as_str())) {
         if event.get(name) != as_read.get(name) {
@@ -342,18 +374,25 @@ fn components(event: &Object, own_zones: &[Arc<Stored>]) -> Vec<Component> {
             groups.entry((String::new(), JSPROP.to_owned())).or_default().push(line.text);
         }
     }
-    let stamp = |name: &str| {
-        let at = event.get(name)?.as_str()?.trim_end_matches('Z');
+}
+
+/// Adds the missing timestamps to each component except alarms.
+fn add_timestamps(groups: &mut Groups, event: &Object) {
+    const STAMPS: [(&str, &str); 3] =
+        [("DTSTAMP", "updated"), ("LAST-MODIFIED", "updated"), ("CREATED", "created")];
+    let stamp = |member: &str| {
+        let at = event.get(member)?.as_str()?.trim_end_matches('Z');
         Some(format!("{}Z", values::date_time(values::parse_local(at)?)))
     };
-    let places: BTreeSet<String> =
-        groups.keys().map(|it| it.0.clone()).filter(|it| !it.contains("/alerts/")).collect();
+
+    let places = groups.keys().map(|(place, _)| place.clone());
+    let places: BTreeSet<String> = places.filter(|place| !place.contains("/alerts/")).collect();
     for place in places {
-        let stamps = [("DTSTAMP", "updated"), ("LAST-MODIFIED", "updated"), ("CREATED", "created")];
-        for (name, member) in stamps {
+        for (name, member) in STAMPS {
             let value = match (name, stamp(member)) {
                 ("CREATED", _) if kept::knows_created(event) => continue,
                 (_, Some(value)) => value,
+                // RFC 5545 requires this property.
                 ("DTSTAMP", None) => "19700101T000000Z".to_owned(),
                 _ => continue,
             };
@@ -361,7 +400,6 @@ fn components(event: &Object, own_zones: &[Arc<Stored>]) -> Vec<Component> {
             groups.entry(key).or_insert_with(|| vec![Line::new(name, &[], &value).text]);
         }
     }
-    exported(event, &groups)
 }
 
 /// The components as other programs get them. The event keeps its original file names, which `JSPROP` carries if necessary.
@@ -384,7 +422,7 @@ fn undisguise_attachments(component: &mut Component) {
     component.components.iter_mut().for_each(undisguise_attachments);
 }
 
-/// The definitions of zones that these components of an event name, but for those that were written before.
+/// The definitions of the zones that these components use. Skips the names in `written`, and adds the others to it.
 fn definitions<'a>(
     event: &Object,
     components: &[Component],
@@ -396,7 +434,7 @@ fn definitions<'a>(
     let mut found = Vec::new();
     // Timestamps are in UTC, whatever zone they name.
     let is_time = |line: &&Line| !matches!(line.name.as_str(), "DTSTAMP" | "LAST-MODIFIED");
-    let lines = components.iter().flat_map(|it| &it.lines).filter(is_time);
+    let lines = components.iter().flat_map(|component| &component.lines).filter(is_time);
     for name in lines.filter_map(Line::tzid) {
         if !written.insert(name.clone()) {
             continue;

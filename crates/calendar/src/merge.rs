@@ -2,6 +2,9 @@
 //!
 //! An import records a hash of each part that the file had. The next import compares three versions: a part
 //! that changed on one side takes that side's value, and a part that changed on both takes the later one.
+//!
+//! A *part* is a member of the event, a single override or participant, or the whole schedule. The recorded hashes are
+//! the *baseline*. "Ours" is the stored event, and "theirs" is the file's.
 
 mod baseline;
 mod occurrences;
@@ -120,15 +123,16 @@ pub fn is_unrelated(stored: &Object, incoming: &Incoming, is_other_calendar: boo
     if is_addressed_to(stored, incoming) || is_export_of(stored, incoming) {
         return false;
     }
-    let (baseline, parts) = (Baseline::of(stored), Parts::of(event));
+    let baseline = Baseline::of(stored);
+    let parts = Parts::of(event);
     let is_new = |part: &str| !baseline.has(part, parts.get(part));
-    let (title, start) =
-        (differs("title") && is_new("title"), differs("start") && is_new(SCHEDULE));
+    let has_new_title = differs("title") && is_new("title");
+    let has_new_start = differs("start") && is_new(SCHEDULE);
     let uid = event.get("uid").and_then(Value::as_str).unwrap_or_default();
     match (is_unique(uid), is_other_calendar) {
-        (false, true) => title || start,
+        (false, true) => has_new_title || has_new_start,
         (true, false) => false,
-        _ => title && start && sequence(event) == sequence(stored),
+        _ => has_new_title && has_new_start && sequence(event) == sequence(stored),
     }
 }
 
@@ -148,8 +152,10 @@ pub fn is_addressed_to(stored: &Object, incoming: &Incoming) -> bool {
 /// Whether a file's `locations` or `description` is the stored one, or that of the last import.
 #[doc(hidden)]
 pub fn repeats(stored: &Object, file: &Object, member: &str) -> bool {
-    let (baseline, value) = (Baseline::of(stored), file.get(member));
-    stored.get(member) == value || baseline.is_known() && baseline.has(member, value)
+    let baseline = Baseline::of(stored);
+    let value = file.get(member);
+    let is_last_imported = baseline.is_known() && baseline.has(member, value);
+    stored.get(member) == value || is_last_imported
 }
 
 /// Whether a UID looks globally unique: it has at least 16 bytes, or a domain after an `@`. Other UIDs are probably row
@@ -191,7 +197,8 @@ fn is_later(stored: &Object, incoming: &Incoming) -> bool {
 }
 
 fn create(event: &Object) -> Merged {
-    let (mut event, mut baseline) = (event.clone(), Baseline::default());
+    let mut event = event.clone();
+    let mut baseline = Baseline::default();
     let parts = Parts::of(&event);
     parts.names().for_each(|name| baseline.record(name, parts.get(name)));
     baseline.store(&mut event);
@@ -233,88 +240,144 @@ fn cancel(stored: &Object, message: &Object, overwrite: bool) -> Merged {
 
 /// Merges a whole event, part by part.
 fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> Merged {
-    let (ours, theirs) = (Parts::of(stored), Parts::of(&incoming.event));
-    let mut baseline = Baseline::of(stored);
-    let is_known = baseline.is_known();
-    let (found, current) = (sequence(&incoming.event), sequence(stored));
-    // Calendar apps raise the sequence too, so a file that repeats its last one is not outdated.
-    if found < current
-        && !overwrite
-        && !(is_known && baseline.has("sequence", theirs.get("sequence")))
-    {
-        return Note::Outdated { found, stored: current }.into();
+    let ours = Parts::of(stored);
+    let theirs = Parts::of(&incoming.event);
+    let baseline = Baseline::of(stored);
+    let was_imported = baseline.is_known();
+    let found = sequence(&incoming.event);
+    let current = sequence(stored);
+
+    if found < current && !overwrite {
+        // Calendar apps raise the sequence too, so a file that repeats its last one is not outdated.
+        let repeats_sequence = was_imported && baseline.has("sequence", theirs.get("sequence"));
+        if !repeats_sequence {
+            return Note::Outdated { found, stored: current }.into();
+        }
     }
-    let wins_all = overwrite || is_export_of(stored, incoming);
-    let wins_conflicts = found > current || is_later(stored, incoming);
-    let (mut kept, mut replaced, mut taken) = (Vec::new(), Vec::new(), BTreeSet::new());
+
+    let mut update = Update {
+        stored,
+        file: &incoming.event,
+        baseline,
+        was_imported,
+        file_wins_all: overwrite || is_export_of(stored, incoming),
+        file_wins_conflicts: found > current || is_later(stored, incoming),
+        taken: BTreeSet::new(),
+        kept: Vec::new(),
+        replaced: Vec::new(),
+    };
     // The schedule comes first, because overrides depend on it.
-    let names: BTreeSet<&str> = ours.names().chain(theirs.names()).collect();
-    for name in std::iter::once(SCHEDULE).chain(names.into_iter().filter(|name| *name != SCHEDULE))
-    {
-        let (our, their) = (ours.get(name), theirs.get(name));
-        let outcome = three_way::merge(our, their, |value| baseline.has(name, value));
+    let mut names: BTreeSet<&str> = ours.names().chain(theirs.names()).collect();
+    names.remove(SCHEDULE);
+    for name in std::iter::once(SCHEDULE).chain(names) {
+        update.decide(name, ours.get(name), theirs.get(name));
+    }
+
+    let event = update.apply();
+    let mut notes = Vec::new();
+    notes.extend(labels(&update.kept).map(Note::Kept));
+    notes.extend(labels(&update.replaced).map(Note::Replaced));
+    Merged { event, notes }
+}
+
+/// The decisions about one event's parts.
+struct Update<'a> {
+    stored: &'a Object,
+    file: &'a Object,
+    baseline: Baseline,
+    /// Whether the event had a baseline before this import.
+    was_imported: bool,
+    file_wins_all: bool,
+    file_wins_conflicts: bool,
+    /// The parts that take the file's value.
+    taken: BTreeSet<&'a str>,
+    /// The parts that keep a stored value which differs from the file's.
+    kept: Vec<&'a str>,
+    /// The parts whose stored edits are lost.
+    replaced: Vec<&'a str>,
+}
+
+impl<'a> Update<'a> {
+    fn decide(&mut self, name: &'a str, our: Option<&Value>, their: Option<&Value>) {
+        let outcome = three_way::merge(our, their, |value| self.baseline.has(name, value));
         if outcome == Outcome::Same {
-            baseline.record(name, their);
-            continue;
+            self.baseline.record(name, their);
+            return;
         }
-        // Other programs do not know Fasti's own members.
-        if their.is_none() && Parts::is_own(name) {
-            continue;
+        if their.is_none() && self.survives_omission(name) {
+            return;
         }
-        if name == PRIVACY && !incoming.event.contains_key(PRIVACY) {
-            continue;
-        }
-        // Times that were edited here may still need their zone's definition.
-        let is_timed = |part: &&str| *part == SCHEDULE || Parts::occurrence(part).is_some();
-        if name == "timeZones" && their.is_none() && kept.iter().any(is_timed) {
-            continue;
-        }
+
         let is_override = Parts::occurrence(name).is_some();
         let is_moved_here =
-            kept.contains(&SCHEDULE) && stored.get("start") != incoming.event.get("start");
-        let take = match baseline.message(name).filter(|message| message.wrote(our)) {
-            _ if wins_all => true,
+            self.kept.contains(&SCHEDULE) && self.stored.get("start") != self.file.get("start");
+        let last_message = self.baseline.message(name).filter(|message| message.wrote(our));
+        let take = match last_message {
+            _ if self.file_wins_all => true,
             _ if is_override && is_moved_here => false,
+            // A scheduling message wrote this override, so the sequences decide.
             Some(message) => {
-                let own = their.and_then(|patch| patch["sequence"].as_u64()).unwrap_or(found);
-                own > message.sequence || own == message.sequence && their.is_some()
+                let own = their.and_then(|patch| patch["sequence"].as_u64());
+                let own = own.unwrap_or_else(|| sequence(self.file));
+                if own == message.sequence { their.is_some() } else { own > message.sequence }
             }
-            None if !is_known => wins_conflicts,
-            None if outcome == Outcome::Conflict && wins_conflicts => {
-                replaced.push(name);
+            None if !self.was_imported => self.file_wins_conflicts,
+            None if outcome == Outcome::Conflict && self.file_wins_conflicts => {
+                self.replaced.push(name);
                 true
             }
             None => outcome == Outcome::Applied,
         };
+
         if take {
-            taken.insert(name);
-            baseline.record(name, their);
+            self.taken.insert(name);
+            self.baseline.record(name, their);
         } else {
-            kept.push(name);
+            self.kept.push(name);
         }
     }
-    let mut event = None;
-    if !taken.is_empty() {
-        let mut merged = stored.clone();
-        taken.iter().for_each(|name| parts::copy(name, &incoming.event, &mut merged));
+
+    /// Whether a part that the file lacks stays without a note.
+    fn survives_omission(&self, name: &str) -> bool {
+        let is_timed = |part: &&str| *part == SCHEDULE || Parts::occurrence(part).is_some();
+        match name {
+            // Only an explicit null removes the privacy.
+            PRIVACY => !self.file.contains_key(PRIVACY),
+            // Times that were edited here may still need their zone's definition.
+            "timeZones" => self.kept.iter().any(is_timed),
+            // Other programs do not know Fasti's own members.
+            _ => Parts::is_own(name),
+        }
+    }
+
+    /// The stored event with the taken parts, or `None` if there are none.
+    fn apply(&mut self) -> Option<Object> {
+        if self.taken.is_empty() {
+            return None;
+        }
+        let mut merged = self.stored.clone();
+        self.taken.iter().for_each(|name| parts::copy(name, self.file, &mut merged));
+
         // An edit of an occurrence that the new schedule lacks would add a second occurrence.
-        let orphans = if taken.contains(SCHEDULE) { lost(&merged) } else { Vec::new() };
-        for name in kept.extract_if(.., |name| {
+        let orphans = if self.taken.contains(SCHEDULE) { lost(&merged) } else { Vec::new() };
+        let is_orphan = |name: &str| {
             Parts::occurrence(name).is_some_and(|id| orphans.iter().any(|lost| lost == id))
-        }) {
-            parts::copy(name, &incoming.event, &mut merged);
-            replaced.push(name);
+        };
+        for name in self.kept.extract_if(.., |name| is_orphan(name)) {
+            parts::copy(name, self.file, &mut merged);
+            self.replaced.push(name);
         }
-        parts::adopt_lines(&incoming.event, &kept, &mut merged);
-        baseline.store(&mut merged);
-        event = Some(merged);
+
+        parts::adopt_lines(self.file, &self.kept, &mut merged);
+        self.baseline.store(&mut merged);
+        Some(merged)
     }
-    let describe = |names: Vec<&str>| {
-        let mut labels: Vec<String> =
-            names.into_iter().filter(|name| !name.starts_with(KEPT)).map(Parts::label).collect();
-        labels.dedup();
-        Some(labels).filter(|labels| !labels.is_empty())
-    };
-    let notes = [describe(kept).map(Note::Kept), describe(replaced).map(Note::Replaced)];
-    Merged { event, notes: notes.into_iter().flatten().collect() }
+}
+
+/// The parts' names for a note, without preserved lines. `None` if that leaves none.
+fn labels(parts: &[&str]) -> Option<Vec<String>> {
+    let shown = parts.iter().copied().filter(|name| !name.starts_with(KEPT));
+    let mut labels: Vec<String> = shown.map(Parts::label).collect();
+    labels.dedup();
+    (!labels.is_empty()).then_some(labels)
 }

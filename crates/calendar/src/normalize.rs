@@ -50,9 +50,10 @@ pub fn normalize(event: &mut Object) {
 
 /// Changes an invalid rule only if the result is valid.
 pub(crate) fn normalize_rule(rule: &mut Value, start: DateTime, zone: Option<&Zone>) {
-    let Some(members) = rule.as_object().filter(|_| Rule::from_json(rule, "").is_err()) else {
+    let Some(members) = rule.as_object() else { return };
+    if Rule::from_json(rule, "").is_ok() {
         return;
-    };
+    }
     let is_set =
         |value: &Value| !value.is_null() && value.as_array().is_none_or(|list| !list.is_empty());
     let members = members.iter().filter(|(_, value)| is_set(value)).map(|(name, value)| {
@@ -66,6 +67,7 @@ pub(crate) fn normalize_rule(rule: &mut Value, start: DateTime, zone: Option<&Zo
     }
 }
 
+/// The standard form of one member of a rule, or `None` to leave it unchanged.
 fn member(name: &str, value: &Value, zone: Option<&Zone>) -> Option<Value> {
     let list = |item: fn(&Value) -> Option<Value>| -> Option<Value> {
         let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);

@@ -5,8 +5,8 @@ use serde_json::{Map, Value};
 /// An event in JSCalendar: a JSON object.
 pub type Object = Map<String, Value>;
 
-/// The member of an override that says whether it holds for the occurrences after it as well (RFC 5545, 3.2.13), which
-/// JSCalendar can't say: [`THIS_AND_FUTURE`].
+/// The member that extends an override to all later occurrences (RFC 5545, 3.2.13), which JSCalendar cannot express.
+/// Its value is [`THIS_AND_FUTURE`].
 pub(crate) const RANGE: &str = "fasti:range";
 /// The member that marks an override as a deliberately added occurrence, which no rule produces. It distinguishes the
 /// override from a [lost](crate::lost()) one.
@@ -30,13 +30,13 @@ impl Kind {
 
     /// The kind that an object's `@type` names. A missing or unknown type counts as an event.
     pub fn of(object: &Object) -> Self {
-        let said = object.get("@type").and_then(Value::as_str);
-        Self::ALL.into_iter().find(|it| said == Some(it.name())).unwrap_or(Self::Event)
+        let declared = object.get("@type").and_then(Value::as_str);
+        Self::ALL.into_iter().find(|kind| declared == Some(kind.name())).unwrap_or(Self::Event)
     }
 
     /// The kind for an iCalendar component name such as `VTODO`, or `None` for other components.
     pub fn of_component(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.component() == name)
+        Self::ALL.into_iter().find(|kind| kind.component() == name)
     }
 
     /// The JSCalendar `@type`.

@@ -1,6 +1,9 @@
 //! Computes an event's occurrences from its rules, exclusions, overrides and time zone (RFC 8984, 4.3). `recurrence`
 //! expands single rules, and `agenda` combines many events.
 //!
+//! A *recurrence ID* is the local start that the rules give an occurrence. An *override* is a patch that changes, adds or
+//! excludes the occurrence with that ID. A *regular* occurrence comes from the rules and has no override of its own.
+//!
 //! An invalid part of an event is ignored and reported in [`Series::problems`], so that the event stays visible.
 
 pub(crate) mod lost;
@@ -22,15 +25,15 @@ use crate::zone::Zone;
 
 use reading::{OwnZones, Times, overrides, plans, this_and_future};
 
-/// How many occurrences of an event are stepped through, and periods searched, to find the end of rules
-/// with a count, or for one answer. Two and a half centuries of days.
+/// The most occurrences or periods that are searched, both to find the end of an event's counted rules and for one
+/// query. For a daily rule, that is over 250 years.
 const STEPS_MAX: u64 = 100_000;
 
-/// Local times of a window are this far wider than its moments: the greatest step of a zone's clocks is
-/// a day, and an hour is for good measure.
+/// The margin that is added when a range is converted to local times: the largest clock change is a day, plus an hour
+/// to spare.
 const SLACK: SignedDuration = SignedDuration::from_hours(25);
 
-/// How far apart a local time and a moment with the same digits in UTC can be, in any zone, and more.
+/// An upper bound on any zone's offset from UTC.
 const ZONE_SECONDS_MAX: i64 = 26 * 3600;
 
 /// Why an event has no occurrences at all.
@@ -138,7 +141,7 @@ pub struct Found {
     pub is_partial: bool,
 }
 
-/// When and where an event or an occurrence is, as far as its own properties say.
+/// The start, duration and zone of an event or an occurrence.
 #[derive(Clone, Debug)]
 struct Placement {
     start: DateTime,
@@ -162,9 +165,9 @@ pub struct Series {
     rules: Vec<Plan>,
     exclusions: Vec<Plan>,
     overrides: BTreeMap<DateTime, Override>,
-    /// Overrides that hold for the occurrences after them as well, until the next such one: where they place theirs.
+    /// The overrides that also apply to later occurrences, until the next such override.
     this_and_future: BTreeMap<DateTime, Placement>,
-    /// Where the event is itself an occurrence of another: which one.
+    /// The event's own `recurrenceId`, if it is a single occurrence of another series.
     recurrence_id: Option<DateTime>,
     problems: Vec<Problem>,
 }
@@ -229,7 +232,7 @@ impl Series {
     /// without a known zone.
     pub fn occurrences(&self, range: Range<Timestamp>, default_zone: &Zone, max: usize) -> Found {
         let mut found = Found::default();
-        // One more than asked for: whether there are more must come out.
+        // One extra occurrence shows whether the result is partial.
         let enough = max.saturating_add(1);
         found.is_partial =
             self.each_occurrence(range, default_zone, enough, |item| found.occurrences.push(item));
@@ -239,14 +242,14 @@ impl Series {
         found
     }
 
-    /// Gives each of [`occurrences`](Self::occurrences): the overrides, and then the others in their
-    /// order, of these at most `enough`. Whether that is not all.
+    /// Passes the occurrences in `range` to `visit`: all overrides, and then at most `enough` regular ones in order.
+    /// Returns whether any may be missing.
     pub(crate) fn each_occurrence(
         &self,
         range: Range<Timestamp>,
         default_zone: &Zone,
         enough: usize,
-        mut give: impl FnMut(Occurrence),
+        mut visit: impl FnMut(Occurrence),
     ) -> bool {
         let inside = |id, placement: &Placement, is_override| {
             let item = placement.occurrence(id, is_override, default_zone);
@@ -258,7 +261,7 @@ impl Series {
                 && placement.is_near(&range)
                 && let Some(item) = inside(*id, placement, true)
             {
-                give(item);
+                visit(item);
             }
         }
 
@@ -268,7 +271,7 @@ impl Series {
         let from = zone.to_local(range.start).saturating_sub(SLACK).saturating_sub(ahead);
         let to = zone.to_local(range.end).saturating_add(SLACK).saturating_add(back);
         let mut regular = self.regular(from, to);
-        let mut given = 0;
+        let mut visited = 0;
         for id in regular.by_ref() {
             match self.this_and_future.is_empty() {
                 true => placement.start = id,
@@ -277,16 +280,16 @@ impl Series {
             let Some(item) = inside(self.recurrence_id.unwrap_or(id), &placement, false) else {
                 continue;
             };
-            if given == enough {
+            if visited == enough {
                 return true;
             }
-            given += 1;
-            give(item);
+            visited += 1;
+            visit(item);
         }
         regular.gave_up()
     }
 
-    /// Occurrences that are only added follow such an override like those of the rules.
+    /// Makes the added occurrences that have no changes follow a this-and-future override, as regular ones do.
     fn place_added(&mut self) {
         if self.this_and_future.is_empty() {
             return;
@@ -304,7 +307,8 @@ impl Series {
         self.this_and_future.range(..=id).next_back()
     }
 
-    /// When and where an occurrence is that has no override of its own.
+    /// The placement of an occurrence without its own override. If a this-and-future override moved its occurrence by an
+    /// hour, the later ones move by an hour too.
     fn placed(&self, id: DateTime) -> Placement {
         match self.followed_override(id) {
             Some((of, placement)) => {
@@ -315,22 +319,22 @@ impl Series {
         }
     }
 
-    /// How far before the time that the rules say an occurrence may begin, and how far after it may end.
+    /// How long before its recurrence ID an occurrence may start, and how long after it the occurrence may end.
     fn reach(&self) -> (SignedDuration, SignedDuration) {
         let longest = SignedDuration::from_secs(self.placement.duration.seconds_max());
-        let mut reach = (SignedDuration::ZERO, longest);
+        let mut back = SignedDuration::ZERO;
+        let mut ahead = longest;
         for (of, placement) in &self.this_and_future {
             let shift = placement.start.duration_since(*of);
             let longest = SignedDuration::from_secs(placement.duration.seconds_max());
             // Zones are at most a day apart.
-            reach.0 = reach.0.max(-shift + SLACK);
-            reach.1 = reach.1.max(shift + longest + SLACK);
+            back = back.max(-shift + SLACK);
+            ahead = ahead.max(shift + longest + SLACK);
         }
-        reach
+        (back, ahead)
     }
 
-    /// The recurrence ids of a range of local times, in their order, at most `max`; and whether these
-    /// are all.
+    /// At most `max` recurrence IDs in a range of local times, in order, and whether the list is complete.
     pub(crate) fn recurrence_ids(
         &self,
         range: Range<DateTime>,
@@ -370,7 +374,7 @@ impl Series {
         if let Some(zone) = self.event.get("timeZone") {
             event.insert("recurrenceIdTimeZone".into(), zone.clone());
         }
-        // Where a patch is refused, that is among the problems.
+        // An invalid patch is already listed in `problems`.
         let own = self.patch(recurrence_id);
         if let Some(patch) = own.filter(|patch| !patch.is_empty()) {
             let _ = apply_override(&mut event, patch);
@@ -399,8 +403,7 @@ impl Series {
         self.envelope().1
     }
 
-    /// Seconds since 1970 before which nothing of it takes place in any zone, and after which nothing
-    /// does, unless it goes on without end.
+    /// Bounds on the first start and the last end in any zone, as Unix time in seconds. An endless series has no end.
     pub(crate) fn envelope(&self) -> (i64, Option<i64>) {
         let mut from = i64::MAX;
         let mut to = i64::MIN;
@@ -429,7 +432,7 @@ impl Series {
         (from, Some(to))
     }
 
-    /// The occurrences of a range of local starts that no override is about.
+    /// The recurrence IDs of the regular occurrences in `from..to`.
     fn regular(&self, from: DateTime, to: DateTime) -> Regular<'_> {
         let single = (self.rules.is_empty() && (from..to).contains(&self.placement.start))
             .then_some(self.placement.start);
@@ -443,7 +446,9 @@ impl Series {
     }
 }
 
+/// Iterates over the IDs that the rules produce, without those that are excluded or have an override.
 struct Regular<'a> {
+    /// The start of an event without rules.
     single: Option<DateTime>,
     rules: Merged<'a>,
     exclusions: Merged<'a>,
@@ -475,7 +480,7 @@ impl Iterator for Regular<'_> {
     }
 }
 
-/// The date-times of several rules in their order, each once.
+/// The union of several rules' date-times, in order. Each stream is stored with its next value.
 struct Merged<'a> {
     streams: Vec<(Option<DateTime>, Expansion<'a>)>,
     gave_up: bool,
@@ -526,7 +531,7 @@ impl Placement {
         default_zone: &Zone,
     ) -> Option<Occurrence> {
         let zone = self.zone.as_ref().unwrap_or(default_zone);
-        // Not as it is written: of a time that the zone skips, what its clocks show.
+        // If the zone skips the written time, `start` is the time that its clocks show instead.
         let (starts_at, start) = zone.place(self.start)?;
         let ends_at = self.duration.end(self.start, starts_at, zone)?.max(starts_at);
         Some(Occurrence {
@@ -541,7 +546,7 @@ impl Placement {
         })
     }
 
-    /// Whether it can overlap a range, in whatever zone: cheaper to say than whether it does.
+    /// Whether it may overlap a range in some zone. This is cheaper than the exact test.
     fn is_near(&self, range: &Range<Timestamp>) -> bool {
         let start = utc_seconds(self.start);
         let end = start.saturating_add(self.duration.seconds_max());
@@ -554,7 +559,7 @@ fn overlaps(item: &Occurrence, range: &Range<Timestamp>) -> bool {
     item.starts_at < range.end && (item.ends_at > range.start || item.starts_at >= range.start)
 }
 
-/// The seconds since 1970 of a local time, were it UTC.
+/// The Unix time of a local time that is read as UTC.
 fn utc_seconds(local: DateTime) -> i64 {
     local.duration_since(jiff::civil::date(1970, 1, 1).at(0, 0, 0, 0)).as_secs()
 }
@@ -563,7 +568,7 @@ fn is_task(event: &Object) -> bool {
     event.get("@type").is_some_and(|kind| kind == "Task")
 }
 
-/// An event without what makes it recur.
+/// An event without its rules and overrides.
 fn template(event: &Object) -> Object {
     let recurring = ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"];
     let kept = event.iter().filter(|(name, _)| !recurring.contains(&name.as_str()));

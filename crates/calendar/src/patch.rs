@@ -29,8 +29,7 @@ pub enum PatchError {
     },
 }
 
-/// What overrides leave alone: RFC 8984, 4.3.5 has it ignored. `excluded` is for the occurrence as a
-/// whole.
+/// The members that an override cannot patch (RFC 8984, 4.3.5), and `excluded`, which removes the whole occurrence.
 pub(crate) const NOT_OVERRIDDEN: &[&str] = &[
     "@type",
     "excludedRecurrenceRules",
@@ -58,12 +57,12 @@ pub fn apply_patch(object: &mut Object, patch: &Object) -> Result<(), PatchError
     apply(object, patch.iter())
 }
 
-/// As [`apply_patch`], without what no override may touch.
+/// Like [`apply_patch`], but ignores the members in [`NOT_OVERRIDDEN`].
 pub(crate) fn apply_override(object: &mut Object, patch: &Object) -> Result<(), PatchError> {
     apply(object, allowed(patch))
 }
 
-/// Whether [`apply_override`] would do it.
+/// Checks that [`apply_override`] would succeed.
 pub(crate) fn check_override(object: &Object, patch: &Object) -> Result<(), PatchError> {
     checked(object, allowed(patch)).map(drop)
 }
@@ -93,8 +92,8 @@ fn apply<'a>(
     Ok(())
 }
 
-/// The parts of the keys with their values, where all of them fit the object. No patch makes or removes
-/// the parent of another, so that all can be checked before the first is done.
+/// Validates a patch, and returns each key's path segments with its value. Keys cannot overlap, so none creates or
+/// removes another's parent, and all can be checked before the first is applied.
 fn checked<'a>(
     object: &Object,
     patch: impl Iterator<Item = (&'a String, &'a Value)>,
@@ -102,12 +101,16 @@ fn checked<'a>(
     let mut patches: Vec<(Vec<String>, &String, &Value)> = patch
         .map(|(pointer, value)| Ok((parts(pointer)?, pointer, value)))
         .collect::<Result<_, PatchError>>()?;
-    // In the order of their parts, so that what overlaps is side by side.
+    // Sorting makes overlapping paths adjacent.
     patches.sort_by(|a, b| a.0.cmp(&b.0));
     for pair in patches.windows(2) {
-        if pair[1].0.starts_with(&pair[0].0) {
-            let (pointer, other) = (pair[0].1.clone(), pair[1].1.clone());
-            return Err(PatchError::Overlap { pointer, other });
+        let (path, pointer, _) = &pair[0];
+        let (next_path, other, _) = &pair[1];
+        if next_path.starts_with(path) {
+            return Err(PatchError::Overlap {
+                pointer: (*pointer).clone(),
+                other: (*other).clone(),
+            });
         }
     }
     for (parts, pointer, _) in &patches {
@@ -119,20 +122,16 @@ fn checked<'a>(
     Ok(patches.into_iter().map(|(parts, _, value)| (parts, value)).collect())
 }
 
+/// Splits a key into its unescaped path segments.
 fn parts(pointer: &str) -> Result<Vec<String>, PatchError> {
-    let unescape = |part: &str| {
-        // A tilde stands before 0 or 1 only (RFC 6901, 3).
-        let is_sound = part
-            .match_indices('~')
-            .all(|(at, _)| matches!(part.as_bytes().get(at + 1), Some(b'0' | b'1')));
-        is_sound.then(|| part.replace("~1", "/").replace("~0", "~"))
-    };
-    pointer
-        .split('/')
-        .map(unescape)
-        .collect::<Option<Vec<_>>>()
-        .filter(|_| !pointer.is_empty())
-        .ok_or_else(|| PatchError::Pointer { pointer: pointer.to_owned() })
+    // A tilde must be followed by 0 or 1 (RFC 6901, 3).
+    let has_valid_escapes = pointer
+        .match_indices('~')
+        .all(|(at, _)| matches!(pointer.as_bytes().get(at + 1), Some(b'0' | b'1')));
+    if pointer.is_empty() || !has_valid_escapes {
+        return Err(PatchError::Pointer { pointer: pointer.to_owned() });
+    }
+    Ok(pointer.split('/').map(|part| part.replace("~1", "/").replace("~0", "~")).collect())
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ enum Skip {
     Forward,
 }
 
-/// A day of the week, counted from Monday as 0, and which of its kind in the period.
+/// A weekday, counted from Monday as 0. `nth` selects one in the period, such as -1 for the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct NDay {
     weekday: u8,
@@ -73,7 +73,7 @@ pub struct Rule {
     week_start: u8,
     days: Vec<NDay>,
     month_days: Vec<i32>,
-    /// Bit n for month n, from 1; 0 where the rule doesn't say.
+    /// Bit n stands for month n, from 1. It is 0 if the rule has no `byMonth`.
     months: u16,
     year_days: Vec<i32>,
     weeks: Vec<i32>,
@@ -129,8 +129,7 @@ impl Rule {
         Expansion::new(Plan::new(self, start), true).between(from, to)
     }
 
-    /// What it leaves to be taken from its start (RFC 8984, 4.3.3.1), as the properties that would say the
-    /// same.
+    /// The properties that the rule implicitly takes from its start (RFC 8984, 4.3.3.1), such as a weekly rule's weekday.
     pub(crate) fn implied(&self, start: DateTime) -> Object {
         plan::Implied::new(self, start).to_json()
     }

@@ -11,8 +11,7 @@ use crate::object::RANGE;
 use crate::occurrences::{Series, SeriesError};
 use crate::recurrence::{Rule, local_date_time};
 
-/// Occurrences of both parts that are compared with those of the whole before it is said that they are
-/// the same.
+/// The number of occurrences that are compared to verify a split.
 const COMPARED: usize = 200;
 
 /// Why an event cannot be split at a recurrence ID.
@@ -49,8 +48,8 @@ pub fn split(
 ) -> Result<(Object, Object), SplitError> {
     let whole = Series::new(Arc::new(event.clone()))?;
     let start = whole.first();
-    let just_it = recurrence_id..just_after(recurrence_id);
-    if whole.recurrence_ids(just_it, 1).0.is_empty() {
+    let only_this_id = recurrence_id..just_after(recurrence_id);
+    if whole.recurrence_ids(only_this_id, 1).0.is_empty() {
         return Err(SplitError::NoOccurrence(recurrence_id));
     }
     if recurrence_id <= start {
@@ -87,12 +86,13 @@ pub fn split(
 
     start_at(&mut after, start, recurrence_id);
     relate(&mut before, &mut after, uid_after);
-    if !have_the_same(&whole, &before, &after, recurrence_id)? {
+    if !has_same_occurrences(&whole, &before, &after, recurrence_id)? {
         return Err(SplitError::NotTheSame(recurrence_id));
     }
     Ok((before, after))
 }
 
+/// Divides the rules of a series that begins at `start` between the parts before and after `at`.
 #[derive(Default)]
 struct Parts {
     start: DateTime,
@@ -126,7 +126,7 @@ impl Parts {
                 first = object.clone();
             }
         }
-        say_what_is_implied(&mut second, &rule, self.start, self.at);
+        pin_implied_properties(&mut second, &rule, self.start, self.at);
         self.before.push(first.into());
         let is_over = rule.until().is_some_and(|until| until < self.at)
             || second.get("count").is_some_and(|count| count == 0);
@@ -136,9 +136,9 @@ impl Parts {
     }
 }
 
-/// Writes out what a rule took from its start, where it would take something else from the new one: a
-/// rule for the 31st, moved to the last day of shorter months, must not go on for the 28th.
-fn say_what_is_implied(json: &mut Object, rule: &Rule, old: DateTime, new: DateTime) {
+/// Writes out the properties that a rule took from its old start, if the new start implies others. For example, a rule
+/// for the 31st that moves back in short months must not become a rule for the 28th when it is split in February.
+fn pin_implied_properties(json: &mut Object, rule: &Rule, old: DateTime, new: DateTime) {
     let implied = rule.implied(old);
     if implied == rule.implied(new) {
         return;
@@ -146,7 +146,7 @@ fn say_what_is_implied(json: &mut Object, rule: &Rule, old: DateTime, new: DateT
     json.extend(implied);
 }
 
-/// Sets the start, and for tasks what hangs on it.
+/// Moves the start, and a task's due time with it.
 fn start_at(event: &mut Object, old: DateTime, new: DateTime) {
     let moved = |value: &Value| {
         let time = local_date_time(value.as_str()?)?;
@@ -159,8 +159,8 @@ fn start_at(event: &mut Object, old: DateTime, new: DateTime) {
     }
 }
 
-/// RFC 8984, 4.1.3: the part before gets a `next`, the part after the `first` of all. What came next
-/// before comes after the new part now.
+/// Links the parts (RFC 8984, 4.1.3). The earlier part's `next` is the later part, which inherits any former `next`.
+/// The later part's `first` is the first part of the original series.
 fn relate(before: &mut Object, after: &mut Object, uid_after: &str) {
     let uid = before.get("uid").and_then(Value::as_str).unwrap_or_default().to_owned();
     let related = |event: &Object, relation: &str| {
@@ -195,6 +195,7 @@ fn set_relation(event: &mut Object, uid: &str, relation: &str) {
     item["relation"][relation] = true.into();
 }
 
+/// Sets a member, or removes it if the value is an empty list or map.
 fn put(event: &mut Object, name: &str, value: Value) {
     let is_empty = match &value {
         Value::Array(items) => items.is_empty(),
@@ -208,8 +209,9 @@ fn put(event: &mut Object, name: &str, value: Value) {
     }
 }
 
-/// Whether the parts have what the whole has: all before, and as much as is compared from there on.
-fn have_the_same(
+/// Whether the parts reproduce the whole. It samples the series' beginning, the two years before the split, and the
+/// occurrences after it.
+fn has_same_occurrences(
     whole: &Series,
     before: &Object,
     after: &Object,

@@ -13,14 +13,14 @@ use serde_json::Value;
 use crate::Object;
 use crate::recurrence::{Rule, local_date_time};
 
-/// The data that is built in, and never the machine's: all nodes of one version agree.
+/// The bundled database. The system's is never used, so that all nodes of one release agree.
 static DATABASE: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
-/// Until when the changes of a custom zone are known. From then on its last offset stays.
+/// A custom zone's changes are expanded up to this time. Its last offset applies from then on.
 const CUSTOM_END: DateTime = date(2200, 1, 1).at(0, 0, 0, 0);
-/// Most changes of offset that a custom zone has: five centuries of two a year, several times.
+/// The most offset changes in a custom zone. Five centuries with two a year need 1,000.
 const CUSTOM_CHANGES_MAX: usize = 5_000;
-/// Most periods that the rules of a custom zone are searched for them, together.
+/// The most periods that are searched in all the rules of a custom zone.
 const CUSTOM_PERIODS_MAX: u64 = 100_000;
 
 /// A time zone, which converts between local times and timestamps.
@@ -51,7 +51,7 @@ impl Zone {
         Some(Self::named(name, Kind::Rules(DATABASE.get(name).ok()?)))
     }
 
-    /// When clocks change in a zone of the IANA database, with its name as it is spelt there.
+    /// An IANA zone's canonical spelling and its rules.
     pub(crate) fn iana_changes(name: &str) -> Option<(String, TimeZone)> {
         let zone = DATABASE.get(name).ok()?;
         Some((zone.iana_name()?.to_owned(), zone))
@@ -93,7 +93,7 @@ impl Zone {
         self.place(local).map(|(at, _)| at)
     }
 
-    /// The moment of a local time, and what the clocks show then: another time only where they skip it.
+    /// The timestamp of a local time, and the time that clocks show then. That differs only if a clock change skips it.
     pub(crate) fn place(&self, local: DateTime) -> Option<(Timestamp, DateTime)> {
         match &self.0.kind {
             Kind::Rules(zone) => {
@@ -129,8 +129,7 @@ struct Custom {
 #[derive(Debug)]
 struct Change {
     at: Timestamp,
-    /// The local time from which on `after` holds: a local time that occurs twice is meant the first
-    /// time, one that is skipped has the offset from before.
+    /// The first local time at which `after` applies. Repeated and skipped times keep the earlier offset.
     from_local: DateTime,
     after: Offset,
 }
@@ -157,7 +156,7 @@ impl Custom {
         let mut before = first;
         let mut from_local = DateTime::MIN;
         let changes = onsets.into_iter().map(|(at, _, after)| {
-            // Never backwards, so that they can be searched.
+            // The local times must not decrease, because lookups use binary search.
             from_local = from_local.max(before.to_datetime(at)).max(after.to_datetime(at));
             before = after;
             Change { at, from_local, after }
@@ -179,8 +178,7 @@ impl Custom {
     }
 }
 
-/// The local times at which a TimeZoneRule sets in: its start, its recurrences and the additions to
-/// them.
+/// The local times at which a TimeZoneRule takes effect: its start, its recurrences and its added dates.
 fn onsets_of(rule: &Value, max: usize, periods: &mut u64) -> Option<Vec<DateTime>> {
     let start = local_date_time(rule.get("start")?.as_str()?)?;
     let mut onsets = vec![start];
@@ -212,7 +210,8 @@ fn offset(text: &str) -> Option<Offset> {
         match digit {
             b':' => {}
             b'0'..=b'9' if count < 6 => {
-                (number, count) = (number * 10 + i32::from(digit - b'0'), count + 1);
+                number = number * 10 + i32::from(digit - b'0');
+                count += 1;
             }
             _ => return None,
         }

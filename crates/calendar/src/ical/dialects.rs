@@ -1,6 +1,9 @@
 //! Rewrites vendor conventions and common mistakes as standard lines, before an event is read.
 //!
 //! Exports then contain the standard form, and stored events are never reinterpreted.
+//!
+//! A *family* is an event's main component with those of its overrides. A *floating* time has no zone. The *home* zone
+//! is the best guess at the author's zone, which is needed to turn a midnight written in UTC back into a date.
 
 use std::borrow::Cow;
 
@@ -47,12 +50,14 @@ pub(super) fn standardize(family: &mut [Cow<'_, Component>], context: &Context<'
         assign_zones(component, is_series_floating, context, &mut warnings);
         check_end(component, context.zones, &mut warnings);
     }
-    let start = family[0].line("DTSTART").filter(|_| family[0].line("RECURRENCE-ID").is_none());
-    let Some((start, line)) =
-        start.and_then(|line| Some((values::when(&line.value)?, line.clone())))
-    else {
+
+    // The other times must have the type of the series' start: either dates or date-times.
+    let is_single_occurrence = family[0].line("RECURRENCE-ID").is_some();
+    if is_single_occurrence {
         return warnings;
-    };
+    }
+    let Some(line) = family[0].line("DTSTART").cloned() else { return warnings };
+    let Some(start) = values::when(&line.value) else { return warnings };
     for component in family.iter_mut() {
         match start.is_date {
             true => use_dates(component, &home, &mut warnings),
@@ -65,7 +70,10 @@ pub(super) fn standardize(family: &mut [Cow<'_, Component>], context: &Context<'
 
 /// Some exporters write `RECURRENCE-ID` beside `RRULE` in an event's only component. Returns a warning.
 pub(super) fn drop_recurrence_id_of_series(only: &mut Cow<'_, Component>) -> Option<String> {
-    only.line("RRULE").and(only.line("RECURRENCE-ID")).filter(|id| id.param("RANGE").is_none())?;
+    let id = only.line("RECURRENCE-ID")?;
+    if only.line("RRULE").is_none() || id.param("RANGE").is_some() {
+        return None;
+    }
     only.to_mut().lines.retain(|line| line.name != "RECURRENCE-ID");
     Some("ignored RECURRENCE-ID beside RRULE, and read the event as a series".into())
 }
@@ -139,8 +147,9 @@ fn apply_all_day_flag(component: &mut Cow<'_, Component>, home: &dyn Fn() -> Opt
             false => None,
         }
     };
-    let days = ["DTSTART", "DTEND"].map(|name| component.line(name).and_then(day));
-    if let [Some(first), Some(end)] = days
+    let first = component.line("DTSTART").and_then(day);
+    let end = component.line("DTEND").and_then(day);
+    if let (Some(first), Some(end)) = (first, end)
         && first < end
     {
         rewrite(component, |line| match line.name.as_str() {
@@ -173,6 +182,18 @@ fn fix_duration(component: &mut Cow<'_, Component>, warnings: &mut Vec<String>) 
     });
 }
 
+/// The zone for a component's floating times. The candidates, in order, are the known zone of its own end, the
+/// calendar's zone if it is known, the user's choice, and the calendar's zone even if it is unknown.
+fn default_zone<'a>(
+    end_zone: Option<&'a str>,
+    calendar_zone: Option<&'a str>,
+    context: &Context<'a>,
+) -> Option<&'a str> {
+    let known_calendar_zone = calendar_zone.filter(|name| context.zones.peek(name).is_some());
+    end_zone.or(known_calendar_zone).or(context.chosen_zone).or(calendar_zone)
+}
+
+/// Gives a TZID to the local times that have none, or an unknown one.
 fn assign_zones(
     component: &mut Cow<'_, Component>,
     is_series_floating: bool,
@@ -181,12 +202,12 @@ fn assign_zones(
 ) {
     let is_known = |name: &str| context.zones.peek(name).is_some();
     let floats = is_floating(component);
-    let calendar_zone = context.calendar_zone.filter(|_| floats || is_series_floating);
-    let default =
-        calendar_zone.filter(|name| is_known(name)).or(context.chosen_zone).or(calendar_zone);
-    let end_zone = component.line("DTEND").filter(|line| floats && is_local(line));
-    let end_zone = end_zone.and_then(Line::tzid).filter(|name| is_known(name));
-    let default = end_zone.as_deref().or(default);
+    let calendar_zone = if floats || is_series_floating { context.calendar_zone } else { None };
+    let end_zone = match component.line("DTEND") {
+        Some(end) if floats && is_local(end) => end.tzid().filter(|name| is_known(name)),
+        _ => None,
+    };
+    let default = default_zone(end_zone.as_deref(), calendar_zone, context);
     let start_zone =
         component.line("DTSTART").or_else(|| component.line("DUE")).and_then(Line::tzid);
     rewrite(component, |line| {
@@ -205,8 +226,12 @@ fn assign_zones(
                 }
                 context.chosen_zone
             }
-            None if line.name == "RECURRENCE-ID" => default.filter(|_| is_series_floating),
-            None => default.filter(|_| floats),
+            None => {
+                // A recurrence ID is in the zone of the series, not in that of its own component.
+                let is_id = line.name == "RECURRENCE-ID";
+                let needs_zone = if is_id { is_series_floating } else { floats };
+                if needs_zone { default } else { None }
+            }
         };
         let mut line = line.clone();
         line.set("TZID", zone?);
@@ -214,17 +239,24 @@ fn assign_zones(
     });
 }
 
+/// Warns if the end is before the start. Unless both zones are known, it compares the times as written.
 fn check_end(component: &Component, zones: &Zones<'_>, warnings: &mut Vec<String>) {
     let (Some(start), Some(end)) = (component.line("DTSTART"), component.line("DTEND")) else {
         return;
     };
     let zone_of = |line: &Line| match values::when(&line.value)?.is_utc {
         true => Some(Zone::utc()),
-        false => zones.peek(&line.tzid().filter(|_| is_local(line))?),
+        false if is_local(line) => zones.peek(&line.tzid()?),
+        false => None,
     };
-    let pair = zone_of(start).zip(zone_of(end)).unwrap_or_else(|| (Zone::utc(), Zone::utc()));
+    let (start_zone, end_zone) =
+        zone_of(start).zip(zone_of(end)).unwrap_or_else(|| (Zone::utc(), Zone::utc()));
     let instant = |line: &Line, zone: &Zone| zone.to_timestamp(values::when(&line.value)?.at);
-    if instant(start, &pair.0).zip(instant(end, &pair.1)).is_some_and(|(start, end)| end < start) {
+
+    if let Some(starts_at) = instant(start, &start_zone)
+        && let Some(ends_at) = instant(end, &end_zone)
+        && ends_at < starts_at
+    {
         warnings.push(format!(
             "DTEND {} is before DTSTART {}, so the event has no duration; correct its end",
             end.value.trim(),
@@ -247,9 +279,13 @@ fn use_dates(
         if let Some(zone) = home() {
             return local_day(when, &zone).unwrap_or(own);
         }
+        // East of Greenwich, midnight falls on the previous day in UTC: 22:00Z is midnight at +02:00.
         let is_eastern_midnight =
             when.at.hour() > 12 && when.at.second() == 0 && when.at.minute() % 15 == 0;
-        let Some(next) = own.tomorrow().ok().filter(|_| is_eastern_midnight) else { return own };
+        if !is_eastern_midnight {
+            return own;
+        }
+        let Ok(next) = own.tomorrow() else { return own };
         warnings.push(format!(
             "{name} {}Z in an all-day series is read as local midnight on {next}; check that day",
             values::date_time(when.at)
@@ -280,8 +316,11 @@ fn use_dates(
 /// In a series with times, a date identifies the occurrence on that day.
 fn use_series_time(component: &mut Cow<'_, Component>, start: &Line) {
     rewrite(component, |line| {
-        let day = Some(line).filter(|line| line.name == "RECURRENCE-ID").and_then(first_value)?;
-        let time = start.value.trim().get(8..).filter(|_| day.is_date)?;
+        if line.name != "RECURRENCE-ID" {
+            return None;
+        }
+        let day = first_value(line).filter(|when| when.is_date)?;
+        let time = start.value.trim().get("YYYYMMDD".len()..)?;
         let zone = start.tzid().unwrap_or_default();
         let params = [("RANGE", line.param("RANGE").unwrap_or_default()), ("TZID", &zone)];
         Some(Line::new(&line.name, &params, &(values::date(day.at.date()) + time)))

@@ -1,4 +1,7 @@
 //! Finds the preserved lines whose time zone or recurrence rule was not understood when they were read.
+//!
+//! An event's [`KEPT`] member maps a key such as `#DTSTART` to `[original lines, generated lines]`. An override's keys
+//! have its recurrence ID before the `#`. A value was dropped if the original line has it and the generated one does not.
 
 use serde_json::Value;
 
@@ -10,33 +13,36 @@ use crate::Object;
 /// The names of the zones that were dropped from times which still have none.
 pub(crate) fn zones(event: &Object) -> Vec<String> {
     let group = if event.contains_key("start") { "#DTSTART" } else { "#DTEND" };
-    let dropped = |(key, lines): (&String, &Value)| {
-        let occurrence = key.strip_suffix(group)?;
-        let patch = match occurrence {
-            "" => None,
-            id => Some(
-                event
-                    .get("recurrenceOverrides")?
-                    .get(id)
-                    .filter(|patch| patch["excluded"] != true)?,
-            ),
-        };
-        let member =
-            |name: &str| patch.and_then(|patch| patch.get(name)).or_else(|| event.get(name));
-        if member("timeZone").is_some_and(Value::is_string)
-            || member("showWithoutTime") == Some(&Value::Bool(true))
-        {
-            return None;
-        }
-        let understood = Line::parse(lines[1][0].as_str()?)?;
-        let when = values::when(&understood.value)?;
-        let was_floating = !when.is_date && !when.is_utc && understood.tzid().is_none();
-        Line::parse(lines[0][0].as_str()?)?.tzid().filter(|_| was_floating)
-    };
-    let mut names: Vec<String> = preserved(event).filter_map(dropped).collect();
+    let mut names: Vec<String> = preserved(event)
+        .filter_map(|(key, lines)| dropped_zone(event, key.strip_suffix(group)?, lines))
+        .collect();
     names.sort();
     names.dedup();
     names
+}
+
+/// `occurrence` is a recurrence ID, or empty for the event itself.
+fn dropped_zone(event: &Object, occurrence: &str, lines: &Value) -> Option<String> {
+    let patch = match occurrence {
+        "" => None,
+        id => Some(event.get("recurrenceOverrides")?.get(id)?),
+    };
+    let member = |name: &str| patch.and_then(|patch| patch.get(name)).or_else(|| event.get(name));
+    let is_excluded = patch.is_some_and(|patch| patch["excluded"] == true);
+    let has_zone = member("timeZone").is_some_and(Value::is_string);
+    let is_all_day = member("showWithoutTime") == Some(&Value::Bool(true));
+    if is_excluded || has_zone || is_all_day {
+        return None;
+    }
+
+    let generated = Line::parse(lines[1][0].as_str()?)?;
+    let when = values::when(&generated.value)?;
+    let was_read_as_floating = !when.is_date && !when.is_utc && generated.tzid().is_none();
+    if !was_read_as_floating {
+        return None;
+    }
+    let original = Line::parse(lines[0][0].as_str()?)?;
+    original.tzid()
 }
 
 /// The value of an RRULE that gave the event no rule.
@@ -51,6 +57,6 @@ pub(crate) fn rule(event: &Object) -> Option<String> {
 
 fn preserved(event: &Object) -> impl Iterator<Item = (&String, &Value)> {
     // Policies never show preserved lines.
-    let kept = event.get(KEPT).filter(|_| !event.contains_key("fasti:policy"));
+    let kept = if event.contains_key("fasti:policy") { None } else { event.get(KEPT) };
     kept.and_then(Value::as_object).into_iter().flatten()
 }

@@ -1,4 +1,6 @@
 //! Reads a file's events one at a time, each with the facts that an import needs besides its content.
+//!
+//! A [`Family`] is all the components with one UID: the series, its overrides, and any older versions of them.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -80,11 +82,16 @@ pub fn read_entries(
     });
     let families = families::group(&inside, options.messages);
     // The calendar's own lines belong to the event only if there is just one.
-    let whole = components.first().filter(|_| components.len() == 1 && families.len() == 1);
+    let whole = match components {
+        [calendar] if families.len() == 1 => Some(calendar),
+        _ => None,
+    };
     for family in families {
         match read_family(&family, &zones, options, &mut report.problems) {
             Ok(mut entry) => {
-                whole.iter().for_each(|calendar| kept::keep_calendar(&mut entry.event, calendar));
+                if let Some(calendar) = whole {
+                    kept::keep_calendar(&mut entry.event, calendar);
+                }
                 if !take(entry) {
                     break;
                 }
@@ -114,24 +121,15 @@ fn read_family(
     };
     let method = property("METHOD").map(str::to_ascii_uppercase);
     let latest = latest_versions(family, problems);
-    let (line, former_uid) = (latest[0].at, families::former_uid(latest[0]));
-    // An override also lists each item of its series that it drops.
-    let is_date = |line: &&Line| matches!(line.name.as_str(), "EXDATE" | "RDATE");
-    let dates: usize = latest[0].lines.iter().filter(is_date).map(line_values).sum();
-    let inherited = count_values(latest[0]) - dates;
-    let values: usize = latest.iter().map(|component| count_values(component).max(inherited)).sum();
-    if values > VALUES_MAX {
-        let reason = format!(
-            "the event has {values} lines and list items, and the limit is {VALUES_MAX}; split it"
-        );
-        return Err(Problem { line, reason });
-    }
+    let line = latest[0].at;
+    let former_uid = families::former_uid(latest[0]);
+    check_size(&latest)?;
     let modified = latest.iter().filter_map(|component| modified(component)).max();
     let mut components: Vec<Cow<'_, Component>> = latest.into_iter().map(Cow::Borrowed).collect();
     if options.messages && matches!(method.as_deref(), Some("CANCEL" | "REPLY" | "REFRESH")) {
         components.iter_mut().for_each(add_start);
     }
-    // In a scheduling message, the property limits the message to one occurrence.
+    // In a scheduling message, RECURRENCE-ID stays, because it limits the message to one occurrence.
     let mut warnings = Vec::new();
     if let ([only], None | Some("PUBLISH")) = (&mut components[..], method.as_deref()) {
         warnings.extend(dialects::drop_recurrence_id_of_series(only));
@@ -140,6 +138,7 @@ fn read_family(
     let context =
         Context { zones, calendar_zone: property("X-WR-TIMEZONE"), chosen_zone: options.zone };
     warnings.extend(dialects::standardize(&mut components, &context));
+
     let overrides: Vec<&Component> = components[1..].iter().map(Cow::as_ref).collect();
     let declared = family.shared_uid.as_ref().unwrap_or(&family.uid);
     let mut event = read_event(declared, &components[0], &overrides, zones, problems)?;
@@ -150,6 +149,25 @@ fn read_family(
         ));
     }
     Ok(Entry { line, event, method, modified, former_uid, warnings })
+}
+
+/// Refuses an event with more than [`VALUES_MAX`] values. The main component comes first.
+fn check_size(components: &[&Component]) -> Result<(), Problem> {
+    let main = components[0];
+    // An override also lists each item of its series that it drops.
+    let is_date = |line: &&Line| matches!(line.name.as_str(), "EXDATE" | "RDATE");
+    let dates: usize = main.lines.iter().filter(is_date).map(line_values).sum();
+    let inherited = count_values(main) - dates;
+
+    let values: usize =
+        components.iter().map(|component| count_values(component).max(inherited)).sum();
+    if values > VALUES_MAX {
+        let reason = format!(
+            "the event has {values} lines and list items, and the limit is {VALUES_MAX}; split it"
+        );
+        return Err(Problem { line: main.at, reason });
+    }
+    Ok(())
 }
 
 fn count_values(component: &Component) -> usize {
@@ -166,6 +184,7 @@ fn line_values(line: &Line) -> usize {
 
 /// The latest version of each component. The series comes first or, without it, the first occurrence.
 fn latest_versions<'a>(family: &Family<'a>, problems: &mut Vec<Problem>) -> Vec<&'a Component> {
+    // The highest sequence wins and, among equals, the last in the file.
     let mut components = family.components.clone();
     components.reverse();
     components.sort_by_key(|component| Reverse(component.sequence()));

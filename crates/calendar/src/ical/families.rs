@@ -47,12 +47,11 @@ pub(super) fn group<'a>(
                 number => format!("{identity}-{number}{NO_UID}"),
             }
         });
-        let is_message = |calendar: &&Component| {
-            by_method
-                && !["", "PUBLISH"]
-                    .contains(&value(calendar, "METHOD").to_ascii_uppercase().as_str())
+        // A message is identified by the line on which its calendar begins.
+        let message = match calendar {
+            Some(calendar) if by_method && is_message(calendar) => calendar.at,
+            _ => 0,
         };
-        let message = calendar.filter(is_message).map_or(0, |calendar| calendar.at);
         let position = *positions.entry((uid.clone(), message)).or_insert(families.len());
         if position == families.len() {
             families.push(Family { uid, shared_uid: None, components: Vec::new(), calendar });
@@ -70,6 +69,11 @@ pub(super) fn former_uid(component: &Component) -> Option<String> {
     })
 }
 
+fn is_message(calendar: &Component) -> bool {
+    let method = value(calendar, "METHOD").to_ascii_uppercase();
+    !matches!(method.as_str(), "" | "PUBLISH")
+}
+
 fn value<'a>(component: &'a Component, name: &str) -> &'a str {
     component.line(name).map_or("", |line| line.value.trim())
 }
@@ -79,7 +83,9 @@ fn declared_uid(component: &Component) -> Option<String> {
 }
 
 fn identity(component: &Component) -> String {
-    let [title, start, due] = ["SUMMARY", "DTSTART", "DUE"].map(|name| value(component, name));
+    let title = value(component, "SUMMARY");
+    let start = value(component, "DTSTART");
+    let due = value(component, "DUE");
     fingerprint(&[&component.name, &values::text(title), start, due])
 }
 
@@ -93,7 +99,8 @@ fn separate(mut family: Family<'_>) -> Vec<Family<'_>> {
     let is_main = |component: &Component| component.line("RECURRENCE-ID").is_none();
     let mains = family.components.iter().copied().filter(|component| is_main(component));
     let Some(latest) = mains.max_by_key(|main| main.sequence()) else { return vec![family] };
-    let (mut others, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut others = Vec::new();
+    let mut seen = BTreeSet::new();
     family.components.retain(|component| {
         if !is_main(component) || is_version_of(component, latest) {
             return true;
@@ -119,8 +126,13 @@ fn is_version_of(one: &Component, other: &Component) -> bool {
     let same = |name: &str| value(one, name) == value(other, name);
     // Feeds stamp each event with the time at which they generate it.
     let same_day = value(one, "DTSTAMP").get(..8) == value(other, "DTSTAMP").get(..8);
-    let (same_title, same_start) = (same("SUMMARY"), same("DTSTART"));
-    one.sequence() != other.sequence()
-        || same_title && same_start
-        || (same_title || same_start) && !(same_day && same("LAST-MODIFIED"))
+    if one.sequence() != other.sequence() {
+        return true;
+    }
+    match (same("SUMMARY"), same("DTSTART")) {
+        (true, true) => true,
+        (false, false) => false,
+        // A renamed or moved event is a new version only if its timestamps differ too.
+        _ => !same_day || !same("LAST-MODIFIED"),
+    }
 }

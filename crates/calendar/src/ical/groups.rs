@@ -1,4 +1,8 @@
 //! Groups an event's related content lines. A group is the unit that is written, preserved and merged.
+//!
+//! A group's key is its *place*, which names the component, and its name, which is usually the property's. For example,
+//! `("", "ATTENDEE")` holds all attendees of the main component, and `("2027-06-07T09:00:00", "SUMMARY")` the title of
+//! one occurrence.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +15,10 @@ use crate::Object;
 /// For each component and group of related lines, it records the original lines and the output that they replace.
 pub const KEPT: &str = "fasti:icalendar";
 
-/// Lines by the component that they stand in (see [`component_path`]) and the thing that they say.
+/// Unfolded lines, by place (see [`component_path`]) and group name (see [`group`]).
 pub(super) type Groups = BTreeMap<(String, String), Vec<String>>;
 
-/// Names a component of an event: the occurrence that it describes, and the alarm in it; empty for the whole.
+/// The place of an occurrence or of one of its alarms. `occurrence` is empty for the main component.
 pub(super) fn component_path(occurrence: &str, alarm: &str) -> String {
     match alarm {
         "" => occurrence.to_owned(),
@@ -22,7 +26,7 @@ pub(super) fn component_path(occurrence: &str, alarm: &str) -> String {
     }
 }
 
-/// The thing that a line says: most often its name. What ends an event is one thing, however it is said.
+/// The group of a property. The three ways to state an end share one.
 pub(super) fn group(name: &str) -> &str {
     match name {
         "DURATION" | "DUE" => "DTEND",
@@ -42,5 +46,7 @@ pub(super) fn is_reminder_state(place: &str, group: &str) -> bool {
 /// Whether an occurrence came in a component of its own.
 pub(super) fn has_component(event: &Object, id: &str) -> bool {
     let kept = event.get(KEPT).and_then(Value::as_object);
-    kept.is_some_and(|kept| kept.keys().any(|key| key.split_once('#').is_some_and(|it| it.0 == id)))
+    kept.is_some_and(|kept| {
+        kept.keys().any(|key| key.split_once('#').is_some_and(|(place, _)| place == id))
+    })
 }

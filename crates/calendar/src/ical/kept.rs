@@ -4,6 +4,13 @@
 //! known ones in a different form. Each group of lines (see `groups`) is stored with a record of the output that Fasti
 //! would have generated at import. While that output stays the same, an export uses the original lines. An edit
 //! therefore rewrites only the groups that it changes, and each group merges independently.
+//!
+//! The [`KEPT`] member maps `place#group` to `[original lines, generated lines]`. The *place* is empty for the main
+//! component, a recurrence ID for an override, and ends in `/alerts/ID` for an alarm:
+//!
+//! ```json
+//! {"#SUMMARY": [["SUMMARY;LANGUAGE=de:Treffen"], ["SUMMARY:Treffen"]], "#X-COLOR": [["X-COLOR:red"], []]}
+//! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,14 +25,14 @@ use super::writing;
 use super::zones::Zones;
 use crate::{Kind, Object};
 
-/// What would have been written of the whole: its hash.
+/// The key for the hash of all generated lines at import, which shows whether the event was edited since.
 const WHOLE: &str = "whole";
-/// When its program made an event: kept even if no line says so, or the time when it came here would be written.
+/// This key is stored even if the file has no `CREATED` line. Otherwise an export would state the time of the import.
 const CREATED: &str = "#CREATED";
-/// What events of policies have (`fasti:policy`). What is approved of them is what they say, so that apps are shown that and nothing
-/// else: whoever may edit could have kept any line.
+/// The member that marks a policy. Apps must show only a policy's approved content, and any editor can store any
+/// preserved line, so a policy's lines are not restored, except for the state of reminders.
 const POLICY: &str = "fasti:policy";
-/// Groups that say when something was written, and by what: new with each edit.
+/// The groups that become outdated with any edit.
 const STAMPS: [&str; 2] = ["DTSTAMP", "LAST-MODIFIED"];
 
 const ATTACH: &str = "ATTACH";
@@ -62,8 +69,9 @@ fn add(groups: &mut Groups, place: &str, component: &Component) {
     for (id, alarm, _) in &alarms {
         add(groups, &groups::component_path(place, id), alarm);
     }
-    let is_alarm = |it: &Component| alarms.iter().any(|(_, alarm, _)| std::ptr::eq(*alarm, it));
-    for other in component.components.iter().filter(|it| !is_alarm(it)) {
+    let is_alarm =
+        |inner: &Component| alarms.iter().any(|(_, alarm, _)| std::ptr::eq(*alarm, inner));
+    for other in component.components.iter().filter(|inner| !is_alarm(inner)) {
         let key = (place.to_owned(), format!("BEGIN:{}", other.name));
         groups.entry(key).or_default().extend(other.texts());
     }
@@ -71,7 +79,7 @@ fn add(groups: &mut Groups, place: &str, component: &Component) {
 
 /// The place of lines that stand in the calendar around an event.
 const CALENDAR: &str = "calendar";
-/// Such lines that say how this file is written, and not what is in it.
+/// The calendar's properties that describe the file instead of its content.
 const OF_THE_FILE: [&str; 4] = ["VERSION", "PRODID", "CALSCALE", "METHOD"];
 
 /// Keeps the lines that stand in the calendar around an event.
@@ -80,35 +88,37 @@ pub(super) fn keep_calendar(event: &mut Object, calendar: &Component) {
     if calendar.name != "VCALENDAR" {
         return;
     }
-    for line in calendar.lines.iter().filter(|it| !OF_THE_FILE.contains(&it.name.as_str())) {
+    for line in calendar.lines.iter().filter(|line| !OF_THE_FILE.contains(&line.name.as_str())) {
         let lines = kept.entry(format!("{CALENDAR}#{}", line.name)).or_insert(json!([[], []]));
-        if let Some(came) = lines[0].as_array_mut() {
-            came.push(json!(line.text));
+        if let Some(original) = lines[0].as_array_mut() {
+            original.push(json!(line.text));
         }
     }
 }
 
 /// The lines that stood in the calendar around an event.
 pub(super) fn calendar_lines(event: &Object) -> Vec<Line> {
-    let kept = event.get(KEPT).filter(|_| !event.contains_key(POLICY));
-    let kept = kept.and_then(Value::as_object).into_iter().flatten();
+    if event.contains_key(POLICY) {
+        return Vec::new();
+    }
+    let kept = event.get(KEPT).and_then(Value::as_object).into_iter().flatten();
     let mut lines = Vec::new();
     for (key, value) in kept {
         let Some((CALENDAR, group)) = key.split_once('#') else { continue };
-        let came = value.get(0).and_then(Value::as_array).into_iter().flatten();
-        let came = came.filter_map(Value::as_str).filter(|line| is_line("", line));
-        lines.extend(came.filter_map(Line::parse).filter(|it| it.name == group));
+        let original = value.get(0).and_then(Value::as_array).into_iter().flatten();
+        let original = original.filter_map(Value::as_str).filter(|line| is_line("", line));
+        lines.extend(original.filter_map(Line::parse).filter(|line| line.name == group));
     }
     lines
 }
 
-/// What of it does not change when a program writes the event anew.
+/// The preserved entries that stay the same when a program saves the event without changes.
 pub(super) fn lasting(kept: &Value) -> BTreeMap<&String, &Value> {
     let is_lasting = |key: &str| {
-        let group = key.split_once('#').map_or(key, |it| it.1);
+        let group = key.split_once('#').map_or(key, |(_, group)| group);
         key != WHOLE && !STAMPS.contains(&group)
     };
-    kept.as_object().into_iter().flatten().filter(|it| is_lasting(it.0)).collect()
+    kept.as_object().into_iter().flatten().filter(|(key, _)| is_lasting(key)).collect()
 }
 
 fn hash(groups: &Groups) -> String {
@@ -119,112 +129,143 @@ fn hash(groups: &Groups) -> String {
     hex::encode(&sha.finalize()[..8])
 }
 
-/// Stores in an event the lines that it would not be written with.
-pub(super) fn keep(came: &Groups, event: &mut Object) {
-    // That an occurrence came in a component of its own is seen by what is kept of it.
+/// Stores in the event each original group that differs from the generated one.
+pub(super) fn keep(original: &Groups, event: &mut Object) {
+    // An empty entry records that an occurrence had a component of its own.
     let mut kept = Object::new();
-    for (place, _) in came.keys().filter(|(place, _)| !place.is_empty() && !place.contains('/')) {
+    for (place, _) in original.keys().filter(|(place, _)| !place.is_empty() && !place.contains('/'))
+    {
         kept.insert(format!("{place}#"), json!([[], []]));
     }
     event.insert(KEPT.into(), Value::Object(kept.clone()));
-    let written = writing::event(event);
+    let generated = writing::event(event);
     let nothing = Vec::new();
-    for key in came.keys().chain(written.keys()).collect::<BTreeSet<_>>() {
-        let came = came.get(key).unwrap_or(&nothing);
-        let written = written.get(key).unwrap_or(&nothing);
+    for key in original.keys().chain(generated.keys()).collect::<BTreeSet<_>>() {
+        let original = original.get(key).unwrap_or(&nothing);
+        let generated = generated.get(key).unwrap_or(&nothing);
         // A component that came without a UID is written with the one that it was given.
-        let is_new_uid = key.1 == "UID" && came.is_empty();
-        if came != written && !is_new_uid {
+        let is_new_uid = key.1 == "UID" && original.is_empty();
+        if original != generated && !is_new_uid {
             let lines = match key.1 == ATTACH {
-                true => json!([without_files(came), without_files(written)]),
-                false => json!([came, written]),
+                true => json!([without_files(original), without_files(generated)]),
+                false => json!([original, generated]),
             };
             kept.insert(name(key), lines);
         }
     }
     kept.entry(CREATED).or_insert(json!([[], []]));
-    kept.insert(WHOLE.into(), json!(hash(&written)));
+    kept.insert(WHOLE.into(), json!(hash(&generated)));
     event.insert(KEPT.into(), Value::Object(kept));
 }
 
-/// Whether it is known how an event said when it was made, be it not at all.
+/// Whether the preserved lines decide `CREATED`, even if only by its absence.
 pub(super) fn knows_created(event: &Object) -> bool {
-    !event.contains_key(POLICY) && event.get(KEPT).is_some_and(|it| it.get(CREATED).is_some())
+    !event.contains_key(POLICY) && event.get(KEPT).is_some_and(|kept| kept.get(CREATED).is_some())
 }
 
 fn name((place, group): &(String, String)) -> String {
     format!("{place}#{group}")
 }
 
-/// The lines of an event: as they came in, where the same would be written now as then. Only those of some groups.
+/// The lines of an event. The groups that `is_wanted` accepts get their original lines, unless they were edited.
 pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Groups {
-    let written = writing::event(event);
-    let Some(kept) = event.get(KEPT).and_then(Value::as_object) else { return written };
+    let mut groups = writing::event(event);
+    let Some(kept) = event.get(KEPT).and_then(Value::as_object) else { return groups };
     let is_policy = event.contains_key(POLICY);
-    let is_as_it_came = kept.get(WHOLE).and_then(Value::as_str) == Some(&*hash(&written));
-    let places: BTreeSet<String> = written.keys().map(|(place, _)| place.clone()).collect();
-    let mut groups = written;
-    for (key, lines) in kept {
-        let Some((place, group)) =
-            key.split_once('#').filter(|it| !it.1.is_empty() && is_wanted(it.1))
-        else {
-            continue;
-        };
-        let is_stale = STAMPS.contains(&group) && !is_as_it_came;
-        // An occurrence or an alarm that is gone takes what belongs to it with it.
-        if is_stale
-            || !places.contains(place)
-            || is_policy && !groups::is_reminder_state(place, group)
-        {
+    let is_unedited = kept.get(WHOLE).and_then(Value::as_str) == Some(&*hash(&groups));
+    let places: BTreeSet<String> = groups.keys().map(|(place, _)| place.clone()).collect();
+
+    for (key, entry) in kept {
+        let Some((place, group)) = key.split_once('#') else { continue };
+        if group.is_empty() || !is_wanted(group) {
             continue;
         }
-        let list = |at: usize| -> Option<Vec<String>> {
-            let lines = lines.get(at)?.as_array()?.iter();
-            lines.map(|line| line.as_str().map(str::to_owned)).collect()
-        };
-        let (Some(came), Some(before)) = (list(0), list(1)) else { continue };
+        let is_stale = STAMPS.contains(&group) && !is_unedited;
+        let is_component_removed = !places.contains(place);
+        let is_unapproved = is_policy && !groups::is_reminder_state(place, group);
+        if is_stale || is_component_removed || is_unapproved {
+            continue;
+        }
+
         let key = (place.to_owned(), group.to_owned());
-        let restored = |lines| match group == ATTACH {
-            true => with_files(lines, groups.get(&key)),
-            false => Some(lines),
-        };
-        let (Some(came), Some(before)) = (restored(came), restored(before)) else { continue };
-        // Others may have written anything into the event: it must not end the component.
-        if !came.iter().all(|line| is_line(group, line)) {
-            continue;
-        }
-        let now = groups.remove(&key).unwrap_or_default();
-        let agents = if group == "ATTENDEE" { schedule_agents(&came) } else { BTreeMap::new() };
-        let mut lines = match (now == before, came.len() == before.len()) {
-            (true, _) => came,
-            (false, true) if group == "ATTENDEE" => {
-                // An occurrence can list its attendees in another order than they are written in.
-                let address = |line: &str| Line::parse(line).map(|line| line.value.to_lowercase());
-                let mut came: BTreeMap<_, _> =
-                    came.into_iter().map(|line| (address(&line), line)).collect();
-                let restored = |line: String| {
-                    came.remove(&address(&line)).filter(|_| before.contains(&line)).unwrap_or(line)
-                };
-                now.into_iter().map(restored).collect()
-            }
-            // Of a list, such as of links, what is as it was stays.
-            (false, true) => now
-                .into_iter()
-                .map(|line| match before.iter().position(|it| *it == line) {
-                    Some(place) => came[place].clone(),
-                    None => line,
-                })
-                .collect(),
-            (false, false) => now,
-        };
-        if !agents.is_empty() {
-            lines.iter_mut().for_each(|line| restore_schedule_agent(line, &agents));
-        }
+        let Some(preserved) = Preserved::parse(group, entry, groups.get(&key)) else { continue };
+        let current = groups.remove(&key).unwrap_or_default();
+        let lines = preserved.restore(group, current);
         if !lines.is_empty() {
             groups.insert(key, lines);
         }
     }
     groups
+}
+
+/// One entry of [`KEPT`].
+struct Preserved {
+    /// The group's lines in the imported file.
+    original: Vec<String>,
+    /// The lines that Fasti would have generated for them at import.
+    generated: Vec<String>,
+}
+
+impl Preserved {
+    /// `None` if the entry is unusable. `current` are the lines that Fasti generates now, which hold the inline files.
+    fn parse(group: &str, entry: &Value, current: Option<&Vec<String>>) -> Option<Self> {
+        let mut original = strings(entry.get(0)?)?;
+        let mut generated = strings(entry.get(1)?)?;
+        if group == ATTACH {
+            original = with_files(original, current)?;
+            generated = with_files(generated, current)?;
+        }
+
+        // Any editor can store any text here, and it must not end the component.
+        let is_safe = original.iter().all(|line| is_line(group, line));
+        is_safe.then_some(Self { original, generated })
+    }
+
+    /// The lines to export instead of `current`, which Fasti generates now.
+    fn restore(self, group: &str, current: Vec<String>) -> Vec<String> {
+        let is_attendees = group == "ATTENDEE";
+        let agents = if is_attendees { schedule_agents(&self.original) } else { BTreeMap::new() };
+
+        let mut lines = if current == self.generated {
+            self.original
+        } else if self.original.len() != self.generated.len() {
+            // The lines cannot be paired, so an edit replaces the whole group.
+            current
+        } else if is_attendees {
+            self.restore_by_address(current)
+        } else {
+            self.restore_by_position(current)
+        };
+        if !agents.is_empty() {
+            lines.iter_mut().for_each(|line| restore_schedule_agent(line, &agents));
+        }
+        lines
+    }
+
+    /// Restores the unedited attendees. An occurrence may list them in another order than Fasti generates.
+    fn restore_by_address(self, current: Vec<String>) -> Vec<String> {
+        let address = |line: &str| Line::parse(line).map(|line| line.value.to_lowercase());
+        let mut originals: BTreeMap<_, _> =
+            self.original.into_iter().map(|line| (address(&line), line)).collect();
+        let restored = |line: String| match originals.remove(&address(&line)) {
+            Some(original) if self.generated.contains(&line) => original,
+            _ => line,
+        };
+        current.into_iter().map(restored).collect()
+    }
+
+    /// Restores the unedited items of a list, such as the links.
+    fn restore_by_position(&self, current: Vec<String>) -> Vec<String> {
+        let restored = |line: String| match self.generated.iter().position(|old| *old == line) {
+            Some(index) => self.original[index].clone(),
+            None => line,
+        };
+        current.into_iter().map(restored).collect()
+    }
+}
+
+fn strings(list: &Value) -> Option<Vec<String>> {
+    list.as_array()?.iter().map(|line| line.as_str().map(str::to_owned)).collect()
 }
 
 /// Replaces each inline file with its hash, because the event's `links` already hold it.
@@ -236,9 +277,9 @@ fn without_files(lines: &[String]) -> Vec<String> {
     lines.iter().map(shortened).collect()
 }
 
-/// Reverses [`without_files`] with the files in `written`. `None` if the event no longer has one of them.
-fn with_files(lines: Vec<String>, written: Option<&Vec<String>>) -> Option<Vec<String>> {
-    let files = written.into_iter().flatten().filter_map(|line| inline_file(line));
+/// Reverses [`without_files`] with the files in `generated`. `None` if the event no longer has one of them.
+fn with_files(lines: Vec<String>, generated: Option<&Vec<String>>) -> Option<Vec<String>> {
+    let files = generated.into_iter().flatten().filter_map(|line| inline_file(line));
     let files: BTreeMap<String, &str> = files.map(|(_, data)| (file_hash(data), data)).collect();
     let restored = |line: String| match line.rsplit_once(FILE_MARK) {
         Some((head, hash)) if head.ends_with(':') => Some(format!("{head}{}", files.get(hash)?)),
@@ -274,10 +315,11 @@ fn restore_schedule_agent(text: &mut String, agents: &BTreeMap<String, String>) 
     }
 }
 
+/// Whether a text is exactly one content line. Only the group of a nested component may contain BEGIN and END.
 fn is_line(group: &str, line: &str) -> bool {
     let parsed = Line::parse(line);
     let is_whole = !line.chars().any(|c| c == '\r' || c == '\n');
-    let boundary = parsed.as_ref().is_some_and(|it| matches!(&*it.name, "BEGIN" | "END"));
+    let boundary = parsed.as_ref().is_some_and(|line| matches!(&*line.name, "BEGIN" | "END"));
     is_whole && parsed.is_some() && (!boundary || group.starts_with("BEGIN:"))
 }
 
@@ -297,41 +339,45 @@ const ORDER: [&str; 12] = [
     "SUMMARY",
 ];
 
-/// Puts the lines of an event together: the whole first, then its occurrences.
+/// Assembles an event's components: the main one first, and then its overrides.
 pub(super) fn components(event: &Object, groups: &Groups) -> Vec<Component> {
     let kind = Kind::of(event).component();
+    let mut by_place: BTreeMap<&str, Vec<(&str, &Vec<String>)>> = BTreeMap::new();
+    for ((place, group), lines) in groups {
+        by_place.entry(place).or_default().push((group, lines));
+    }
+
+    // An alarm's place begins with that of its parent, so the parent comes first.
     let mut found: BTreeMap<&str, Component> = BTreeMap::new();
-    for wants_alarms in [false, true] {
-        let mut by_place: BTreeMap<&str, Vec<(&str, &Vec<String>)>> = BTreeMap::new();
-        for ((place, group), lines) in groups {
-            if place.contains("/alerts/") == wants_alarms {
-                by_place.entry(place).or_default().push((group, lines));
+    for (place, own_groups) in by_place {
+        match place.split_once("/alerts/") {
+            None => {
+                found.insert(place, assemble(kind, own_groups));
             }
-        }
-        for (place, mut all) in by_place {
-            let rank = |group: &str| {
-                let known = ORDER.iter().position(|it| *it == group).unwrap_or(ORDER.len());
-                (group.starts_with("BEGIN:"), known)
-            };
-            all.sort_by_key(|(group, _)| rank(group));
-            let mut component = Component::new(if wants_alarms { "VALARM" } else { kind });
-            for (group, lines) in all {
-                if group.starts_with("BEGIN:") {
-                    let (inside, _) = lines::components(lines.join("\n").as_bytes());
-                    component.components.extend(inside);
-                } else {
-                    component.lines.extend(lines.iter().filter_map(|line| Line::parse(line)));
-                }
-            }
-            match place.split_once("/alerts/") {
-                None => drop(found.insert(place, component)),
-                Some((of, _)) => {
-                    if let Some(of) = found.get_mut(of) {
-                        of.components.push(component);
-                    }
+            Some((parent, _)) => {
+                if let Some(parent) = found.get_mut(parent) {
+                    parent.components.push(assemble("VALARM", own_groups));
                 }
             }
         }
     }
     found.into_values().collect()
+}
+
+fn assemble(name: &str, mut groups: Vec<(&str, &Vec<String>)>) -> Component {
+    groups.sort_by_key(|(group, _)| {
+        let rank = ORDER.iter().position(|known| known == group).unwrap_or(ORDER.len());
+        (group.starts_with("BEGIN:"), rank)
+    });
+
+    let mut component = Component::new(name);
+    for (group, lines) in groups {
+        if group.starts_with("BEGIN:") {
+            let (nested, _) = lines::components(lines.join("\n").as_bytes());
+            component.components.extend(nested);
+        } else {
+            component.lines.extend(lines.iter().filter_map(|line| Line::parse(line)));
+        }
+    }
+    component
 }

@@ -48,7 +48,7 @@ pub(crate) struct BadLine {
     pub(crate) reason: String,
 }
 
-/// Whether a line has a value, be it empty: a colon that is not in a quoted parameter.
+/// Whether a line has a colon outside quoted parameters. The value after it may be empty.
 fn has_value(text: &str) -> bool {
     let mut is_quoted = false;
     text.chars().any(|c| {
@@ -94,13 +94,13 @@ impl Line {
         if self.param(name).unwrap_or_default() == value {
             return;
         }
-        self.params.retain(|it| it.0 != name);
+        self.params.retain(|(own, _)| own != name);
         if !value.is_empty() {
             self.params.push((name.to_owned(), vec![value.to_owned()]));
         }
         self.text.clone_from(&self.name);
         for (name, values) in &self.params {
-            let values: Vec<String> = values.iter().map(|it| quoted(it)).collect();
+            let values: Vec<String> = values.iter().map(|value| quoted(value)).collect();
             let _ = write!(self.text, ";{name}={}", values.join(","));
         }
         let _ = write!(self.text, ":{}", self.value);
@@ -188,7 +188,7 @@ fn fold(text: &str, out: &mut String) {
     out.push_str("\r\n");
 }
 
-/// The values of a parameter, which commas part; those with commas inside stand in quotes.
+/// Splits a parameter's values at the commas outside quotes.
 fn values_of(text: &str) -> Vec<String> {
     let mut values = Vec::new();
     let (mut value, mut in_quotes) = (String::new(), false);
@@ -203,7 +203,7 @@ fn values_of(text: &str) -> Vec<String> {
     values.into_iter().map(|value| unescaped(&value).into_owned()).collect()
 }
 
-/// RFC 6868.
+/// Decodes the escapes `^n`, `^^` and `^'` in a parameter's value (RFC 6868).
 fn unescaped(value: &str) -> Cow<'_, str> {
     match value.contains('^') {
         true => {
@@ -242,7 +242,7 @@ fn quoted(value: &str) -> String {
     if text.contains([',', ';', ':']) { format!("\"{text}\"") } else { text }
 }
 
-/// Reads what stands in a file: its components, and what is no part of any.
+/// Parses a file. Returns its top-level components and its syntax errors.
 pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
     let mut done = Vec::new();
     let mut bad = Vec::new();
@@ -268,16 +268,11 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
             }
             "END" => {
                 let name = line.value.trim().to_ascii_uppercase();
-                let Some(place) = open.iter().rposition(|it| it.name == name) else {
+                let Some(place) = open.iter().rposition(|component| component.name == name) else {
                     bad.push(BadLine { at, reason: format!("END:{name} has no matching BEGIN") });
                     continue;
                 };
-                for unfinished in open.drain(place + 1..).collect::<Vec<_>>() {
-                    bad.push(BadLine {
-                        at: unfinished.at,
-                        reason: format!("BEGIN:{} has no matching END", unfinished.name),
-                    });
-                }
+                bad.extend(open.drain(place + 1..).map(|unfinished| missing_end(&unfinished)));
                 let Some(finished) = open.pop() else { continue };
                 match open.last_mut() {
                     Some(parent) => parent.components.push(finished),
@@ -296,14 +291,15 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
         }
     }
     for unfinished in open {
-        bad.push(BadLine {
-            at: unfinished.at,
-            reason: format!("BEGIN:{} has no matching END", unfinished.name),
-        });
-        // A file that was cut off: what is whole in it counts.
+        bad.push(missing_end(&unfinished));
+        // The complete components of a truncated file still count.
         done.extend(unfinished.components);
     }
     (done, bad)
+}
+
+fn missing_end(component: &Component) -> BadLine {
+    BadLine { at: component.at, reason: format!("BEGIN:{} has no matching END", component.name) }
 }
 
 fn reason(text: Option<&str>) -> String {
@@ -316,12 +312,14 @@ fn reason(text: Option<&str>) -> String {
     }
 }
 
-/// The lines of a file, put together where they were folded, with the number of the first; none where one is too
-/// long. Folding counts bytes, and may part a character's: so it comes before decoding.
+/// A file's unfolded lines, each with its line number. The text is `None` if it is too long.
+///
+/// A fold may split a character's bytes, so unfolding comes before decoding.
 fn unfolded(bytes: &[u8]) -> Vec<(usize, Option<String>)> {
     let bytes = encoding::narrow(bytes);
     let end = line_end(&bytes);
     let mut lines: Vec<(usize, Vec<u8>)> = Vec::new();
+    // A quoted-printable line that ends with `=` continues without a leading space.
     let mut is_soft_break = false;
     for (at, mut line) in bytes.split(|byte| *byte == end).enumerate() {
         while let [rest @ .., b'\r' | b'\n'] | [b'\n', rest @ ..] = line {
@@ -363,6 +361,14 @@ fn is_quoted_printable(line: &[u8]) -> bool {
     head.windows(NAME.len()).any(|part| part.eq_ignore_ascii_case(NAME))
 }
 
+fn decode_quoted_printable(value: &[u8]) -> Option<Vec<u8>> {
+    // The decoder would drop raw non-ASCII bytes.
+    let escape =
+        |byte: &u8| if byte.is_ascii() { vec![*byte] } else { format!("={byte:02X}").into_bytes() };
+    let escaped: Vec<u8> = value.iter().flat_map(escape).collect();
+    quoted_printable::decode(escaped, ParseMode::Robust).ok()
+}
+
 /// Decodes a line, including the CHARSET and ENCODING parameters that vCalendar 1.0 has.
 fn decode(line: Vec<u8>) -> String {
     let is_encoded = is_quoted_printable(&line);
@@ -380,18 +386,9 @@ fn decode(line: Vec<u8>) -> String {
     if !is_encoded && charset.is_none() {
         return encoding::line(&bytes).into_owned();
     }
-    // The decoder would drop raw non-ASCII bytes.
-    let escape =
-        |byte: &u8| if byte.is_ascii() { vec![*byte] } else { format!("={byte:02X}").into_bytes() };
-    let decoded = is_encoded.then(|| {
-        quoted_printable::decode(
-            value.iter().flat_map(escape).collect::<Vec<u8>>(),
-            ParseMode::Robust,
-        )
-        .ok()
-    });
-    let value =
-        encoding::line_in(decoded.as_ref().and_then(Option::as_deref).unwrap_or(value), charset);
+
+    let decoded = if is_encoded { decode_quoted_printable(value) } else { None };
+    let value = encoding::line_in(decoded.as_deref().unwrap_or(value), charset);
     let head =
         head.split(';').filter(|part| !is_charset(part) && !is_quoted_printable(part.as_bytes()));
     head.collect::<Vec<_>>().join(";") + &value.replace("\r\n", "\n").replace(['\r', '\n'], "\\n")

@@ -1,4 +1,8 @@
 //! Maps iCalendar components and properties to JSCalendar. `kept` preserves the unmapped ones.
+//!
+//! An event has a main component, and one more for each changed occurrence. Each of those becomes an *override*: a
+//! patch in `recurrenceOverrides`, whose key is the occurrence's original start. A [`Clock`] is the zone of an event's
+//! start, to which all its other times are converted.
 
 use std::collections::BTreeMap;
 
@@ -8,61 +12,62 @@ use sha2::{Digest as _, Sha256};
 use super::Problem;
 use super::lines::{Component, Line};
 use super::values::{self, Clock, When};
-use super::zones::Zones;
+use super::zones::{Named, Zones};
 use crate::normalize::normalize_rule;
 use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE};
 use crate::patch::NOT_OVERRIDDEN;
 use crate::zone::Zone;
 
-/// A component as an object, without the overrides that other components say.
+/// One converted component, without the overrides from other components.
 pub(super) struct Read {
     pub(super) object: Object,
     pub(super) clock: Clock,
 }
 
-/// Reads an event or a task: the component that describes the whole, and those that describe single occurrences.
-/// What can't be read of it is added to `bad`; an error, if nothing can.
+/// Converts an event or task with its overrides. Unreadable parts are added to `problems`.
+///
+/// Fails only if the main component has no usable start.
 pub(super) fn event(
     main: &Component,
     overrides: &[&Component],
     zones: &Zones<'_>,
-    bad: &mut Vec<Problem>,
+    problems: &mut Vec<Problem>,
 ) -> Result<Object, Problem> {
     zones.begin(main);
-    let Read { mut object, clock } = component(main, zones, bad)?;
+    let Read { mut object, clock } = component(main, zones, problems)?;
     let mut patches = match object.remove("recurrenceOverrides") {
         Some(Value::Object(patches)) => patches,
         _ => Object::new(),
     };
-    for component_of in overrides {
-        let Some(id) = recurrence_id(component_of, &clock, zones) else {
-            bad.push(problem(component_of, "RECURRENCE-ID is not a valid date".into()));
+    for occurrence in overrides {
+        let Some(id) = recurrence_id(occurrence, &clock, zones) else {
+            problems.push(problem(occurrence, "RECURRENCE-ID is not a valid date".into()));
             continue;
         };
         // Thunderbird leaves an override in the file when its occurrence is deleted later.
         let is_excluded = patches.get(&id).is_some_and(|patch| patch.get("excluded").is_some());
-        if is_excluded && component_of.sequence() < main.sequence() {
+        if is_excluded && occurrence.sequence() < main.sequence() {
             continue;
         }
-        match component(component_of, zones, bad) {
+        match component(occurrence, zones, problems) {
             Ok(other) => {
                 let mut patch = patch(&object, other.object, &id);
-                if privacy_rank(component_of) > privacy_rank(main) {
-                    patch.insert("privacy".into(), json!(CLASS[privacy_rank(component_of)].1));
+                if privacy_rank(occurrence) > privacy_rank(main) {
+                    patch.insert("privacy".into(), json!(CLASS[privacy_rank(occurrence)].1));
                 }
-                if is_this_and_future(component_of) {
+                if is_this_and_future(occurrence) {
                     patch.insert(RANGE.into(), json!(THIS_AND_FUTURE));
                 }
-                // A date that was added by itself: RDATE.
-                if patches.get(&id).is_some_and(|it| it.get("excluded").is_none()) {
+                // An RDATE added this occurrence.
+                if patches.get(&id).is_some_and(|patch| patch.get("excluded").is_none()) {
                     patch.insert(ADDED.into(), json!(true));
                 }
                 patches.insert(id.clone(), Value::Object(patch));
             }
-            Err(why) => bad.push(why),
+            Err(why) => problems.push(why),
         }
     }
-    // An occurrence can't be more private than its series (RFC 8984, section 4.3.5): so the series is as private as it.
+    // An occurrence can't be more private than its series (RFC 8984, section 4.3.5), so the series takes the strictest class.
     // Unreadable occurrences count too, because their lines are preserved.
     let strictest = overrides.iter().map(|occurrence| privacy_rank(occurrence)).max();
     if let Some(rank) = strictest.filter(|rank| *rank > privacy_rank(main)) {
@@ -95,13 +100,13 @@ pub(super) fn recurrence_id(
     Some(values::local(on_clock(line, values::when(&line.value)?, clock, zones)))
 }
 
-/// Whether what it says is meant for the occurrences after it as well.
+/// Whether an override also applies to all later occurrences.
 fn is_this_and_future(component: &Component) -> bool {
     let range = component.line("RECURRENCE-ID").and_then(|line| line.param("RANGE"));
     range.is_some_and(|range| range.eq_ignore_ascii_case("THISANDFUTURE"))
 }
 
-/// What makes of an occurrence of the series what another object says.
+/// The patch that turns the series' occurrence `id` into `other`.
 fn patch(series: &Object, other: Object, id: &str) -> Object {
     let mut patch = Object::new();
     let start = other.get("start");
@@ -127,7 +132,7 @@ fn patch(series: &Object, other: Object, id: &str) -> Object {
     patch
 }
 
-/// Adds what makes one value of another, as deep as both are objects with ids.
+/// Adds the changes from `from` to `to`. Nonempty objects are compared member by member.
 fn difference(patch: &mut Object, path: &str, from: Option<&Value>, to: &Value) {
     match (from, to) {
         (Some(from), to) if from == to => {}
@@ -154,7 +159,7 @@ fn problem(component: &Component, reason: String) -> Problem {
 fn component(
     component: &Component,
     zones: &Zones<'_>,
-    bad: &mut Vec<Problem>,
+    problems: &mut Vec<Problem>,
 ) -> Result<Read, Problem> {
     let kind = Kind::of_component(&component.name).unwrap_or(Kind::Event);
     let is_task = kind == Kind::Task;
@@ -163,14 +168,15 @@ fn component(
     let mut reasons = Vec::new();
     let clock = times(component, zones, kind, &mut object, &mut reasons)
         .map_err(|reason| problem(component, reason))?;
-    // The organizer first: what an attendee says of itself counts, wherever it stands.
+    // The organizer comes first, so that an ATTENDEE line for the same person wins, wherever it is in the file.
     let organizers = component.lines_of("ORGANIZER");
     for line in organizers.chain(component.lines.iter().filter(|line| line.name != "ORGANIZER")) {
         property(line, &clock, is_task, &mut object);
     }
     location(component, &mut object);
-    recurrence(component, &clock, zones, &mut object, &mut reasons);
-    bad.extend(reasons.into_iter().map(|reason| problem(component, reason)));
+    recurrence_rules(component, &clock, &mut object, &mut reasons);
+    recurrence_dates(component, &clock, zones, &mut object, &mut reasons);
+    problems.extend(reasons.into_iter().map(|reason| problem(component, reason)));
     let alerts = alarms(component).into_iter().map(|(id, _, alert)| (id, alert)).collect();
     put_map(&mut object, "alerts", alerts);
     Ok(Read { object, clock })
@@ -184,10 +190,17 @@ fn put_map(object: &mut Object, name: &str, map: Map<String, Value>) {
 
 // ---- Times ----
 
-/// The line's local time on a clock, whatever zone the line names.
+/// The zone in a line's TZID, which does not apply to dates and UTC times.
+fn named_zone(line: &Line, when: When, zones: &Zones<'_>) -> Option<Named> {
+    if when.is_utc || when.is_date {
+        return None;
+    }
+    zones.find(&line.tzid()?)
+}
+
+/// Converts a line's time to the event's clock, from whichever zone the line names.
 fn on_clock(line: &Line, when: When, clock: &Clock, zones: &Zones<'_>) -> jiff::civil::DateTime {
-    let own = line.tzid().filter(|_| !when.is_utc && !when.is_date);
-    let own = own.and_then(|id| zones.find(&id)).map(|found| found.zone);
+    let own = named_zone(line, when, zones).map(|found| found.zone);
     match (own, &clock.zone) {
         (Some(own), Some(zone)) if own.name() != zone.name() => {
             own.to_timestamp(when.at).map_or(when.at, |at| zone.to_local(at))
@@ -196,12 +209,13 @@ fn on_clock(line: &Line, when: When, clock: &Clock, zones: &Zones<'_>) -> jiff::
     }
 }
 
+/// Converts the start, the zone and the end. Returns the clock of the start.
 fn times(
     component: &Component,
     zones: &Zones<'_>,
     kind: Kind,
     object: &mut Object,
-    bad: &mut Vec<String>,
+    problems: &mut Vec<String>,
 ) -> Result<Clock, String> {
     let is_task = kind == Kind::Task;
     let no_date =
@@ -210,18 +224,19 @@ fn times(
         let line = component.line(name)?;
         let when = values::when(&line.value);
         if when.is_none() {
-            bad.push(no_date(line));
+            problems.push(no_date(line));
         }
         Some((line, when?))
     };
-    let first = component.line("DTSTART").or_else(|| component.line("DUE").filter(|_| is_task));
+
+    let task_due = if is_task { component.line("DUE") } else { None };
+    let first = component.line("DTSTART").or(task_due);
     let Some(first) = first else {
         let clock = Clock { zone: None, is_utc: false, is_date: false };
         return if kind != Kind::Event { Ok(clock) } else { Err("DTSTART is missing".into()) };
     };
     let start = values::when(&first.value).ok_or_else(|| no_date(first))?;
-    let named = first.tzid().filter(|_| !start.is_date && !start.is_utc);
-    let found = named.and_then(|id| zones.find(&id));
+    let found = named_zone(first, start, zones);
     let clock = Clock {
         zone: match start.is_utc {
             true => Some(Zone::utc()),
@@ -230,6 +245,7 @@ fn times(
         is_utc: start.is_utc,
         is_date: start.is_date,
     };
+
     if let Some((_, when)) = when_of("DTSTART") {
         object.insert("start".into(), json!(values::local(when.at)));
     }
@@ -241,6 +257,7 @@ fn times(
     if start.is_date {
         object.insert("showWithoutTime".into(), json!(true));
     }
+
     let length = component.line("DURATION").and_then(|line| values::duration(&line.value));
     let length = length.filter(|(negative, _)| !negative).map(|(_, text)| text);
     if is_task {
@@ -263,12 +280,12 @@ fn times(
     Ok(clock)
 }
 
-fn recurrence(
+/// Converts RRULE and EXRULE.
+fn recurrence_rules(
     component: &Component,
     clock: &Clock,
-    zones: &Zones<'_>,
     object: &mut Object,
-    bad: &mut Vec<String>,
+    problems: &mut Vec<String>,
 ) {
     for (name, member) in [("RRULE", "recurrenceRules"), ("EXRULE", "excludedRecurrenceRules")] {
         let mut rules = Vec::new();
@@ -283,7 +300,8 @@ fn recurrence(
                     rules.push(rule);
                 }
                 None => {
-                    bad.push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)));
+                    problems
+                        .push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)));
                 }
             }
         }
@@ -291,6 +309,16 @@ fn recurrence(
             object.insert(member.into(), Value::Array(rules));
         }
     }
+}
+
+/// Converts RDATE and EXDATE to overrides.
+fn recurrence_dates(
+    component: &Component,
+    clock: &Clock,
+    zones: &Zones<'_>,
+    object: &mut Object,
+    problems: &mut Vec<String>,
+) {
     let mut overrides = Map::new();
     for (name, patch) in [("RDATE", json!({})), ("EXDATE", json!({"excluded": true}))] {
         for line in component.lines_of(name) {
@@ -301,14 +329,17 @@ fn recurrence(
                     None => (part, None),
                 };
                 let Some(when) = values::when(start) else {
-                    bad.push(format!("{name} is not a valid date: {:?}", shortened(part)));
+                    problems.push(format!("{name} is not a valid date: {:?}", shortened(part)));
                     continue;
                 };
                 let mut at = on_clock(line, when, clock, zones);
-                // A whole day is excluded or added, where the series has times: it has the time of the series.
+                // In a series with times, a date means the occurrence on that day.
                 let start =
                     object.get("start").and_then(Value::as_str).and_then(values::parse_local);
-                if let (true, false, Some(start)) = (when.is_date, clock.is_date, start) {
+                if when.is_date
+                    && !clock.is_date
+                    && let Some(start) = start
+                {
                     at = at.date().to_datetime(start.time());
                 }
                 if let Some(end) = end {
@@ -321,7 +352,7 @@ fn recurrence(
     put_map(object, "recurrenceOverrides", overrides);
 }
 
-/// How long a period is that ends so.
+/// The duration of a period. `end` is the part after its slash: a duration or a time.
 fn period(
     line: &Line,
     from: jiff::civil::DateTime,
@@ -338,7 +369,7 @@ fn period(
 
 // ---- Properties ----
 
-/// Names of a property's value in both standards.
+/// Pairs of an iCalendar name and its JSCalendar equivalent.
 type Names = &'static [(&'static str, &'static str)];
 
 const STATUS: Names =
@@ -352,7 +383,7 @@ const PROGRESS: Names = &[
 const CLASS: Names = &[("PUBLIC", "public"), ("PRIVATE", "private"), ("CONFIDENTIAL", "secret")];
 const TRANSP: Names = &[("OPAQUE", "busy"), ("TRANSPARENT", "free")];
 
-/// Properties whose value is one of a few names, with the member that says the same.
+/// The properties with a fixed set of values: each one's name, its JSCalendar member, and its values.
 pub(super) fn enumerated(is_task: bool) -> [(&'static str, &'static str, Names); 3] {
     let status = match is_task {
         true => ("STATUS", "progress", PROGRESS),
@@ -361,9 +392,10 @@ pub(super) fn enumerated(is_task: bool) -> [(&'static str, &'static str, Names);
     [status, ("CLASS", "privacy", CLASS), ("TRANSP", "freeBusyStatus", TRANSP)]
 }
 
-/// Properties whose value is a text, or a number.
+/// The text properties, with their members.
 pub(super) const TEXTS: [(&str, &str); 3] =
     [("SUMMARY", "title"), ("DESCRIPTION", "description"), ("COLOR", "color")];
+/// The numeric properties, with their members and maximum values.
 pub(super) const NUMBERS: [(&str, &str, i64); 3] = [
     ("PRIORITY", "priority", 9),
     ("SEQUENCE", "sequence", i64::MAX),
@@ -375,15 +407,16 @@ fn property(line: &Line, clock: &Clock, is_task: bool, object: &mut Object) {
     if let Some((_, member)) = TEXTS.iter().find(|(name, _)| *name == line.name) {
         object.entry(*member).or_insert_with(|| json!(values::text(&line.value)));
     } else if let Some((_, member, most)) = NUMBERS.iter().find(|(name, ..)| *name == line.name) {
-        let number = value.parse::<i64>().ok().filter(|it| (0..=*most).contains(it));
-        object.extend(number.map(|it| ((*member).to_owned(), json!(it))));
-    } else if let Some((_, member, names)) = enumerated(is_task).iter().find(|it| it.0 == line.name)
+        let number = value.parse::<i64>().ok().filter(|number| (0..=*most).contains(number));
+        object.extend(number.map(|number| ((*member).to_owned(), json!(number))));
+    } else if let Some((_, member, names)) =
+        enumerated(is_task).iter().find(|(name, ..)| *name == line.name)
     {
         let found = names.iter().find(|(name, _)| value.eq_ignore_ascii_case(name));
-        // RFC 5545, section 3.8.1.3: who doesn't know it takes it for private.
-        let found =
-            found.or_else(|| CLASS.iter().find(|it| line.name == "CLASS" && it.0 == "PRIVATE"));
-        object.extend(found.map(|(_, it)| ((*member).to_owned(), json!(it))));
+        // RFC 5545, section 3.8.1.3: an unknown class counts as private.
+        let found = found
+            .or_else(|| CLASS.iter().find(|(name, _)| line.name == "CLASS" && *name == "PRIVATE"));
+        object.extend(found.map(|(_, meaning)| ((*member).to_owned(), json!(meaning))));
     } else {
         collected(line, clock, object);
     }
@@ -419,49 +452,52 @@ fn collected(line: &Line, clock: &Clock, object: &mut Object) {
             );
         }
         "ATTACH" if !value.is_empty() => {
-            let (kind, href) = (line.param("FMTTYPE"), attachment_href(line));
-            let mut link = json!({"@type": "Link", "href": href, "rel": "enclosure"});
-            let members = [
-                ("contentType", kind.map(|it| json!(it))),
-                ("title", line.param("FILENAME").map(|it| json!(it))),
-                (
-                    "size",
-                    line.param("SIZE").and_then(|it| it.parse::<u64>().ok()).map(|it| json!(it)),
-                ),
-            ];
-            for (name, value) in members {
-                if let Some(value) = value {
-                    link[name] = value;
-                }
-            }
-            add("links", id_of(line, &href), link);
+            let href = attachment_href(line);
+            add("links", id_of(line, &href), attachment(line, &href));
         }
         "CONFERENCE" if !value.is_empty() => {
-            let mut place = json!({"@type": "VirtualLocation", "uri": value});
-            if let Some(label) = line.param("LABEL") {
-                place["name"] = json!(label);
-            }
-            let features: Map<String, Value> = line
-                .params_of("FEATURE")
-                .map(|it| (it.to_ascii_lowercase(), json!(true)))
-                .collect();
-            if !features.is_empty() {
-                place["features"] = Value::Object(features);
-            }
-            add("virtualLocations", id_of(line, value), place);
+            add("virtualLocations", id_of(line, value), conference(line))
         }
         "ORGANIZER" | "ATTENDEE" if !value.is_empty() => participant(line, object),
         "COMPLETED" => {
-            let when = values::when(value).filter(|it| it.is_utc || clock.is_utc);
-            let at = when.map(|it| format!("{}Z", values::local(it.at)));
+            let when = values::when(value).filter(|when| when.is_utc || clock.is_utc);
+            let at = when.map(|when| format!("{}Z", values::local(when.at)));
             object.extend(at.map(|at| ("progressUpdated".to_owned(), json!(at))));
         }
         _ => {}
     }
 }
 
-/// The id of something in a map: what the line says, or what follows from the value, so that everyone who
-/// reads it gives it the same.
+fn attachment(line: &Line, href: &str) -> Value {
+    let mut link = json!({"@type": "Link", "href": href, "rel": "enclosure"});
+    if let Some(content_type) = line.param("FMTTYPE") {
+        link["contentType"] = json!(content_type);
+    }
+    if let Some(file_name) = line.param("FILENAME") {
+        link["title"] = json!(file_name);
+    }
+    if let Some(size) = line.param("SIZE").and_then(|size| size.parse::<u64>().ok()) {
+        link["size"] = json!(size);
+    }
+    link
+}
+
+fn conference(line: &Line) -> Value {
+    let mut place = json!({"@type": "VirtualLocation", "uri": line.value.trim()});
+    if let Some(label) = line.param("LABEL") {
+        place["name"] = json!(label);
+    }
+    let features: Map<String, Value> = line
+        .params_of("FEATURE")
+        .map(|feature| (feature.to_ascii_lowercase(), json!(true)))
+        .collect();
+    if !features.is_empty() {
+        place["features"] = Value::Object(features);
+    }
+    place
+}
+
+/// The key of an item in a map: the line's `JSID`, or else a hash of its value, so that every node derives the same.
 fn id_of(line: &Line, value: &str) -> String {
     match line.param("JSID").filter(|id| is_id(id)) {
         Some(id) => id.to_owned(),
@@ -499,10 +535,10 @@ pub(super) const PARTICIPANT_KINDS: Names = &[
     ("RESOURCE", "resource"),
     ("ROOM", "location"),
 ];
-/// What they do, apart from attending.
+/// The roles of participants, other than plain attendance.
 pub(super) const PARTICIPANT_ROLES: Names =
     &[("CHAIR", "chair"), ("OPT-PARTICIPANT", "optional"), ("NON-PARTICIPANT", "informational")];
-/// What they answered: the participation status.
+/// The replies of participants.
 pub(super) const PARTICIPATION_STATUSES: Names = &[
     ("NEEDS-ACTION", "needs-action"),
     ("ACCEPTED", "accepted"),
@@ -537,7 +573,7 @@ fn participant(line: &Line, object: &mut Object) {
         || json!({"@type": "Participant", "sendTo": {"imip": address}, "roles": {}}),
     );
     let mut role = |role: &str| known["roles"][role] = json!(true);
-    match (is_organizer, line.param("ROLE").and_then(|it| meaning(PARTICIPANT_ROLES, it))) {
+    match (is_organizer, line.param("ROLE").and_then(|name| meaning(PARTICIPANT_ROLES, name))) {
         (true, _) => role("owner"),
         (false, Some("informational")) => role("informational"),
         (false, other) => {
@@ -550,26 +586,31 @@ fn participant(line: &Line, object: &mut Object) {
             known[member] = value;
         }
     };
-    set("name", line.param("CN").map(|it| json!(it)));
-    set("language", line.param("LANGUAGE").map(|it| json!(it)));
-    set("email", line.param("EMAIL").map(|it| json!(it)));
-    set("invitedBy", line.param("SENT-BY").map(|it| json!(hashed(&it.to_ascii_lowercase()))));
+    set("name", line.param("CN").map(|name| json!(name)));
+    set("language", line.param("LANGUAGE").map(|tag| json!(tag)));
+    set("email", line.param("EMAIL").map(|email| json!(email)));
+    set(
+        "invitedBy",
+        line.param("SENT-BY").map(|sender| json!(hashed(&sender.to_ascii_lowercase()))),
+    );
     if is_organizer {
         return;
     }
     set(
         "kind",
-        line.param("CUTYPE").and_then(|it| meaning(PARTICIPANT_KINDS, it)).map(|it| json!(it)),
+        line.param("CUTYPE")
+            .and_then(|kind| meaning(PARTICIPANT_KINDS, kind))
+            .map(|kind| json!(kind)),
     );
-    let answer = line.param("PARTSTAT").and_then(|it| meaning(PARTICIPATION_STATUSES, it));
-    set("participationStatus", answer.map(|it| json!(it)));
-    let rsvp = line.param("RSVP").filter(|it| it.eq_ignore_ascii_case("TRUE"));
+    let answer = line.param("PARTSTAT").and_then(|status| meaning(PARTICIPATION_STATUSES, status));
+    set("participationStatus", answer.map(|status| json!(status)));
+    let rsvp = line.param("RSVP").filter(|flag| flag.eq_ignore_ascii_case("TRUE"));
     set("expectReply", rsvp.map(|_| json!(true)));
     for (param, member) in PARTICIPANT_PARAMS {
         let ids: BTreeMap<String, bool> = line
             .params_of(param)
-            .filter(|it| !it.is_empty())
-            .map(|it| (hashed(&it.to_ascii_lowercase()), true))
+            .filter(|address| !address.is_empty())
+            .map(|address| (hashed(&address.to_ascii_lowercase()), true))
             .collect();
         set(member, (!ids.is_empty()).then(|| json!(ids)));
     }
@@ -601,18 +642,18 @@ fn location(component: &Component, object: &mut Object) {
 
 // ---- Alarms ----
 
-/// So many alarms of a component have a meaning; the rest is kept as it came.
+/// The most alarms of a component that are converted. The others are only preserved.
 const ALARMS_MAX: usize = 64;
 
-/// The alarms of a component that have a meaning, by their ids.
+/// The alarms that can be converted, each with its ID, its component and its JSCalendar alert.
 pub(super) fn alarms(component: &Component) -> Vec<(String, &Component, Value)> {
     let mut found: Vec<(String, &Component, Value)> = Vec::new();
-    let all = component.components.iter().filter(|it| it.name == "VALARM");
+    let all = component.components.iter().filter(|inner| inner.name == "VALARM");
     for alarm in all.take(ALARMS_MAX) {
         let Some(alert) = alert(alarm) else { continue };
-        let said = alarm.line("UID").map(|line| line.value.trim()).filter(|id| is_id(id));
+        let declared = alarm.line("UID").map(|line| line.value.trim()).filter(|id| is_id(id));
         let value = |name: &str| alarm.line(name).map(|line| line.value.trim()).unwrap_or_default();
-        let mut id = match said {
+        let mut id = match declared {
             Some(id) => id.to_owned(),
             None => {
                 hashed(&format!("{}/{}", value("TRIGGER"), value("ACTION").to_ascii_uppercase()))
@@ -631,20 +672,20 @@ fn alert(alarm: &Component) -> Option<Value> {
     let trigger = if let Some((negative, offset)) = values::duration(&line.value) {
         let offset = if negative { format!("-{offset}") } else { offset };
         let mut trigger = json!({"@type": "OffsetTrigger", "offset": offset});
-        if line.param("RELATED").is_some_and(|it| it.eq_ignore_ascii_case("END")) {
+        if line.param("RELATED").is_some_and(|anchor| anchor.eq_ignore_ascii_case("END")) {
             trigger["relativeTo"] = json!("end");
         }
         trigger
     } else {
-        let when = values::when(&line.value).filter(|it| it.is_utc)?;
+        let when = values::when(&line.value).filter(|when| when.is_utc)?;
         json!({"@type": "AbsoluteTrigger", "when": format!("{}Z", values::local(when.at))})
     };
     let mut alert = json!({"@type": "Alert", "trigger": trigger});
-    if alarm.line("ACTION").is_some_and(|it| it.value.trim().eq_ignore_ascii_case("EMAIL")) {
+    if alarm.line("ACTION").is_some_and(|line| line.value.trim().eq_ignore_ascii_case("EMAIL")) {
         alert["action"] = json!("email");
     }
-    let acknowledged = alarm.line("ACKNOWLEDGED").and_then(|it| values::when(&it.value));
-    if let Some(at) = acknowledged.filter(|it| it.is_utc) {
+    let acknowledged = alarm.line("ACKNOWLEDGED").and_then(|line| values::when(&line.value));
+    if let Some(at) = acknowledged.filter(|when| when.is_utc) {
         alert["acknowledged"] = json!(format!("{}Z", values::local(at.at)));
     }
     Some(alert)

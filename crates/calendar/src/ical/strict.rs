@@ -100,6 +100,7 @@ fn replace_periods(event: &mut Object) {
     let added = crate::lost(event);
     for id in ids {
         if let Value::Object(kept) = event.entry(KEPT).or_insert(json!({})) {
+            // This empty entry among the preserved lines makes the writer give the occurrence a component.
             kept.insert(format!("{id}#"), json!([[], []]));
         }
         if added.contains(&id) {
@@ -113,11 +114,15 @@ fn repair_component(component: &mut Component) -> bool {
     if component.name == "VTIMEZONE" {
         return true;
     }
-    let (mut seen, is_journal) = (BTreeSet::new(), component.name == "VJOURNAL");
+    let is_journal = component.name == "VJOURNAL";
+    let mut seen = BTreeSet::new();
     component.lines.retain_mut(|line| {
-        let is_single =
-            SINGLE.contains(&&*line.name) && !(is_journal && line.name == "DESCRIPTION");
-        is_well_formed(line) && repair_value(line) && (!is_single || seen.insert(line.name.clone()))
+        if !is_well_formed(line) || !repair_value(line) {
+            return false;
+        }
+        let is_journal_text = is_journal && line.name == "DESCRIPTION";
+        let may_repeat = is_journal_text || !SINGLE.contains(&&*line.name);
+        may_repeat || seen.insert(line.name.clone())
     });
     component.components.retain_mut(repair_component);
     match &*component.name {
@@ -140,7 +145,9 @@ fn repair_value(line: &mut Line) -> bool {
         _ => return true,
     };
     let head = line.text.strip_suffix(&line.value).unwrap_or_default();
-    Line::parse(&format!("{head}{value}")).map(|repaired| *line = repaired).is_some()
+    let Some(repaired) = Line::parse(&format!("{head}{value}")) else { return false };
+    *line = repaired;
+    true
 }
 
 /// A duration in days and whole seconds (RFC 5545, section 3.3.6).

@@ -16,7 +16,7 @@ pub(crate) struct When {
     pub(crate) is_utc: bool,
 }
 
-/// The clock of an event's local times: their time zone.
+/// How an event's times are written: as dates, in UTC, in a zone, or floating (without a zone).
 #[derive(Clone, Debug)]
 pub(crate) struct Clock {
     /// None: a floating time, or a date.
@@ -25,6 +25,7 @@ pub(crate) struct Clock {
     pub(crate) is_date: bool,
 }
 
+/// Parses `20270607`, `20270607T090000` or `20270607T090000Z`.
 pub(crate) fn when(text: &str) -> Option<When> {
     let text = text.trim();
     let (local, is_utc) = match text.strip_suffix(['Z', 'z']) {
@@ -32,7 +33,7 @@ pub(crate) fn when(text: &str) -> Option<When> {
         None => (text, false),
     };
     let number = |from: usize, to: usize| {
-        let digits = local.get(from..to).filter(|it| it.bytes().all(|b| b.is_ascii_digit()))?;
+        let digits = local.get(from..to).filter(|part| part.bytes().all(|b| b.is_ascii_digit()))?;
         digits.parse::<i16>().ok()
     };
     let date = Date::new(number(0, 4)?, number(4, 6)? as i8, number(6, 8)? as i8).ok()?;
@@ -42,14 +43,14 @@ pub(crate) fn when(text: &str) -> Option<When> {
     if local.len() != 15 || !local[8..9].eq_ignore_ascii_case("t") {
         return None;
     }
-    // A leap second is the one before.
+    // A leap second is read as second 59.
     let second = number(13, 15)?.min(59);
     let time = Time::new(number(9, 11)? as i8, number(11, 13)? as i8, second as i8, 0).ok()?;
     Some(When { at: date.to_datetime(time), is_date: false, is_utc })
 }
 
 impl Clock {
-    /// On this clock.
+    /// Converts a UTC time to this clock's zone. Other times do not change.
     pub(crate) fn local(&self, when: When) -> DateTime {
         match (&self.zone, when.is_utc) {
             (Some(zone), true) if !self.is_utc => {
@@ -59,7 +60,7 @@ impl Clock {
         }
     }
 
-    /// As the value of a property with a time on this clock.
+    /// Formats a local time as a property's value.
     pub(crate) fn write(&self, at: DateTime) -> String {
         match self.is_date {
             true => date(at.date()),
@@ -68,7 +69,7 @@ impl Clock {
         }
     }
 
-    /// As the end of a recurrence, which is in UTC where the zone is known.
+    /// Formats a rule's UNTIL, which is in UTC if the zone is known.
     pub(crate) fn write_until(&self, at: DateTime) -> String {
         let in_utc = |zone: &Zone| Some(Zone::utc().to_local(zone.to_timestamp(at)?));
         match (&self.zone, self.is_date) {
@@ -80,7 +81,7 @@ impl Clock {
         }
     }
 
-    /// How long it is from one local time to another: days as people count them, and the rest as it passes.
+    /// The time between two local times: whole calendar days, and the remainder in elapsed seconds.
     pub(crate) fn span(&self, from: DateTime, to: DateTime) -> Option<Span> {
         let Some(zone) = &self.zone else { return from.until((Unit::Day, to)).ok() };
         let end = zone.to_timestamp(to)?;
@@ -123,7 +124,7 @@ pub(crate) fn parse_local(text: &str) -> Option<DateTime> {
 
 // ---- Durations ----
 
-/// A duration, with its sign, as both standards write it; none if it is no duration.
+/// Validates a duration. Returns whether it is negative, and its text without the sign.
 pub(crate) fn duration(text: &str) -> Option<(bool, String)> {
     let text = text.trim();
     let (negative, rest) = match text.strip_prefix('-') {
@@ -135,12 +136,10 @@ pub(crate) fn duration(text: &str) -> Option<(bool, String)> {
     (whole && rest.starts_with('P')).then(|| (negative, rest.to_owned()))
 }
 
-/// As short as it can be said.
+/// Formats a span without its zero units, as in `P1DT30M`. An empty span is `PT0S`.
 pub(crate) fn write_span(span: Span) -> String {
-    let (days, seconds) = (
-        i64::from(span.get_days()),
-        i64::from(span.get_hours()) * 3600 + span.get_minutes() * 60 + span.get_seconds(),
-    );
+    let days = i64::from(span.get_days());
+    let seconds = i64::from(span.get_hours()) * 3600 + span.get_minutes() * 60 + span.get_seconds();
     let mut text = "P".to_owned();
     if days != 0 {
         let _ = write!(text, "{days}D");
@@ -149,7 +148,8 @@ pub(crate) fn write_span(span: Span) -> String {
         text.push('T');
         let parts = [(seconds / 3600, 'H'), (seconds / 60 % 60, 'M'), (seconds % 60, 'S')];
         for (count, unit) in parts {
-            if count != 0 || seconds == 0 && unit == 'S' {
+            let is_only_unit = seconds == 0 && unit == 'S';
+            if count != 0 || is_only_unit {
                 let _ = write!(text, "{count}{unit}");
             }
         }
@@ -159,6 +159,7 @@ pub(crate) fn write_span(span: Span) -> String {
 
 // ---- Text ----
 
+/// Unescapes a TEXT value. It reverses [`escaped`].
 pub(crate) fn text(value: &str) -> String {
     let mut plain = String::with_capacity(value.len());
     let mut chars = value.chars();
@@ -176,7 +177,7 @@ pub(crate) fn text(value: &str) -> String {
     plain
 }
 
-/// The values of a list, which commas part that have no backslash before them.
+/// Splits a list at its unescaped commas, and unescapes each item.
 pub(crate) fn texts(value: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut escaped = false;
@@ -222,7 +223,7 @@ const NUMBERS: [(&str, &str); 7] = [
     ("BYSETPOS", "bySetPosition"),
 ];
 
-/// A RecurrenceRule; none if it is no rule.
+/// Converts an RRULE's value to a RecurrenceRule object. `None` if it is malformed.
 pub(crate) fn rule(value: &str, clock: &Clock) -> Option<Value> {
     let mut rule = Map::new();
     rule.insert("@type".into(), json!("RecurrenceRule"));
@@ -235,11 +236,13 @@ pub(crate) fn rule(value: &str, clock: &Clock) -> Option<Value> {
                 let value = value.to_ascii_lowercase();
                 FREQUENCIES.contains(&&*value).then(|| json!(value))?
             }),
-            "INTERVAL" => ("interval", json!(value.parse::<u32>().ok().filter(|it| *it > 0)?)),
-            "COUNT" => ("count", json!(value.parse::<u32>().ok().filter(|it| *it > 0)?)),
+            "INTERVAL" => {
+                ("interval", json!(value.parse::<u32>().ok().filter(|number| *number > 0)?))
+            }
+            "COUNT" => ("count", json!(value.parse::<u32>().ok().filter(|number| *number > 0)?)),
             "UNTIL" => ("until", {
                 let until = when(value)?;
-                // The whole last day, where the rule tells times and this only a day.
+                // In a series with times, an end date includes that whole day.
                 let end = Time::constant(23, 59, 59, 0);
                 match until.is_date && !clock.is_date {
                     true => json!(local(until.at.date().to_datetime(end))),
@@ -250,8 +253,12 @@ pub(crate) fn rule(value: &str, clock: &Clock) -> Option<Value> {
             "RSCALE" => ("rscale", json!(value.to_ascii_lowercase())),
             "SKIP" => ("skip", json!(value.to_ascii_lowercase())),
             "BYMONTH" => ("byMonth", {
-                let months = value.split(',').map(|it| it.trim().to_ascii_uppercase());
-                json!(months.map(|it| it.trim_start_matches('0').to_owned()).collect::<Vec<_>>())
+                let months = value.split(',').map(|month| month.trim().to_ascii_uppercase());
+                json!(
+                    months
+                        .map(|month| month.trim_start_matches('0').to_owned())
+                        .collect::<Vec<_>>()
+                )
             }),
             "BYDAY" => ("byDay", {
                 let days: Option<Vec<Value>> = value.split(',').map(nth_day).collect();
@@ -259,14 +266,15 @@ pub(crate) fn rule(value: &str, clock: &Clock) -> Option<Value> {
             }),
             other => {
                 let (_, name) = NUMBERS.iter().find(|(name, _)| *name == other)?;
-                let numbers = value.split(',').map(|it| it.trim().parse::<i32>());
+                let numbers = value.split(',').map(|number| number.trim().parse::<i32>());
                 (*name, json!(numbers.collect::<Result<Vec<_>, _>>().ok()?))
             }
         };
         rule.insert(name.into(), value);
     }
-    // Where iCalendar means all months RFC 8984 means that of the start.
-    let is_yearly = rule.get("frequency").is_some_and(|it| it == "yearly");
+
+    // `FREQ=YEARLY;BYMONTHDAY=1` means every month in iCalendar, but only the start's month in RFC 8984.
+    let is_yearly = rule.get("frequency").is_some_and(|frequency| frequency == "yearly");
     let has = |name: &str| rule.contains_key(name);
     let of_all_months = is_yearly
         && has("byMonthDay")
@@ -283,18 +291,19 @@ fn day(text: &str) -> Option<String> {
     ["mo", "tu", "we", "th", "fr", "sa", "su"].contains(&&*text).then_some(text)
 }
 
+/// Converts an item of BYDAY, such as `MO` or `-1FR`.
 fn nth_day(text: &str) -> Option<Value> {
     let text = text.trim();
     let at = text.len().checked_sub(2)?;
     let (nth, name) = (text.get(..at)?, day(text.get(at..)?)?);
     let mut found = json!({"@type": "NDay", "day": name});
     if !nth.is_empty() {
-        found["nthOfPeriod"] = json!(nth.parse::<i32>().ok().filter(|it| *it != 0)?);
+        found["nthOfPeriod"] = json!(nth.parse::<i32>().ok().filter(|nth| *nth != 0)?);
     }
     Some(found)
 }
 
-/// The value of RRULE; none for what has no form there.
+/// Converts a RecurrenceRule object to an RRULE's value. `None` if a member has the wrong type.
 pub(crate) fn write_rule(rule: &Object, clock: &Clock) -> Option<String> {
     let mut parts = Vec::new();
     let upper = |value: &Value| value.as_str().map(str::to_ascii_uppercase);
@@ -302,7 +311,7 @@ pub(crate) fn write_rule(rule: &Object, clock: &Clock) -> Option<String> {
         let items: Option<Vec<String>> = value.as_array()?.iter().map(one).collect();
         Some(items?.join(","))
     };
-    let number = |value: &Value| value.as_i64().map(|it| it.to_string());
+    let number = |value: &Value| value.as_i64().map(|number| number.to_string());
     let order = [
         "rscale",
         "frequency",
@@ -333,16 +342,16 @@ pub(crate) fn write_rule(rule: &Object, clock: &Clock) -> Option<String> {
                 "BYDAY",
                 list(value, |day| {
                     let nth = day.get("nthOfPeriod").and_then(Value::as_i64);
-                    let nth = nth.map(|it| it.to_string()).unwrap_or_default();
+                    let nth = nth.map(|nth| nth.to_string()).unwrap_or_default();
                     Some(nth + &day.get("day")?.as_str()?.to_ascii_uppercase())
                 })?,
             ),
-            "byMonth" => ("BYMONTH", list(value, |it| Some(it.as_str()?.to_owned()))?),
+            "byMonth" => ("BYMONTH", list(value, |month| Some(month.as_str()?.to_owned()))?),
             "firstDayOfWeek" => ("WKST", upper(value)?),
             "skip" => ("SKIP", upper(value)?),
             other => {
                 let (name, _) = NUMBERS.iter().find(|(_, name)| *name == other)?;
-                (*name, list(value, |it| it.as_i64().map(|it| it.to_string()))?)
+                (*name, list(value, |item| Some(item.as_i64()?.to_string()))?)
             }
         };
         parts.push(format!("{name}={text}"));

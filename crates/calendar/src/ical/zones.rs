@@ -1,4 +1,7 @@
 //! Resolves a file's time zones by IANA name or from their VTIMEZONE definitions, and generates definitions for export.
+//!
+//! A zone that matches no IANA zone becomes the event's *own*: its definition is stored in the event's `timeZones`,
+//! under an ID with a leading slash. An *observance* is a STANDARD or DAYLIGHT part of a definition.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -90,7 +93,7 @@ impl Stored {
     }
 }
 
-/// IANA's zone that a name means: itself, or at the end of a longer one, as some programs write it.
+/// The IANA zone that a name is or ends with, as in `/mozilla.org/20050126_1/Europe/Berlin`.
 fn iana(name: &str) -> Option<(String, TimeZone)> {
     let is_noise = |c: char| c.is_control() || c.is_whitespace() || c == '"';
     let parts: Vec<&str> = name.trim_matches(is_noise).split('/').collect();
@@ -117,8 +120,8 @@ pub(super) fn plain(name: &str) -> String {
 impl<'a> Zones<'a> {
     pub(super) fn of(components: impl Iterator<Item = &'a Component>) -> Self {
         let defined = components
-            .filter(|it| it.name == "VTIMEZONE")
-            .filter_map(|it| Some((plain(&it.line("TZID")?.value), it)))
+            .filter(|component| component.name == "VTIMEZONE")
+            .filter_map(|component| Some((plain(&component.line("TZID")?.value), component)))
             .collect();
         Self {
             defined,
@@ -139,7 +142,10 @@ impl<'a> Zones<'a> {
     /// The name of the file's only definition besides UTC, which is the author's zone.
     pub(super) fn only_name(&self) -> Option<&str> {
         let mut names = self.defined.keys().filter(|name| !name.ends_with("UTC"));
-        names.next().filter(|_| names.next().is_none()).map(String::as_str)
+        match (names.next(), names.next()) {
+            (Some(only), None) => Some(only.as_str()),
+            _ => None,
+        }
     }
 
     /// Finds a zone that the current event uses.
@@ -156,14 +162,15 @@ impl<'a> Zones<'a> {
         self.cached(name).map(|found| found.zone)
     }
 
-    /// Begins with another event.
+    /// Makes the event with this main component the current one.
     pub(super) fn begin(&self, main: &Component) {
         self.used.borrow_mut().clear();
-        let start = main.line("DTSTART").or_else(|| main.line("DUE")).filter(|_| !self.is_stored);
-        self.year.set(start.and_then(|line| Some(values::when(&line.value)?.at.year())));
+        let start = main.line("DTSTART").or_else(|| main.line("DUE"));
+        let year = start.and_then(|line| Some(values::when(&line.value)?.at.year()));
+        self.year.set(if self.is_stored { None } else { year });
     }
 
-    /// Adds the definitions of the zones of its own that an event's lines named.
+    /// Stores in `timeZones` the definitions that the current event uses.
     pub(super) fn define(&self, object: &mut Object) {
         let used = self.used.borrow();
         let zones: Object =
@@ -174,7 +181,8 @@ impl<'a> Zones<'a> {
     }
 
     fn cached(&self, name: &str) -> Option<Named> {
-        let (key, mut cache) = ((name.to_owned(), self.year.get()), self.cache.borrow_mut());
+        let key = (name.to_owned(), self.year.get());
+        let mut cache = self.cache.borrow_mut();
         if cache.len() >= CACHED_MAX {
             cache.clear();
         }
@@ -211,6 +219,7 @@ impl<'a> Zones<'a> {
     }
 }
 
+/// Converts a VTIMEZONE to an event's own zone.
 fn custom(component: &Component) -> Option<Named> {
     let name = values::text(&component.line("TZID")?.value);
     let (id, definition) = (own_id(&name), definition(&name, component)?);
@@ -221,9 +230,10 @@ fn custom(component: &Component) -> Option<Named> {
     })
 }
 
+/// A VTIMEZONE with a constant offset.
 fn fixed(name: &str, offset: Offset) -> Component {
-    let (mut zone, mut part) =
-        (Component::new("VTIMEZONE"), observance(false, name, offset, offset));
+    let mut zone = Component::new("VTIMEZONE");
+    let mut part = observance(false, name, offset, offset);
     zone.put("TZID", name);
     part.put("DTSTART", "19700101T000000");
     zone.components.push(part);
@@ -248,12 +258,12 @@ fn own_id(name: &str) -> String {
     format!("/{}", name.trim().trim_start_matches('/'))
 }
 
-/// The observances of a zone: whether it is daylight saving time, and what it says.
+/// The observances of a zone, each with whether it is daylight saving time.
 fn observances(component: &Component) -> impl Iterator<Item = (bool, &Component)> {
     let kinds = component.components.iter();
     kinds
-        .filter(|it| matches!(&*it.name, "STANDARD" | "DAYLIGHT"))
-        .map(|it| (it.name == "DAYLIGHT", it))
+        .filter(|part| matches!(&*part.name, "STANDARD" | "DAYLIGHT"))
+        .map(|part| (part.name == "DAYLIGHT", part))
 }
 
 fn offset(line: Option<&Line>) -> Option<Offset> {
@@ -265,35 +275,37 @@ fn offset(line: Option<&Line>) -> Option<Offset> {
     Offset::from_seconds(sign * (number(0, 2)? * 3600 + number(2, 4)? * 60 + seconds)).ok()
 }
 
-/// A TimeZone object (RFC 8984, 4.7.2).
+/// Formats an offset as `+01:00` or `+0100`, with seconds only if it has any.
+fn offset_text(offset: Offset, separator: &str) -> String {
+    let sign = if offset.is_negative() { '-' } else { '+' };
+    let seconds = offset.seconds().abs();
+    let text = format!("{sign}{:02}{separator}{:02}", seconds / 3600, seconds / 60 % 60);
+    if seconds % 60 == 0 { text } else { format!("{text}{separator}{:02}", seconds % 60) }
+}
+
+/// Converts a VTIMEZONE to a TimeZone object (RFC 8984, 4.7.2).
 fn definition(name: &str, component: &Component) -> Option<Value> {
     let clock = Clock { zone: None, is_utc: false, is_date: false };
     let mut zone = json!({"@type": "TimeZone", "tzId": name.trim()});
-    for (daylight, it) in observances(component) {
-        let text = |offset: Offset| {
-            let seconds = offset.seconds();
-            let (sign, seconds) = (if seconds < 0 { '-' } else { '+' }, seconds.abs());
-            let text = format!("{sign}{:02}:{:02}", seconds / 3600, seconds / 60 % 60);
-            if seconds % 60 == 0 { text } else { format!("{text}:{:02}", seconds % 60) }
-        };
-        let start = values::when(&it.line("DTSTART")?.value)?.at;
+    for (daylight, part) in observances(component) {
+        let start = values::when(&part.line("DTSTART")?.value)?.at;
         let mut rule = json!({
             "@type": "TimeZoneRule",
             "start": values::local(start),
-            "offsetFrom": text(offset(it.line("TZOFFSETFROM"))?),
-            "offsetTo": text(offset(it.line("TZOFFSETTO"))?),
+            "offsetFrom": offset_text(offset(part.line("TZOFFSETFROM"))?, ":"),
+            "offsetTo": offset_text(offset(part.line("TZOFFSETTO"))?, ":"),
         });
         let rules: Vec<Value> =
-            it.lines_of("RRULE").filter_map(|line| values::rule(&line.value, &clock)).collect();
+            part.lines_of("RRULE").filter_map(|line| values::rule(&line.value, &clock)).collect();
         if !rules.is_empty() {
             rule["recurrenceRules"] = Value::Array(rules);
         }
-        for line in it.lines_of("RDATE") {
+        for line in part.lines_of("RDATE") {
             for when in line.value.split(',').filter_map(values::when) {
                 rule["recurrenceOverrides"][values::local(when.at)] = json!({});
             }
         }
-        for line in it.lines_of("TZNAME") {
+        for line in part.lines_of("TZNAME") {
             rule["names"][values::text(&line.value)] = json!(true);
         }
         let member = if daylight { "daylight" } else { "standard" };
@@ -307,13 +319,13 @@ fn definition(name: &str, component: &Component) -> Option<Value> {
 
 /// The TZID of a zone that an event names.
 pub(super) fn tzid(object: &Object, id: &str) -> String {
-    let own = object.get("timeZones").and_then(|it| it.get(id)).and_then(|it| it.get("tzId"));
+    let own = object.get("timeZones").and_then(|zones| zones.get(id)?.get("tzId"));
     own.and_then(Value::as_str).unwrap_or(id).to_owned()
 }
 
 // ---- Writing ----
 
-/// The definition of a zone that an event has of its own.
+/// Converts one of an event's `timeZones` to a VTIMEZONE.
 fn written(definition: &Value) -> Option<Component> {
     let clock = Clock { zone: None, is_utc: false, is_date: false };
     let mut zone = Component::new("VTIMEZONE");
@@ -328,16 +340,18 @@ fn written(definition: &Value) -> Option<Component> {
             part.put("TZOFFSETTO", &digits(text("offsetTo")?));
             for rule in rule.get("recurrenceRules").and_then(Value::as_array).into_iter().flatten()
             {
-                if let Some(text) = rule.as_object().and_then(|it| values::write_rule(it, &clock)) {
+                if let Some(text) =
+                    rule.as_object().and_then(|rule| values::write_rule(rule, &clock))
+                {
                     part.put("RRULE", &text);
                 }
             }
             let dates = rule.get("recurrenceOverrides").and_then(Value::as_object);
-            for date in dates.into_iter().flat_map(|it| it.keys()) {
+            for date in dates.into_iter().flat_map(|map| map.keys()) {
                 part.put("RDATE", &values::date_time(values::parse_local(date)?));
             }
             let names = rule.get("names").and_then(Value::as_object);
-            for name in names.into_iter().flat_map(|it| it.keys()) {
+            for name in names.into_iter().flat_map(|map| map.keys()) {
                 part.put("TZNAME", &values::escaped(name));
             }
             zone.components.push(part);
@@ -356,8 +370,8 @@ struct Change {
     daylight: bool,
 }
 
-/// Years for which the changes of an IANA zone are written out, from the first one that is asked for; the last
-/// rules go on for ever where they have become regular.
+/// The number of years of clock changes that a generated definition covers. A change that recurs throughout them is
+/// written as an endless rule.
 const YEARS: i64 = 12;
 
 /// The definition of one of IANA's zones under this name, from this local time on.
@@ -376,41 +390,50 @@ pub(super) fn definition_of(name: &str, from: DateTime) -> Option<Component> {
         observance(info.dst().is_dst(), info.abbreviation(), info.offset(), info.offset());
     part.lines.insert(0, Line::new("DTSTART", &[], "19700101T000000"));
     component.components.push(part);
-    let mut done = vec![false; changes.len()];
-    for at in 0..changes.len() {
-        if done[at] {
-            continue;
-        }
-        let first = &changes[at];
-        let mut part = observance(first.daylight, &first.name, first.from, first.to);
-        part.lines.insert(0, Line::new("DTSTART", &[], &values::date_time(first.at)));
-        // The same change in the years after it, on the same weekday of the month.
-        let same = |it: &Change| {
-            (it.from, it.to, it.at.time(), it.at.month(), it.at.weekday())
-                == (first.from, first.to, first.at.time(), first.at.month(), first.at.weekday())
-        };
-        for nth in nths(first.at) {
-            let run: Vec<usize> = (at..changes.len())
-                .filter(|it| {
-                    !done[*it] && same(&changes[*it]) && nths(changes[*it].at).contains(&nth)
-                })
-                .collect();
-            let years = run.len() as i64;
-            if years >= YEARS - 1 {
-                let day = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"]
-                    [first.at.weekday().to_monday_zero_offset() as usize];
-                let rule = format!("FREQ=YEARLY;BYMONTH={};BYDAY={nth}{day}", first.at.month());
-                part.put("RRULE", &rule);
-                run.into_iter().for_each(|it| done[it] = true);
-                break;
-            }
-        }
-        component.components.push(part);
-    }
+    component.components.extend(observances_for(&changes));
     Some(component)
 }
 
-/// Which of its weekday in the month a day is, counted from the front and from the back.
+/// An observance for each change, except that one with a yearly rule replaces a regular run of changes.
+fn observances_for(changes: &[Change]) -> Vec<Component> {
+    const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
+    let mut parts = Vec::new();
+    let mut is_covered = vec![false; changes.len()];
+    for (index, first) in changes.iter().enumerate() {
+        if is_covered[index] {
+            continue;
+        }
+        let mut part = observance(first.daylight, &first.name, first.from, first.to);
+        part.lines.insert(0, Line::new("DTSTART", &[], &values::date_time(first.at)));
+
+        for nth in nths(first.at) {
+            let run: Vec<usize> = (index..changes.len())
+                .filter(|later| !is_covered[*later] && repeats(first, &changes[*later], nth))
+                .collect();
+            if run.len() as i64 >= YEARS - 1 {
+                let day = WEEKDAYS[first.at.weekday().to_monday_zero_offset() as usize];
+                let rule = format!("FREQ=YEARLY;BYMONTH={};BYDAY={nth}{day}", first.at.month());
+                part.put("RRULE", &rule);
+                run.into_iter().for_each(|later| is_covered[later] = true);
+                break;
+            }
+        }
+        parts.push(part);
+    }
+    parts
+}
+
+/// Whether `later` is the same change as `first`, on the `nth` such weekday of the same month.
+fn repeats(first: &Change, later: &Change, nth: i8) -> bool {
+    later.from == first.from
+        && later.to == first.to
+        && later.at.time() == first.at.time()
+        && later.at.month() == first.at.month()
+        && later.at.weekday() == first.at.weekday()
+        && nths(later.at).contains(&nth)
+}
+
+/// The ways to count a day's weekday in its month. March 28, 2027 is both the last Sunday (-1) and the fourth (4).
 fn nths(at: DateTime) -> Vec<i8> {
     let front = (at.day() - 1) / 7 + 1;
     match at.day() + 7 > at.date().days_in_month() {
@@ -423,7 +446,7 @@ fn changes(zone: &TimeZone, start: Timestamp) -> Vec<Change> {
     let end = start.checked_add((24 * 366 * YEARS).hours()).unwrap_or(Timestamp::MAX);
     let mut before = zone.to_offset(start);
     let mut changes = Vec::new();
-    for change in zone.following(start).take_while(|it| it.timestamp() < end) {
+    for change in zone.following(start).take_while(|change| change.timestamp() < end) {
         if change.offset() != before {
             changes.push(Change {
                 at: before.to_datetime(change.timestamp()),
@@ -440,14 +463,8 @@ fn changes(zone: &TimeZone, start: Timestamp) -> Vec<Change> {
 
 fn observance(daylight: bool, name: &str, from: Offset, to: Offset) -> Component {
     let mut part = Component::new(if daylight { "DAYLIGHT" } else { "STANDARD" });
-    let text = |offset: Offset| {
-        let (sign, seconds) =
-            (if offset.is_negative() { '-' } else { '+' }, offset.seconds().abs());
-        let text = format!("{sign}{:02}{:02}", seconds / 3600, seconds / 60 % 60);
-        if seconds % 60 == 0 { text } else { format!("{text}{:02}", seconds % 60) }
-    };
-    part.put("TZOFFSETFROM", &text(from));
-    part.put("TZOFFSETTO", &text(to));
+    part.put("TZOFFSETFROM", &offset_text(from, ""));
+    part.put("TZOFFSETTO", &offset_text(to, ""));
     part.put("TZNAME", name);
     part
 }

@@ -1,6 +1,10 @@
 //! The hashes of an event's parts at its last import.
 //!
-//! They are stored as one text among the preserved lines, which are neither exported nor shown as conflicts.
+//! A *part* is a unit that merges independently, such as the title or one override. Its hash lets the next import tell
+//! which side changed it. An override that a scheduling message wrote has a second entry, with that message's sequence.
+//!
+//! The hashes are stored as one text of `name=value` pairs among the preserved lines, where they are neither exported
+//! nor shown as conflicts.
 
 use std::collections::BTreeMap;
 

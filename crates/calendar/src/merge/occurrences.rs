@@ -1,4 +1,7 @@
 //! Applies a file that changes or cancels single occurrences of a stored series.
+//!
+//! Each such occurrence becomes an *override*: a patch under its recurrence ID. The [`Baseline`] records the overrides
+//! that imports wrote, which distinguishes them from users' edits. A *range* extends an override to all later occurrences.
 
 use std::sync::Arc;
 
@@ -17,9 +20,12 @@ pub(super) fn apply(stored: &Object, incoming: &Incoming, overwrite: bool) -> Me
     let is_cancel = incoming.method.as_deref() == Some("CANCEL");
     let unknown = || Note::Unknown(incoming.method.clone().unwrap_or_else(|| "PUBLISH".into()));
     let Some(update) = as_overrides(stored, &incoming.event) else { return unknown().into() };
-    let (mut event, mut notes, mut baseline) = (stored.clone(), Vec::new(), Baseline::of(stored));
+    let mut event = stored.clone();
+    let mut notes = Vec::new();
+    let mut baseline = Baseline::of(stored);
     let series = Series::new(Arc::new(stored.clone())).ok();
     let is_later = overwrite || super::is_later(stored, incoming);
+
     for (id, patch) in update.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten() {
         let name = format!("{OVERRIDES}/{id}");
         let our = stored.get(OVERRIDES).and_then(|all| all.get(id)).map(parts::comparable);
@@ -36,6 +42,7 @@ pub(super) fn apply(stored: &Object, incoming: &Incoming, overwrite: bool) -> Me
             (true, None) => json!({"excluded": true}),
             (true, Some(range)) => json!({"status": "cancelled", RANGE: range}),
         };
+
         if our.as_ref() == Some(&new) {
             continue;
         }
@@ -50,15 +57,19 @@ pub(super) fn apply(stored: &Object, incoming: &Incoming, overwrite: bool) -> Me
             notes.push(unknown());
             continue;
         }
+
+        // A user's edit yields only to a higher sequence or a later change.
         let is_imported = baseline.has(&name, our.as_ref())
             || message.is_some_and(|last| last.wrote(our.as_ref()));
-        if our.is_some() && !is_imported && !is_cancel && !overwrite {
+        let is_edited_here = our.is_some() && !is_imported;
+        if is_edited_here && !is_cancel && !overwrite {
             if found == current && !is_later {
                 notes.push(Note::Kept(vec![Parts::label(&name)]));
                 continue;
             }
             notes.push(Note::Replaced(vec![Parts::label(&name)]));
         }
+
         if is_cancel && new.get(RANGE).is_some() {
             cancel_later_overrides(&mut event, id);
         }

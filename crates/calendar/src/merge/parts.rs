@@ -1,4 +1,9 @@
 //! Divides an event into the parts that an import merges independently.
+//!
+//! A part is usually one member, such as `title`. The members of the schedule form one part, and each override,
+//! participant and group of preserved lines is a part of its own, such as `participants/anna`.
+//!
+//! *Preserved lines* are the entries of [`KEPT`]. Each is `[original iCalendar lines, lines that Fasti generates]`.
 
 use std::collections::BTreeMap;
 

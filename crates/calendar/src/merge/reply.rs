@@ -14,7 +14,8 @@ use crate::recurrence::local_date_time;
 const STATUS: &str = "participationStatus";
 
 pub(super) fn apply(stored: &Object, reply: &Object) -> Merged {
-    let (mut event, mut notes) = (stored.clone(), Vec::new());
+    let mut event = stored.clone();
+    let mut notes = Vec::new();
     let is_whole =
         reply.get("recurrenceId").is_none_or(|id| stored.get("recurrenceId") == Some(id));
     if is_whole {
@@ -22,26 +23,35 @@ pub(super) fn apply(stored: &Object, reply: &Object) -> Merged {
             event["participants"][&participant][STATUS] = status;
         }
     }
-    let series = |event: Object| Series::new(Arc::new(event)).ok();
-    let has_occurrences = !is_whole || reply.contains_key(OVERRIDES);
-    let replies = has_occurrences.then(|| as_overrides(stored, reply)).flatten().and_then(series);
-    if let Some((replies, series)) =
-        replies.and_then(|replies| Some((replies, series(event.clone())?)))
-    {
-        let overrides = replies.event().get(OVERRIDES).and_then(Value::as_object);
-        for id in overrides.into_iter().flat_map(Object::keys) {
-            let Some(start) = local_date_time(id).filter(|_| has_occurrence(&series, id)) else {
-                notes.push(Note::Unknown("REPLY".into()));
-                continue;
-            };
-            for (participant, status) in
-                changes(&series.instance(start), &replies.instance(start), &mut notes)
-            {
-                set_in_override(&mut event, id, &participant, status);
-            }
-        }
+    if !is_whole || reply.contains_key(OVERRIDES) {
+        apply_to_occurrences(stored, reply, &mut event, &mut notes);
     }
     Merged { event: Some(event), notes }
+}
+
+/// Applies the parts of a reply that concern single occurrences, as overrides of `event`.
+fn apply_to_occurrences(
+    stored: &Object,
+    reply: &Object,
+    event: &mut Object,
+    notes: &mut Vec<Note>,
+) {
+    let Some(replies) = as_overrides(stored, reply) else { return };
+    let Ok(replies) = Series::new(Arc::new(replies)) else { return };
+    let Ok(series) = Series::new(Arc::new(event.clone())) else { return };
+
+    let overrides = replies.event().get(OVERRIDES).and_then(Value::as_object);
+    for id in overrides.into_iter().flat_map(Object::keys) {
+        match local_date_time(id) {
+            Some(start) if has_occurrence(&series, id) => {
+                let invitation = series.instance(start);
+                for (participant, status) in changes(&invitation, &replies.instance(start), notes) {
+                    set_in_override(event, id, &participant, status);
+                }
+            }
+            _ => notes.push(Note::Unknown("REPLY".into())),
+        }
+    }
 }
 
 /// The IDs of the participants whose status the reply changes, with the new status.
@@ -63,6 +73,7 @@ fn changes(invitation: &Object, reply: &Object, notes: &mut Vec<Note>) -> Vec<(S
     changes
 }
 
+/// Each participant's ID, address without `mailto:`, and object.
 fn participants(event: &Object) -> impl Iterator<Item = (&String, &str, &Value)> {
     let all = event.get("participants").and_then(Value::as_object).into_iter().flatten();
     all.filter_map(|(id, participant)| {

@@ -15,13 +15,12 @@ use super::Series;
 use crate::object::{ADDED, Object};
 use crate::recurrence::local_date_time;
 
-/// How far from its recurrence id an occurrence may be to take the place of a lost one, in hours: up to a month. What is found
-/// nearer is near enough.
+/// The widening distances, in hours, within which a replacement for a lost occurrence is sought.
 const NEAR: [i64; 4] = [1, 24, 7 * 24, 31 * 24];
-/// Most occurrences that are looked at for that.
+/// The most occurrences that are examined at each distance.
 const NEAR_MAX: usize = 10_000;
 
-/// How often a rule is asked whether it gives a date: some 0.1 s. What a liar says beyond that adds occurrences.
+/// The most lookups of a date in a rule, which take about 0.1 s in all. Further overrides count as added occurrences.
 const LOOKED_UP_MAX: usize = 4096;
 
 /// The keys of *lost* overrides, which change an occurrence that the rules no longer produce and lack the [`ADDED`]
@@ -31,21 +30,19 @@ const LOOKED_UP_MAX: usize = 4096;
 /// occurrence, that occurrence would therefore take place twice. The search checks at most 4,096 overrides, and fewer
 /// if the event has several rules.
 pub fn lost(event: &Object) -> Vec<String> {
-    let changes = changes(event).filter(|it| it.1.get(ADDED).is_none());
-    without_rule(event, changes.map(|it| it.0))
+    without_rule(event, unmarked_changes(event))
 }
 
 /// The keys of the overrides with which an edit adds occurrences that have their own changes. The caller must mark them
 /// with [`ADDED`], or they will count as lost.
 pub fn added(before: &Object, after: &Object) -> Vec<String> {
-    let is_added = |it: &(&String, &Object)| it.1.get(ADDED).is_none();
-    let mut added = without_rule(after, changes(after).filter(is_added).map(|it| it.0));
+    let mut added = without_rule(after, unmarked_changes(after));
     if !added.is_empty() {
-        // What was a change of an occurrence before is lost now.
-        let unmarked = changes(before).filter(is_added).map(|it| it.0);
-        let none = without_rule(before, unmarked.clone());
-        let changed: Vec<&String> = unmarked.filter(|id| !none.contains(id)).collect();
-        added.retain(|id| !changed.contains(&id));
+        // An override that matched a rule before the edit is lost, not added.
+        let already_lost = lost(before);
+        let had_rule: Vec<&String> =
+            unmarked_changes(before).filter(|id| !already_lost.contains(id)).collect();
+        added.retain(|id| !had_rule.contains(&id));
     }
     added
 }
@@ -53,42 +50,48 @@ pub fn added(before: &Object, after: &Object) -> Vec<String> {
 /// The recurrence ID nearest to `id` that the rules produce and no override excludes. `None` if there is none within 31
 /// days. It ignores `excludedRecurrenceRules`.
 pub fn nearest(event: &Object, id: &str) -> Option<DateTime> {
-    let (id, rules) = (local_date_time(id)?, rules(event)?);
-    let excluded = |it: &DateTime| {
-        let patch = event.get("recurrenceOverrides").and_then(|all| all.get(it.to_string()));
-        patch.is_some_and(|it| it.get("excluded") == Some(&Value::Bool(true)))
+    let id = local_date_time(id)?;
+    let rules = rules(event)?;
+    let excluded = |candidate: &DateTime| {
+        let patch = event.get("recurrenceOverrides").and_then(|all| all.get(candidate.to_string()));
+        patch.is_some_and(|patch| patch.get("excluded") == Some(&Value::Bool(true)))
     };
     NEAR.into_iter().map(SignedDuration::from_hours).find_map(|by| {
         let near = rules.regular(id.saturating_sub(by), id.saturating_add(by)).take(NEAR_MAX);
-        near.filter(|it| !excluded(it)).min_by_key(|it| it.duration_since(id).abs())
+        near.filter(|candidate| !excluded(candidate))
+            .min_by_key(|candidate| candidate.duration_since(id).abs())
     })
 }
 
-/// Overrides that change something.
-fn changes(event: &Object) -> impl Iterator<Item = (&String, &Object)> + Clone {
+/// The keys of the overrides that change their occurrence and lack the [`ADDED`] mark.
+fn unmarked_changes(event: &Object) -> impl Iterator<Item = &String> {
     let overrides = event.get("recurrenceOverrides").and_then(Value::as_object);
-    let overrides = overrides.into_iter().flatten();
-    overrides
-        .filter_map(|(id, patch)| Some((id, patch.as_object()?)))
-        .filter(|(_, patch)| !patch.is_empty() && patch.get("excluded") != Some(&Value::Bool(true)))
+    overrides.into_iter().flatten().filter_map(|(id, patch)| {
+        let patch = patch.as_object()?;
+        let is_excluded = patch.get("excluded") == Some(&Value::Bool(true));
+        let is_change = !patch.is_empty() && !is_excluded;
+        (is_change && !patch.contains_key(ADDED)).then_some(id)
+    })
 }
 
-/// Those that follow from no rule.
+/// The IDs that no rule produces.
 fn without_rule<'a>(event: &Object, ids: impl Iterator<Item = &'a String>) -> Vec<String> {
     let mut ids = ids.peekable();
-    let rules = ids.peek().and_then(|_| rules(event));
-    let Some(rules) = rules else { return Vec::new() };
+    if ids.peek().is_none() {
+        return Vec::new();
+    }
+    let Some(rules) = rules(event) else { return Vec::new() };
     let is_without = |id: &&String| {
         local_date_time(id).is_some_and(|id| {
-            let mut it = rules.regular(id, id.saturating_add(1.nanosecond()));
-            it.next().is_none() && !it.gave_up()
+            let mut matches = rules.regular(id, id.saturating_add(1.nanosecond()));
+            matches.next().is_none() && !matches.gave_up()
         })
     };
     let most = LOOKED_UP_MAX / rules.rules.len().max(1);
     ids.take(most).filter(is_without).cloned().collect()
 }
 
-/// What an event's rules give, whatever is said of single occurrences.
+/// The series that an event's rules produce, without overrides and exclusions.
 fn rules(event: &Object) -> Option<Series> {
     let mut event = event.clone();
     event.remove("recurrenceOverrides");

@@ -1,4 +1,7 @@
 //! Parses the properties of an event's schedule. An invalid property yields a [`Problem`] and is treated as absent.
+//!
+//! A [`Placement`] is a start, duration and zone. A [`Plan`] is a rule that is prepared for one start. An *override* is a
+//! patch for one occurrence, whose key is that occurrence's original start, or *recurrence ID*.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -14,13 +17,13 @@ use crate::zone::Zone;
 
 use super::{Anchor, Override, Placement, Problem, STEPS_MAX, is_task, template};
 
-/// Rules of one event that are applied, and exclusions. People need one or two.
+/// The most rules that apply to an event, and also the most exclusion rules. Real events have one or two.
 const RULES_MAX: usize = 32;
 
-/// Zones that an event defines itself, of which more are not looked at.
+/// The most zones that an event can define itself. Further ones count as unknown.
 const OWN_ZONES_MAX: usize = 16;
 
-/// Zones that an event defines itself: each is made once, as that may take some milliseconds.
+/// A cache of the zones that an event defines itself, because building one may take milliseconds.
 #[derive(Default)]
 pub(super) struct OwnZones {
     /// Most events have one at most, which then needs no list.
@@ -41,14 +44,15 @@ impl OwnZones {
             return None;
         }
         let zone = Zone::custom(name, event);
-        if zone.clone().is_none_or(|zone| self.first.set(zone).is_err()) {
+        let is_stored_as_first = zone.clone().is_some_and(|zone| self.first.set(zone).is_ok());
+        if !is_stored_as_first {
             others.insert(name.to_owned(), zone.clone());
         }
         zone
     }
 }
 
-/// The properties that say when an event is, as an override leaves them.
+/// Reads the time properties of an event, or of one occurrence if there is a `patch`. `path` prefixes error messages.
 pub(super) struct Times<'a> {
     pub(super) event: &'a Object,
     pub(super) patch: Option<&'a Object>,
@@ -62,7 +66,7 @@ impl<'a> Times<'a> {
         patched.or_else(|| self.event.get(name)).filter(|value| !value.is_null())
     }
 
-    /// The same, without the event's where there is a patch.
+    /// Like [`Self::property`], but an override does not inherit the event's value.
     fn own_property(&self, name: &str) -> Option<&'a Value> {
         self.patch.unwrap_or(self.event).get(name).filter(|value| !value.is_null())
     }
@@ -81,7 +85,7 @@ impl<'a> Times<'a> {
         time
     }
 
-    /// `series` has the recurrence id of the occurrence and where the series is, for an override.
+    /// For an override, `series` has its recurrence ID and the series' placement, which supply the defaults.
     pub(super) fn placement(
         &self,
         series: Option<(DateTime, &Placement)>,
@@ -100,7 +104,7 @@ impl<'a> Times<'a> {
         if is_task(self.event)
             && let Some(due) = self.time("due", self.own_property("due"), problems)
         {
-            // A task takes until it is due, and one without a start is when it is due.
+            // A task lasts until it is due. Without a start, it is a point in time.
             let is_point = own_start.is_none() && !self.event.contains_key("start");
             let from = if is_point { due } else { start.unwrap_or(due) };
             duration = Duration::between(from, due);
@@ -145,6 +149,8 @@ impl<'a> Times<'a> {
     }
 }
 
+/// Parses the rules in the member `name`. `starts_with_start` makes the start count as an occurrence even if it does not
+/// match, which is false for exclusion rules. `steps` is the remaining search budget.
 pub(super) fn plans(
     event: &Object,
     name: &str,
@@ -170,7 +176,7 @@ pub(super) fn plans(
         };
         let mut plan = Plan::new(&rule, start);
         if plan.count().is_some() {
-            // Its last occurrence says the same as its count, and allows jumping.
+            // An end date is equivalent to the count, and lets a query skip ahead.
             let (last, is_whole) = last_occurrence(&plan, starts_with_start, steps);
             if !is_whole {
                 problems.push(Problem::LongCount { path, max: STEPS_MAX });
@@ -185,6 +191,7 @@ pub(super) fn plans(
     plans
 }
 
+/// The last occurrence that was found, and whether the search finished within `steps`.
 fn last_occurrence(plan: &Plan, starts: bool, steps: &mut u64) -> (Option<DateTime>, bool) {
     let mut expansion = Expansion::of(plan, starts).searching(*steps);
     let mut last = None;
@@ -236,7 +243,7 @@ pub(super) fn overrides(
     overrides
 }
 
-/// The overrides that hold for the occurrences after them as well.
+/// The overrides that also apply to later occurrences.
 pub(super) fn this_and_future(
     event: &Object,
     overrides: &BTreeMap<DateTime, Override>,

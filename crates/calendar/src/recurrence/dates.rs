@@ -46,7 +46,7 @@ fn is_leap(year: i32) -> bool {
     year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
 }
 
-/// Numbers counted from the start of something, or, negative, from its end.
+/// A set of positions, as bits. Negative ones count from the end: in `byMonthDay`, 1 is the first day and -1 the last.
 #[derive(Clone, Debug)]
 pub(super) struct FromBothEnds {
     from_start: [u64; 6],
@@ -54,7 +54,7 @@ pub(super) struct FromBothEnds {
 }
 
 impl FromBothEnds {
-    /// Numbers up to 366; none at all is no filter.
+    /// Takes positions up to 366. Returns `None` for an empty list, which filters nothing.
     pub(super) fn new(numbers: &[i32]) -> Option<Self> {
         let mut set = Self { from_start: [0; 6], from_end: [0; 6] };
         for number in numbers {
@@ -65,14 +65,14 @@ impl FromBothEnds {
         (!numbers.is_empty()).then_some(set)
     }
 
-    /// Whether it has the nth of so many.
+    /// Whether the set contains position `nth` in a sequence of length `of`.
     fn has(&self, nth: i32, of: i32) -> bool {
         let bit = |set: &[u64; 6], at: i32| set[at as usize / 64] >> (at % 64) & 1 == 1;
         bit(&self.from_start, nth) || bit(&self.from_end, of + 1 - nth)
     }
 }
 
-/// What a rule asks of a date. Each part that is absent lets all through.
+/// A rule's conditions on dates. An absent condition matches every date.
 #[derive(Clone, Debug)]
 pub(super) struct DateFilter {
     /// Bit n for month n.
@@ -88,8 +88,9 @@ pub(super) struct DateFilter {
 /// The weekdays that a rule names.
 #[derive(Clone, Debug)]
 pub(super) struct WeekdayFilter {
-    /// Bit n for weekday n, whichever it is of its kind.
+    /// Bit n is set if every weekday n matches, as in "every Monday".
     every: u8,
+    /// Weekdays with their positions, as in "the last Friday".
     nth: Vec<(u8, i32)>,
     /// Whether nth counts within the month, and not the year.
     in_month: bool,
@@ -209,7 +210,7 @@ impl DateFilter {
                 continue;
             }
             let date = Date { number: first + day - 1, year, month, day };
-            // Where the month before was skipped forward, its day is there already.
+            // The previous month may already have moved a missing day forward to this one.
             if self.has_apart_from_month(&date) && days.last() != Some(&date.number) {
                 days.push(date.number);
             }

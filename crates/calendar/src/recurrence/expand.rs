@@ -1,5 +1,9 @@
 //! Expands a rule to local date-times lazily, one period at a time.
 //!
+//! A *period* is one unit of the rule's frequency, such as a month. A [`Plan`] is a rule that is prepared for one start.
+//! Times are *moments*: local seconds since 1970. A rule's *skip* can move a missing day, such as February 30, forward
+//! into the next period.
+//!
 //! A period's candidates are the Cartesian product of its days and the rule's hours, minutes and seconds. They are
 //! computed by index and never listed, so a yearly rule that matches every second needs little memory.
 
@@ -11,8 +15,7 @@ use jiff::civil::DateTime;
 use super::plan::{DAY, Plan, date_time, moment, unit_seconds};
 use super::{Frequency, Skip};
 
-/// Periods that are searched for one occurrence before it is held that there is none. Twice what a
-/// daily rule has until the year 9999, so that only rules that match nothing end by it.
+/// The most periods that are searched for one occurrence. A daily rule has half as many until the year 9999.
 const EMPTY_PERIODS_MAX: u32 = 6_000_000;
 
 /// A lazy iterator over a rule's local date-times, in ascending order.
@@ -21,11 +24,11 @@ pub struct Expansion<'a> {
     plan: Cow<'a, Plan>,
     /// Candidates before this are not looked at.
     lower: i64,
-    /// Occurrences before this are counted, and not given.
+    /// Occurrences before this are counted, but not returned.
     from: i64,
-    /// Nothing from here on is given.
+    /// The exclusive end.
     limit: i64,
-    /// Whether the start is still to be given.
+    /// Whether the start is still to be returned.
     start_is_due: bool,
     /// How many occurrences the count still allows.
     left: Option<u64>,
@@ -38,18 +41,21 @@ pub struct Expansion<'a> {
     moved: VecDeque<i64>,
 }
 
-/// The candidates of one period: the product of its days and times, of which `picks` says the places
-/// where the rule has positions.
+/// The candidates of one period: the product of its days and times.
 #[derive(Clone, Debug, Default)]
 struct Period {
     days: Vec<i32>,
+    /// A period shorter than a day fixes the hour, and perhaps the minute and second. Otherwise the rule's lists apply.
     hour: Option<u8>,
     minute: Option<u8>,
     second: Option<u8>,
+    /// The indexes in the product that `bySetPosition` selects, if the rule has it.
     picks: Vec<i64>,
+    /// The index of the next candidate.
     at: i64,
+    /// The number of candidates.
     len: i64,
-    /// Where the period after it begins, if candidates may lie there.
+    /// The start of the next period if a skip may move candidates there, and otherwise `i64::MAX`.
     end: i64,
 }
 
@@ -78,7 +84,7 @@ impl<'a> Expansion<'a> {
         }
     }
 
-    /// Only those in `from..to`. To be said before the first is taken.
+    /// Restricts the iterator to `from..to`. Call it before the first `next`.
     pub(crate) fn between(mut self, from: DateTime, to: DateTime) -> Self {
         let nanos = self.plan.nanos;
         self.from = moment(from) + i64::from(nanos < from.subsec_nanosecond());
@@ -95,7 +101,7 @@ impl<'a> Expansion<'a> {
         self
     }
 
-    /// Gives up after so many periods: then [`gave_up`](Self::gave_up).
+    /// Limits the number of periods to search. [`gave_up`](Self::gave_up) reports whether the limit was reached.
     pub(crate) fn searching(mut self, periods: u64) -> Self {
         self.periods_left = periods;
         self
@@ -206,6 +212,7 @@ impl<'a> Expansion<'a> {
                 } else {
                     plan.time_after(second).map(|time| day * DAY + time)
                 };
+                // Skip the periods before the next day or time that can match.
                 if let Some(moment) = skip_to {
                     let units = moment.div_euclid(unit_seconds(plan.frequency)) - plan.first_unit;
                     self.next_period = (units + plan.interval - 1).div_euclid(plan.interval);
@@ -222,16 +229,7 @@ impl<'a> Expansion<'a> {
         }
         period.len = period.product(plan);
         if !plan.positions.is_empty() {
-            let len = period.len;
-            let place = |position: &i32| {
-                let position = i64::from(*position);
-                if position > 0 { position - 1 } else { len + position }
-            };
-            let places = plan.positions.iter().map(place);
-            period.picks.extend(places.filter(|place| (0..len).contains(place)));
-            period.picks.sort_unstable();
-            period.picks.dedup();
-            period.len = period.picks.len() as i64;
+            period.pick(&plan.positions);
         }
         period.at = period.first_from(plan, self.lower);
         true
@@ -239,6 +237,18 @@ impl<'a> Expansion<'a> {
 }
 
 impl Period {
+    /// Narrows the candidates to those at the positions of `bySetPosition`, where 1 is the first and -1 the last.
+    fn pick(&mut self, positions: &[i32]) {
+        let len = self.len;
+        let indexes = positions.iter().map(|position| {
+            let position = i64::from(*position);
+            if position > 0 { position - 1 } else { len + position }
+        });
+        self.picks.extend(indexes.filter(|index| (0..len).contains(index)));
+        self.picks.sort_unstable();
+        self.picks.dedup();
+        self.len = self.picks.len() as i64;
+    }
     fn peek(&self, plan: &Plan) -> Option<i64> {
         (self.at < self.len).then(|| self.candidate(plan, self.at))
     }
@@ -258,7 +268,7 @@ impl Period {
         times * self.days.len() as i64
     }
 
-    /// The nth candidate.
+    /// The nth candidate. Its index is a mixed-radix number, whose digits select the day, hour, minute and second.
     fn candidate(&self, plan: &Plan, nth: i64) -> i64 {
         let mut place = if plan.positions.is_empty() { nth } else { self.picks[nth as usize] };
         let [hours, minutes, seconds] = self.times(plan);
@@ -267,7 +277,9 @@ impl Period {
             place /= values.len() as i64;
             i64::from(value)
         };
-        let (second, minute, hour) = (digit(seconds), digit(minutes), digit(hours));
+        let second = digit(seconds);
+        let minute = digit(minutes);
+        let hour = digit(hours);
         i64::from(self.days[place as usize]) * DAY + hour * 3600 + minute * 60 + second
     }
 

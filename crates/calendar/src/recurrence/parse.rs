@@ -60,7 +60,7 @@ impl Reader<'_> {
         if self.path.is_empty() { name.to_owned() } else { format!("{}/{name}", self.path) }
     }
 
-    /// A member, where null is as good as absent.
+    /// A member's value. Null counts as absent.
     fn member(&self, name: &str) -> Option<&Value> {
         self.object.get(name).filter(|value| !value.is_null())
     }
@@ -100,7 +100,7 @@ impl Reader<'_> {
         })
     }
 
-    /// The items of a list with their paths; none where it is absent.
+    /// The items of a list, with their paths. An absent list has none.
     fn items(&self, name: &str) -> Result<Vec<(String, &Value)>, RuleError> {
         match self.member(name) {
             None => Ok(Vec::new()),
@@ -243,6 +243,8 @@ pub(crate) fn local_date_time(text: &str) -> Option<DateTime> {
         let (hour, minute, second) = (pair(h1, h2)?, pair(n1, n2)?, pair(s1, s2)?);
         return DateTime::new(year, pair(m1, m2)?, pair(d1, d2)?, hour, minute, second, 0).ok();
     }
+
+    // The general parser accepts other forms too, so check the shape first.
     let is_sound = bytes.len() > 20
         && bytes[..19].iter().enumerate().all(|(at, byte)| match at {
             4 | 7 => *byte == b'-',

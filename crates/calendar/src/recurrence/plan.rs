@@ -1,5 +1,9 @@
 //! Compiles a rule for one start time. It fills in the implied properties, and converts the filters to forms that are
 //! fast to test.
+//!
+//! A *moment* is a local time as seconds since 1970, without any zone. A *unit* is one year, month, day and so on, by the
+//! rule's frequency, and a *period* is a unit that the interval selects. Frequencies are ordered from yearly to secondly,
+//! so `frequency <= Daily` means periods of a day or longer.
 
 use jiff::civil::DateTime;
 use serde_json::json;
@@ -12,12 +16,12 @@ use super::{Frequency, NDay, Rule, Skip};
 /// Seconds of a day.
 pub(super) const DAY: i64 = 86_400;
 
-/// A rule made ready for one start: with what it leaves unsaid, and in the form that is fast to test.
+/// A rule that is compiled for one start.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     pub(super) frequency: Frequency,
     pub(super) interval: i64,
-    /// Seconds since 1970 on the local clock, without regard to zones, as all moments here.
+    /// The moment of the first occurrence.
     pub(super) start: i64,
     /// The fraction of a second that all occurrences share.
     pub(super) nanos: i32,
@@ -100,23 +104,22 @@ impl Plan {
         self.count
     }
 
-    /// A local time after which it has no occurrence but its start; `None` where it goes on without end,
-    /// or its count was not yet looked up.
+    /// An upper bound on the occurrences. `None` if the rule is endless, or still ends by a count.
     pub(crate) fn end(&self) -> Option<DateTime> {
         let is_open = self.count.is_some() || self.limit >= moment_after_all();
         (!is_open).then(|| date_time(self.limit.max(self.start), self.nanos))
     }
 
-    /// Ends it with an occurrence that is known to be its last, instead of with a count.
+    /// Sets an inclusive end, which replaces any count.
     pub(crate) fn end_with(&mut self, last: DateTime) {
         self.count = None;
         self.limit =
             self.limit.min(moment(last) + i64::from(self.nanos <= last.subsec_nanosecond()));
     }
 
-    /// Whether periods of less than a day can ever begin at a time that the rule names. With an interval
-    /// they come to some times of the day only: those that are equal modulo what the interval and the day
-    /// have in common.
+    /// Whether a period shorter than a day ever begins at a time that the rule allows. For example, a rule for every second
+    /// hour from 08:00 never matches `byHour: [9]`. The reachable times are congruent modulo the greatest common divisor
+    /// of the interval and the units in a day.
     fn meets_times(&self) -> bool {
         if self.frequency <= Frequency::Daily {
             return true;
@@ -127,7 +130,7 @@ impl Plan {
         (0..DAY / unit).filter(|at| at % common == phase).any(|at| self.has_time(at * unit))
     }
 
-    /// Whether the period that begins at a second of the day passes by hour, minute and second.
+    /// Whether the period that begins at this second of the day matches the rule's hours, minutes and seconds.
     fn has_time(&self, second_of_day: i64) -> bool {
         let has = |values: &[u8], at: i64| values.binary_search(&(at as u8)).is_ok();
         has(&self.hours, second_of_day / 3600)
@@ -148,7 +151,7 @@ impl Plan {
         }
     }
 
-    /// Which period from the start's on holds a moment or comes next after it.
+    /// The number of the last period that begins at or before a moment. The start's period is 0.
     pub(super) fn period_at(&self, at: i64) -> i64 {
         let unit = match self.frequency {
             Frequency::Yearly => i64::from(civil(at.div_euclid(DAY) as i32).0),
@@ -167,8 +170,8 @@ impl Plan {
         if self.frequency == Frequency::Weekly { self.interval * 7 } else { self.interval }
     }
 
-    /// For periods of less than a day, where the one at this second of the day does not pass: the next
-    /// second of the day at which one may.
+    /// For periods shorter than a day: `None` if the one at this second of the day matches, and otherwise the next second of
+    /// the day at which one may.
     pub(super) fn time_after(&self, second: i64) -> Option<i64> {
         let next = |values: &[u8], at: i64| {
             values
@@ -200,7 +203,8 @@ impl Plan {
     }
 }
 
-/// What a rule leaves to be taken from its start (RFC 8984, 4.3.3.1).
+/// The values that a rule takes from its start (RFC 8984, 4.3.3.1). For example, a weekly rule without `byDay` repeats
+/// on the start's weekday.
 pub(super) struct Implied {
     hours: Option<u8>,
     minutes: Option<u8>,
@@ -257,6 +261,7 @@ impl Implied {
     }
 }
 
+/// The listed values or, if there are none, all in `0..all`.
 fn all_or(values: &[u8], all: u8) -> Vec<u8> {
     if values.is_empty() { (0..all).collect() } else { values.to_vec() }
 }

@@ -37,8 +37,10 @@ pub(crate) fn offset(name: &str) -> Option<Offset> {
         None => (digits, "00"),
     };
     let number = |text: &str, max: u8| text.parse::<u8>().ok().filter(|n| *n <= max).map(i32::from);
-    let seconds =
-        number(hours, 14)? * 3600 + number(minutes, 59).filter(|_| minutes.len() == 2)? * 60;
+    if minutes.len() != 2 {
+        return None;
+    }
+    let seconds = number(hours, 14)? * 3600 + number(minutes, 59)? * 60;
     Offset::from_seconds(sign * seconds).ok()
 }
 
@@ -58,8 +60,8 @@ fn windows(name: &str) -> Option<WindowsTimezone> {
             // A single word could be a place in another country.
             None => name.contains([',', '(']),
         };
-        zone.name().eq_ignore_ascii_case(name)
-            || known_place.eq_ignore_ascii_case(place) && is_same_place()
+        let has_display_name = known_place.eq_ignore_ascii_case(place) && is_same_place();
+        zone.name().eq_ignore_ascii_case(name) || has_display_name
     })
 }
 

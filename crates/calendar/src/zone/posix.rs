@@ -1,5 +1,8 @@
 //! Converts Outlook's zone definitions to POSIX rules, so that centuries of changes need no expansion.
 //!
+//! For example, Berlin's definition becomes `STD-01DST-02,M03.5.0,M10.5.0/03`: the two offsets, and then the month,
+//! week, weekday and time of the changes to and from daylight saving time.
+//!
 //! This runs for every use of such an event, so it visits each member once instead of hashing names.
 
 use jiff::civil::Time;
@@ -50,6 +53,7 @@ pub(super) fn zone(definition: &Value, offset: fn(&str) -> Option<Offset>) -> Op
     if winter == summer {
         return Some(TimeZone::fixed(winter));
     }
+
     let mut text = Vec::with_capacity(64);
     for (name, offset) in [(b"STD", winter), (b"DST", summer)] {
         // POSIX counts westward.
@@ -62,7 +66,9 @@ pub(super) fn zone(definition: &Value, offset: fn(&str) -> Option<Offset>) -> Op
         );
     }
     for Change { day: Day { month, week, weekday }, time, .. } in [&daylight, &standard] {
-        let ([tens, ones], week, weekday) = (digits(*month), b'0' + week, b'0' + weekday);
+        let [tens, ones] = digits(*month);
+        let week = b'0' + week;
+        let weekday = b'0' + weekday;
         text.extend_from_slice(&[b',', b'M', tens, ones, b'.', week, b'.', weekday]);
         let clock = [time.hour() as u8, time.minute() as u8, time.second() as u8];
         if clock != DEFAULT_TIME {
@@ -73,6 +79,7 @@ pub(super) fn zone(definition: &Value, offset: fn(&str) -> Option<Offset>) -> Op
     TimeZone::posix(str::from_utf8(&text).ok()?).ok()
 }
 
+/// Parses a `standard` or `daylight` rule. `None` if POSIX cannot express it.
 fn change(observance: &Value) -> Option<Change<'_>> {
     let (mut start, mut from, mut to, mut day) = (None, None, None, None);
     for (name, value) in observance.as_object()? {
