@@ -1,4 +1,7 @@
-//! The flags of a `Book` entry. Each is encoded as the release of a claim in no entry, which earlier releases ignore.
+//! The flags of a `Book` entry, which claims time slots of a resource and releases earlier claims.
+//!
+//! The entry has no field for flags. Each is encoded as the release of a claim whose entry hash is all zeros, which older
+//! versions of Fasti ignore.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::level::Level;

@@ -1,8 +1,11 @@
 //! Computes a resource's state as a pure function of its entries, regardless of their order of arrival.
 //!
-//! Operations (the owner's entries) are totally ordered by depth in the graph, then by hash. This preserves the order
-//! of an owner's log. It makes a difference only if an office signed two histories, or two offices owned the resource
-//! concurrently.
+//! A *statement* is what one entry says about the resource. The owner's statements are *operations*. Another office's
+//! booking is a *request*, which takes effect when an operation grants it. Each statement is first *noted*, for the
+//! effects that do not depend on order, and the operations are then *applied*.
+//!
+//! Operations are totally ordered by depth in the graph, then by hash. This preserves the order of an owner's log. It
+//! makes a difference only if an office signed two histories, or two offices owned the resource concurrently.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::mutation::{Mutation, is};
@@ -13,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::flag::Flag;
 use super::held::Held;
 use super::rows::{Kind, Rows};
-use super::said::{Said, What};
+use super::said::{Action, Statement};
 use super::tenures::{Right, Tenure, Tenures};
 
 /// The maximum number of claims that one grant applies.
@@ -42,61 +45,69 @@ impl Fold {
         }
     }
 
-    /// Folds all statements, starting from the definition. `said` must list parents before children.
-    pub(super) fn take_all(&mut self, graph: &Graph, rows: &mut Rows, said: &[Said]) {
-        for it in said {
-            if let What::Assign { owner, after, is_admin, .. } = it.what {
-                let to = Tenure { owner, since: it.at, hash: graph.node(it.at).hash };
-                self.tenures.assign(graph, to, after, &it.author, is_admin);
+    /// Folds all statements, starting from the definition. Parents must be listed before their children.
+    pub(super) fn take_all(&mut self, graph: &Graph, rows: &mut Rows, statements: &[Statement]) {
+        // Ownership comes first, because it decides which statements are operations.
+        for statement in statements {
+            if let Action::Assign { owner, after, is_admin, .. } = statement.what {
+                let to = Tenure { owner, since: statement.at, hash: graph.node(statement.at).hash };
+                self.tenures.assign(graph, to, after, &statement.author, is_admin);
             }
         }
-        let operations = said.iter().filter(|it| self.note(graph, rows, it));
-        let mut operations: Vec<(Place, &Said)> =
-            operations.map(|it| (place(graph, it), it)).collect();
-        operations.sort_unstable_by_key(|it| it.0);
-        for (place, it) in operations {
-            self.apply(rows, it);
+
+        let mut operations: Vec<(Place, &Statement)> = Vec::new();
+        for statement in statements {
+            let is_operation = self.note(graph, rows, statement);
+            if is_operation {
+                operations.push((place(graph, statement), statement));
+            }
+        }
+
+        operations.sort_unstable_by_key(|(place, _)| *place);
+        for (place, operation) in operations {
+            self.apply(rows, operation);
             self.last = place;
         }
     }
 
     /// Folds one more statement. Returns false if the fold must be repeated, because the statement precedes an applied
     /// operation or may change the owner.
-    pub(super) fn take(&mut self, graph: &Graph, rows: &mut Rows, said: &Said) -> bool {
-        if matches!(said.what, What::Assign { .. }) {
+    pub(super) fn take(&mut self, graph: &Graph, rows: &mut Rows, statement: &Statement) -> bool {
+        if matches!(statement.what, Action::Assign { .. }) {
             return false;
         }
-        if !self.note(graph, rows, said) {
+        let is_operation = self.note(graph, rows, statement);
+        if !is_operation {
             return true;
         }
-        let place = place(graph, said);
+        let place = place(graph, statement);
+        // `Mutation`s are faults that tests inject, to show that their checks detect them.
         let is_last = place > self.last || is(Mutation::AsTheyCome);
         if is_last {
-            self.apply(rows, said);
+            self.apply(rows, statement);
             self.last = place;
         }
         is_last
     }
 
     /// Records the effects that do not depend on order. Returns whether the statement is an operation.
-    fn note(&self, graph: &Graph, rows: &mut Rows, said: &Said) -> bool {
+    fn note(&self, graph: &Graph, rows: &mut Rows, statement: &Statement) -> bool {
         let resource = self.held.resource;
-        let mut right = self.tenures.right(graph, said.at, &said.author);
-        match &said.what {
-            What::Book(book) => {
+        let mut right = self.tenures.right(graph, statement.at, &statement.author);
+        match &statement.what {
+            Action::Book(book) => {
                 let booked = rows.edit(resource, *book);
                 booked.is_asked |= right != Right::Owner;
                 booked.by_former_owner |= right == Right::Lapsed;
                 for key in booked.released().collect::<Vec<_>>() {
                     let other = rows.edit(resource, key.book);
-                    if (right == Right::Owner || other.author == said.author)
-                        && let Some(claim) = other.claim_mut(key)
-                    {
+                    let may_release = right == Right::Owner || other.author == statement.author;
+                    if may_release && let Some(claim) = other.claim_mut(key) {
                         claim.is_given_up = true;
                     }
                 }
             }
-            What::Grant(requests) => {
+            Action::Grant(requests) => {
                 if is(Mutation::AnyoneGrants) {
                     right = Right::Owner;
                 }
@@ -108,53 +119,57 @@ impl Fold {
                     }
                 }
             }
-            What::Describe(description) => {
+            Action::Describe(description) => {
                 let name = description.name.as_bytes();
                 rows.put(&Kind::Name.key(&[&resource.to_be_bytes(), name]), &());
             }
-            What::Assign { .. } => return false,
+            Action::Assign { .. } => return false,
         }
         right == Right::Owner
     }
 
     /// Applies an operation to the result of the earlier ones.
-    fn apply(&mut self, rows: &mut Rows, said: &Said) {
-        match &said.what {
-            What::Describe(description) => {
+    fn apply(&mut self, rows: &mut Rows, statement: &Statement) {
+        match &statement.what {
+            Action::Describe(description) => {
                 self.held.terms = description.terms;
                 self.description = (**description).clone();
             }
-            What::Book(book) => self.count(rows, *book, true),
-            What::Grant(requests) => {
+            Action::Book(book) => self.apply_booking(rows, *book, true),
+            Action::Grant(requests) => {
                 for book in granted(rows, self.held.resource, requests) {
-                    self.count(rows, book, false);
+                    self.apply_booking(rows, book, false);
                 }
             }
-            What::Assign { .. } => {}
+            Action::Assign { .. } => {}
         }
     }
 
     /// Applies a booking, at most once: first its releases, then its claims.
-    fn count(&mut self, rows: &mut Rows, book: Index, is_owners: bool) {
+    fn apply_booking(&mut self, rows: &mut Rows, book: Index, is_by_owner: bool) {
         let resource = self.held.resource;
         if std::mem::replace(&mut rows.edit(resource, book).is_applied, true) {
             return;
         }
         let booked = rows.booking(resource, book);
-        let (is_exchange, mut freed) = (booked.has(Flag::Exchange), Vec::new());
+
+        // The waiting list gets each released time at once. In an exchange, this booking's own claims go first.
+        let is_exchange = booked.has(Flag::Exchange);
+        let mut freed = Vec::new();
         for key in booked.released() {
             // Holding on to the other booking would make each edit copy it.
             let (author, span) = {
                 let other = rows.booking(resource, key.book);
                 (other.author, other.span(key))
             };
-            if is_owners || author == booked.author {
+            if is_by_owner || author == booked.author {
                 freed.extend(self.held.release(rows, key, span));
             }
             if !is_exchange && let Some(span) = freed.pop() {
                 self.held.offer(rows, span);
             }
         }
+
         for key in booked.keys() {
             self.held.claim(rows, key, booked.author, booked.span(key));
         }
@@ -167,16 +182,18 @@ impl Fold {
 /// The requests that a grant applies. Their claims are limited, so that a small entry cannot cost every node much time.
 fn granted(rows: &Rows, resource: Index, requests: &[Index]) -> Vec<Index> {
     let mut claims = 0;
-    let fits = |book: &Index| {
-        let booked = rows.booking(resource, *book);
-        let fits = booked.counts && claims + booked.claims.len() <= GRANTED_CLAIMS_MAX;
-        claims += if fits { booked.claims.len() } else { 0 };
-        fits
-    };
-    requests.iter().copied().filter(fits).collect()
+    let mut granted = Vec::new();
+    for &book in requests {
+        let booked = rows.booking(resource, book);
+        if booked.counts && claims + booked.claims.len() <= GRANTED_CLAIMS_MAX {
+            claims += booked.claims.len();
+            granted.push(book);
+        }
+    }
+    granted
 }
 
-fn place(graph: &Graph, said: &Said) -> Place {
-    let node = graph.node(said.at);
+fn place(graph: &Graph, statement: &Statement) -> Place {
+    let node = graph.node(statement.at);
     (node.depth, node.hash)
 }

@@ -1,4 +1,7 @@
 //! Allocates a resource's capacity to claims, one operation at a time, and keeps the waiting list.
+//!
+//! A *claim* asks for one time slot, and occupies it together with the resource's *buffers* before and after. The *fold*
+//! calls this module in the order that the resource's owner decided, so every node gets the same allocation.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +51,7 @@ impl Held {
         if self.claimed(rows, key).is_some() {
             return;
         }
-        let taken = self.taken(span);
+        let taken = self.with_buffers(span);
         let state = if self.open.get(&author).is_some_and(|open| *open >= OPEN_MAX) {
             State::Out(Why::TooMany)
         } else if self.is_free(rows, taken, self.terms.capacity) {
@@ -75,14 +78,16 @@ impl Held {
         claims
     }
 
+    /// Records a claim's first state, and its position in the order of the fold.
     fn enter(&mut self, rows: &mut Rows, key: Key, taken: Span, state: State) {
-        let (nth, capacity) = (self.count, self.terms.capacity);
+        let claimed =
+            Claimed { nth: self.count, span: taken, capacity: self.terms.capacity, state };
         self.count += 1;
-        self.set(rows, key, Claimed { nth, span: taken, capacity, state });
+        self.set(rows, key, claimed);
     }
 
     /// Extends a span by the buffers before and after it.
-    fn taken(&self, span: Span) -> Span {
+    fn with_buffers(&self, span: Span) -> Span {
         let Terms { before, after, .. } = self.terms;
         Span { start: span.start - i64::from(before), end: span.end + i64::from(after) }
     }
@@ -97,46 +102,51 @@ impl Held {
 
     /// Whether a new claim would be held if some others were released.
     pub(super) fn fits(&self, rows: &Rows, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
-        let span = self.taken(span);
+        let span = self.with_buffers(span);
         let holders = self.holding.overlapping(rows, span, usize::MAX).into_iter();
         Self::has_room(holders.filter(|(key, _)| !is_released(*key)), span, self.terms.capacity)
     }
 
+    /// Sweeps over the starts (+1) and ends (-1) of the taken spans, and checks that their count stays below `capacity`.
     fn has_room(taken: impl Iterator<Item = (Key, Span)>, span: Span, capacity: u32) -> bool {
         let mut edges: Vec<(i64, i32)> =
-            taken.flat_map(|(_, it)| [(it.start.max(span.start), 1), (it.end, -1)]).collect();
+            taken.flat_map(|(_, held)| [(held.start.max(span.start), 1), (held.end, -1)]).collect();
         // At the same moment, ends sort before starts.
         edges.sort_unstable();
-        let mut now = 0;
+        let mut in_use = 0;
         edges.into_iter().all(|(_, change)| {
-            now += change;
-            now < capacity as i32
+            in_use += change;
+            in_use < capacity as i32
         })
     }
 
     /// The maximal spans inside `within` in which a booking fits, allowing for its buffers.
     pub(super) fn free(&self, rows: &Rows, within: Span) -> Vec<Span> {
         let Terms { capacity, before, after } = self.terms;
-        let all = self.taken(within);
+        let all = self.with_buffers(within);
         let taken = self.holding.overlapping(rows, all, usize::MAX).into_iter();
         let mut edges: Vec<(i64, i64)> =
-            taken.flat_map(|(_, it)| [(it.start.max(all.start), 1), (it.end, -1)]).collect();
+            taken.flat_map(|(_, held)| [(held.start.max(all.start), 1), (held.end, -1)]).collect();
+        // This last edge closes a gap that is still open at the end.
         edges.push((all.end, i64::from(capacity)));
         edges.sort_unstable();
-        let (mut free, mut now, mut since) = (Vec::new(), 0, Some(all.start));
+
+        let mut free = Vec::new();
+        let mut in_use = 0;
+        let mut free_since = Some(all.start);
         for (at, change) in edges {
-            now += change;
-            let is_full = now >= i64::from(capacity);
-            match since {
+            in_use += change;
+            let is_full = in_use >= i64::from(capacity);
+            match free_since {
                 Some(start) if is_full => {
                     let span =
                         Span { start: start + i64::from(before), end: at - i64::from(after) };
                     if span.start < span.end {
                         free.push(span);
                     }
-                    since = None;
+                    free_since = None;
                 }
-                None if !is_full => since = Some(at),
+                None if !is_full => free_since = Some(at),
                 _ => {}
             }
         }
@@ -146,7 +156,7 @@ impl Held {
     /// Releases a claim, even before its turn. Returns the time that it held.
     pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) -> Option<Span> {
         let Some(claimed) = self.claimed(rows, key) else {
-            self.enter(rows, key, self.taken(span), State::Released);
+            self.enter(rows, key, self.with_buffers(span), State::Released);
             return None;
         };
         self.set(rows, key, Claimed { state: State::Released, ..claimed });
@@ -179,25 +189,30 @@ impl Held {
         }
     }
 
+    /// Changes a claim's state, and keeps the time indexes and its author's count in step.
     fn set(&mut self, rows: &mut Rows, key: Key, claimed: Claimed) {
         let booked = rows.edit(self.resource, key.book);
         let author = booked.author;
         let before = booked.claim_mut(key).and_then(|claim| claim.claimed.replace(claimed));
-        for (claim, adds) in [(before, false), (Some(claimed), true)] {
-            let Some(claim) = claim else { continue };
-            let times = match claim.state {
-                State::Held => &mut self.holding,
-                State::Waits => &mut self.waiting,
-                State::Out(_) | State::Released => continue,
-            };
+
+        if let Some(before) = before
+            && let Some(times) = self.index_for(before.state)
+        {
+            times.remove(rows, key, before.span);
             let open = self.open.entry(author).or_default();
-            if adds {
-                times.add(rows, key, claim.span);
-                *open += 1;
-            } else {
-                times.remove(rows, key, claim.span);
-                *open = open.saturating_sub(1);
-            }
+            *open = open.saturating_sub(1);
+        }
+        if let Some(times) = self.index_for(claimed.state) {
+            times.add(rows, key, claimed.span);
+            *self.open.entry(author).or_default() += 1;
+        }
+    }
+
+    fn index_for(&mut self, state: State) -> Option<&mut Times> {
+        match state {
+            State::Held => Some(&mut self.holding),
+            State::Waits => Some(&mut self.waiting),
+            State::Out(_) | State::Released => None,
         }
     }
 }

@@ -245,7 +245,7 @@ impl Bookings {
         };
         let summary = self.summaries.get(&resource);
         let known = summary.is_some_and(|summary| graph.is_ancestor(summary.defined, parents));
-        known.then_some(()).ok_or(Rejection::NoEffect)
+        if known { Ok(()) } else { Err(Rejection::NoEffect) }
     }
 
     /// Applies the statement of entry `at`. If that changes the owner or reorders operations, the resource is stale
@@ -257,7 +257,7 @@ impl Bookings {
             self.add(summary);
         } else if let Some(id) = said.resource() {
             self.update(id, |summary, rows, changed| {
-                summary.take((graph, people), rows, (at, said), changed);
+                summary.take(graph, people, rows, at, said, changed);
             });
         }
     }
@@ -265,7 +265,7 @@ impl Bookings {
     /// Reevaluates all entries about a resource against `people`. The next [`Self::refresh`] repeats its fold.
     pub fn fold_anew(&mut self, graph: &Graph, resource: ResourceId, people: &dyn People) {
         self.update(resource, |summary, rows, changed| {
-            summary.judge((graph, people), rows, None, changed);
+            summary.reevaluate(graph, people, rows, None, changed);
         });
     }
 
@@ -273,7 +273,7 @@ impl Bookings {
     pub fn reapply(&mut self, graph: &Graph, at: Index, said: &Reservation, people: &dyn People) {
         let resource = said.resource().unwrap_or_else(|| ResourceId(graph.node(at).hash.0));
         self.update(resource, |summary, rows, changed| {
-            summary.judge((graph, people), rows, Some(at), changed);
+            summary.reevaluate(graph, people, rows, Some(at), changed);
         });
     }
 
@@ -293,7 +293,7 @@ impl Bookings {
     /// Repeats the fold of every stale resource. Queries can return outdated results until then.
     pub fn refresh(&mut self, graph: &Graph) {
         while let Some(id) = self.stale.pop_first() {
-            self.update(id, |summary, rows, changed| summary.fold_anew(graph, rows, changed));
+            self.update(id, |summary, rows, changed| summary.refold(graph, rows, changed));
         }
     }
 
@@ -319,6 +319,7 @@ impl Bookings {
         self.by_entry.insert(summary.defined, id);
         self.defined.entry(summary.definer).or_default().push(summary.defined);
         self.summaries.insert(id, summary);
+        // An empty update lists the resource as stale or requested, if it is.
         self.update(id, |_, _, _| {});
     }
 
@@ -376,7 +377,9 @@ impl Bookings {
     pub fn to_rebook(&self, now: i64) -> Vec<String> {
         let mut uids = Vec::new();
         self.rows.scan_prefix(&Kind::Rebook.key(&[]), |uid, until: i64| {
-            uids.extend((until >= now).then(|| String::from_utf8_lossy(uid).into_owned()));
+            if until >= now {
+                uids.push(String::from_utf8_lossy(uid).into_owned());
+            }
             true
         });
         uids
@@ -422,7 +425,8 @@ impl Bookings {
 
     /// Whether an event has an unreleased claim on a resource, by any office.
     pub fn is_booked(&self, resource: &ResourceId, uid: &str) -> bool {
-        self.register(resource).is_some_and(|it| it.live(uid, |_| true).next().is_some())
+        self.register(resource)
+            .is_some_and(|register| register.live(uid, |_| true).next().is_some())
     }
 
     /// Whether any resource has a request that awaits a grant.

@@ -1,4 +1,8 @@
 //! Queries about one resource. Each reads only the rows that its answer depends on.
+//!
+//! A booking is identified by its entry's index, `book`, and has a *claim* ([`Key`]) for each occurrence of its event.
+//! Unless the resource's owner wrote it, it is a *request* until the owner grants it. A claim is then *held*, or
+//! *displaced* by others. A later entry can *release* it, which is also called giving it up.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -98,13 +102,18 @@ impl<'a> ResourceBookings<'a> {
             asked.extend(self.rows.parsed(book.try_into().ok()).map(Index::from_be_bytes));
             asked.len() < GRANTS_MAX
         });
+
         let mut claims = 0;
-        let fits = |booked: &Arc<Booked>| {
+        let mut requests = Vec::new();
+        for book in asked {
+            let booked = self.book(book);
             claims += booked.claims.len();
-            claims <= GRANTED_CLAIMS_MAX
-        };
-        let asked = asked.into_iter().map(|book| self.book(book));
-        asked.take_while(fits).map(|booked| booked.hash).collect()
+            if claims > GRANTED_CLAIMS_MAX {
+                break;
+            }
+            requests.push(booked.hash);
+        }
+        requests
     }
 
     /// A claim's time and recurrence ID.
@@ -170,12 +179,14 @@ impl<'a> ResourceBookings<'a> {
 
     /// A claim's network-wide ID. A [`Key`] is local to one node.
     pub fn id(self, key: Key) -> ClaimId {
-        ClaimId { entry: self.rows.origin(self.summary.defined, key.book).1, slot: key.slot }
+        let (_, entry) = self.rows.origin(self.summary.defined, key.book);
+        ClaimId { entry, slot: key.slot }
     }
 
     /// The office that made a claim.
     pub fn author(self, key: Key) -> OfficeId {
-        self.rows.origin(self.summary.defined, key.book).0
+        let (author, _) = self.rows.origin(self.summary.defined, key.book);
+        author
     }
 
     /// A claim's allocation, or `None` if no operation has applied or released it.
@@ -196,7 +207,8 @@ impl<'a> ResourceBookings<'a> {
 
     /// The displaced claims that are not released, and that ended or were made at this Unix time or later.
     pub fn displaced(self, since: i64) -> Vec<Key> {
-        let (prefix, mut keys) = (Kind::Displaced.of(self.summary.defined), Vec::new());
+        let prefix = Kind::Displaced.of(self.summary.defined);
+        let mut keys = Vec::new();
         let from = [&prefix[..], &timed(since, Key { book: 0, slot: 0 })].concat();
         self.rows.scan(&from, &after(&prefix), |row, ()| {
             keys.extend(self.rows.parsed(parse_timed(row)).map(|(_, key)| key));
@@ -237,26 +249,30 @@ impl<'a> ResourceBookings<'a> {
 
     /// The occurrences whose bookings by these offices a user canceled, and that were not booked again.
     pub fn given_up(self, uid: &str, is_wanted: impl Fn(&OfficeId) -> bool) -> BTreeSet<String> {
-        let (mut books, mut ids, mut is_abandoned) = (BTreeSet::new(), BTreeSet::new(), false);
+        let mut wanted_books = BTreeSet::new();
+        let mut canceled = BTreeSet::new();
+        let mut is_abandoned = false;
         for booked in self.books(uid).map(|book| self.book(book)) {
-            if booked.claims.is_empty() && !booked.has(Flag::Unused) {
-                let released = booked.released().filter(|key| books.contains(&key.book));
+            // `Unused` marks a release that an edit of the event caused, as opposed to a user's cancellation.
+            let is_cancellation = booked.claims.is_empty() && !booked.has(Flag::Unused);
+            if is_cancellation {
+                let released = booked.released().filter(|key| wanted_books.contains(&key.book));
                 for key in released {
-                    ids.insert(self.slot(key).occurrence);
+                    canceled.insert(self.slot(key).occurrence);
                     is_abandoned |= booked.has(Flag::Abandon);
                 }
             } else if is_wanted(&booked.author) {
                 // A booking after a full cancellation starts over.
                 if std::mem::take(&mut is_abandoned) {
-                    ids.clear();
+                    canceled.clear();
                 }
-                books.insert(booked.at);
+                wanted_books.insert(booked.at);
                 for claim in &booked.claims {
-                    ids.remove(&claim.slot.occurrence);
+                    canceled.remove(&claim.slot.occurrence);
                 }
             }
         }
-        ids
+        canceled
     }
 
     /// Whether an office's booking follows an event, even if the event uses no time at present.
@@ -267,9 +283,15 @@ impl<'a> ResourceBookings<'a> {
 
     /// Whether an office has chosen this resource for a policy's meetings.
     pub fn is_adopted(self, uid: &str, office: &OfficeId) -> bool {
-        self.decisions(uid, office).fold(false, |is_adopted, booked| {
-            (is_adopted || booked.has(Flag::Adopt)) && !booked.has(Flag::Abandon)
-        })
+        let mut is_adopted = false;
+        for booked in self.decisions(uid, office) {
+            if booked.has(Flag::Abandon) {
+                is_adopted = false;
+            } else if booked.has(Flag::Adopt) {
+                is_adopted = true;
+            }
+        }
+        is_adopted
     }
 
     /// Whether an entry only releases other offices' claims, as a resource's owner can.
@@ -288,7 +310,8 @@ impl<'a> ResourceBookings<'a> {
     /// An office's bookings for an event, and the owner's cancellations of them.
     fn decisions(self, uid: &str, office: &OfficeId) -> impl Iterator<Item = Arc<Booked>> {
         self.books(uid).map(move |book| self.book(book)).filter(move |booked| {
-            booked.author == *office || booked.author == self.owner() && booked.has(Flag::Abandon)
+            let is_abandoned_by_owner = booked.author == self.owner() && booked.has(Flag::Abandon);
+            booked.author == *office || is_abandoned_by_owner
         })
     }
 }

@@ -1,4 +1,6 @@
-//! The stored form of bookings.
+//! The stored form of bookings, with a cache for one *step*: the core's handling of one input, which commits as a whole.
+//!
+//! A booking has a *claim* for each time slot. A claim is *held* if it got its time, and otherwise waits or is displaced.
 //!
 //! The rows are in [`Table::Statements`], which each booking writes to anyway. Fasti 0.1 ignores keys there that are not four
 //! bytes long. Each key below begins with four zero bytes, so that a scan of recent statements never meets it. A resource is
@@ -222,12 +224,13 @@ impl Rows {
     }
 
     pub(super) fn insert(&mut self, resource: Index, booked: Booked) {
-        let ids = [resource, booked.at].map(Index::to_be_bytes);
-        self.put(&Kind::Uid.key(&[&Tag::of(&booked.uid).0, &ids[0], &ids[1]]), &());
+        let tag = Tag::of(&booked.uid);
+        self.put(&Kind::Uid.key(&[&tag.0, &resource.to_be_bytes(), &booked.at.to_be_bytes()]), &());
         self.cache.get_mut().last_event = None;
         self.store(resource, &Arc::new(booked));
     }
 
+    /// A booking to change in place. [`Self::flush`] stores it.
     pub(super) fn edit(&mut self, resource: Index, book: Index) -> &mut Booked {
         let stored = self.booking(resource, book);
         // The closure owns `stored`, so an edited booking is not shared, and is not copied again.
@@ -318,6 +321,7 @@ impl Rows {
 /// A time and a claim, in a form that sorts by time.
 pub(super) fn timed(time: i64, key: Key) -> [u8; 16] {
     let mut bytes = [0; 16];
+    // Flipping the sign bit makes negative times sort first.
     bytes[..8].copy_from_slice(&(time ^ i64::MIN).to_be_bytes());
     bytes[8..12].copy_from_slice(&key.book.to_be_bytes());
     bytes[12..].copy_from_slice(&key.slot.to_be_bytes());

@@ -1,4 +1,7 @@
 //! The stored form of each entry's statement about a resource.
+//!
+//! A booking has a *claim* for each of its time slots. Another office's booking is a *request* until the resource's owner
+//! grants it. The owner's entries are *operations*, which the *fold* applies in order to allocate the claims.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_replication::bodies::resource::{Description, Slot};
@@ -83,8 +86,13 @@ impl Booked {
         self.releases.iter().copied().filter(|key| key.book != self.at)
     }
 
-    pub(super) fn statement(&self) -> Said {
-        Said { at: self.at, author: self.author, what: What::Book(self.at), counts: self.counts }
+    pub(super) fn statement(&self) -> Statement {
+        Statement {
+            at: self.at,
+            author: self.author,
+            what: Action::Book(self.at),
+            counts: self.counts,
+        }
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = Key> + use<> {
@@ -114,6 +122,7 @@ impl Booked {
         Some(self.claimed(key)?.state)
     }
 
+    /// Whether only a former owner made or granted this booking, so that it awaits a grant from the new one.
     pub(super) fn is_lapsed(&self) -> bool {
         self.by_former_owner && self.is_asked
     }
@@ -123,6 +132,7 @@ impl Booked {
             || self.state(key) == Some(State::Released)
     }
 
+    /// Whether a claim is still wanted, but lost its time to another or lapsed.
     pub(super) fn is_displaced(&self, key: Key) -> bool {
         let is_lost = |state| matches!(state, State::Waits | State::Out(_));
         self.state(key).map_or(self.is_lapsed(), is_lost) && !self.is_given_up(key)
@@ -142,24 +152,29 @@ impl Booked {
 
 /// An entry's statement about an existing resource.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Said {
+#[serde(rename = "Said")]
+pub(crate) struct Statement {
     pub(crate) at: Index,
     pub(crate) author: OfficeId,
-    pub(crate) what: What,
+    pub(crate) what: Action,
     /// Whether the entry is accepted.
     pub(crate) counts: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) enum What {
+#[serde(rename = "What")]
+pub(crate) enum Action {
     Describe(Box<Description>),
+    /// The index of the entry, whose content is in a [`Booked`] row.
     Book(u32),
     /// The requests that the grant names and that are its ancestors.
     Grant(Box<[u32]>),
     Assign {
         /// The key by which the entry names the new owner.
         key: OfficeId,
+        /// The new owner's first key, which identifies the office across key rotations.
         owner: OfficeId,
+        /// The entry that began the tenure which this assignment ends.
         after: EntryHash,
         is_admin: bool,
     },

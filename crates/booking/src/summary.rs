@@ -1,4 +1,8 @@
-//! The part of a resource that stays in memory, and the updates to its rows. `fold` computes their results.
+//! The part of a resource that stays in memory, and the updates to its rows.
+//!
+//! Each entry about the resource is stored as a *statement*. The *fold* applies the accepted ones in the owner's order, to
+//! decide which bookings get their time. If a statement arrives out of order, or an entry's acceptance changes, the fold
+//! is *stale* and must be repeated. An office is identified by its *origin*: its first key, before any rotation.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +16,7 @@ use super::claim::Key;
 use super::flag::Flag;
 use super::fold::Fold;
 use super::rows::{Kind, Rows};
-use super::said::{Booked, Claim, Said, What};
+use super::said::{Action, Booked, Claim, Statement};
 use super::tenures::Tenure;
 use super::times::Times;
 
@@ -41,7 +45,8 @@ pub(super) struct Summary {
 
 impl Summary {
     pub(super) fn new(graph: &Graph, at: Index, define: &Define, people: &dyn People) -> Self {
-        let (hash, definer) = (graph.node(at).hash, graph.author(at));
+        let hash = graph.node(at).hash;
+        let definer = graph.author(at);
         let tenure = Tenure { owner: people.origin(define.owner, at), since: at, hash };
         Self {
             id: ResourceId(hash.0),
@@ -61,83 +66,105 @@ impl Summary {
     /// Stores a statement, and folds it if that needs no reordering. Adds the affected events to `changed`.
     pub(super) fn take(
         &mut self,
-        (graph, people): (&Graph, &dyn People),
+        graph: &Graph,
+        people: &dyn People,
         rows: &mut Rows,
-        (at, statement): (Index, &Reservation),
+        at: Index,
+        body: &Reservation,
         changed: &mut BTreeSet<String>,
     ) {
-        let (signer, counts) = (graph.author(at), people.counts(at));
+        let signer = graph.author(at);
+        let counts = people.counts(at);
         let author = people.origin(signer, at);
         self.keys.insert(signer);
+
+        // The bookings that this entry releases or grants.
         let mut named = BTreeSet::new();
-        let what = match statement {
+        let what = match body {
             Reservation::Define(_) => return,
             Reservation::Describe(describe) => {
-                What::Describe(Box::new(describe.description.clone()))
+                Action::Describe(Box::new(describe.description.clone()))
             }
             Reservation::Book(book) => {
                 let booked = Booked { author, counts, ..self.new_booking(graph, rows, at, book) };
                 named.extend(booked.releases.iter().map(|key| key.book));
                 booked.keys().for_each(|key| self.by_time.add(rows, key, booked.span(key)));
                 rows.insert(self.defined, booked);
-                What::Book(at)
+                Action::Book(at)
             }
             Reservation::Grant(grant) => {
-                let requests = grant.requests.iter();
-                let known = requests.filter_map(|hash| self.ancestor(graph, rows, at, hash));
-                What::Grant(
-                    known.map(|(book, _)| book).filter(|book| named.insert(*book)).collect(),
-                )
+                let mut requests = Vec::new();
+                for hash in &grant.requests {
+                    if let Some((book, _)) = self.ancestor(graph, rows, at, hash)
+                        && named.insert(book)
+                    {
+                        requests.push(book);
+                    }
+                }
+                Action::Grant(requests.into())
             }
             Reservation::Assign(assign) => {
-                let (key, after) = (assign.owner, assign.after);
+                let key = assign.owner;
                 self.keys.insert(key);
-                let (owner, is_admin) = (people.origin(key, at), people.is_admin(at));
-                What::Assign { key, owner, after, is_admin }
+                Action::Assign {
+                    key,
+                    owner: people.origin(key, at),
+                    after: assign.after,
+                    is_admin: people.is_admin(at),
+                }
             }
         };
-        let said = Said { at, author, what, counts };
-        if !matches!(said.what, What::Book(_)) {
-            rows.put(&Kind::Other.at(self.defined, at), &said);
+
+        let statement = Statement { at, author, what, counts };
+        // A booking has a row of its own kind.
+        if !matches!(statement.what, Action::Book(_)) {
+            rows.put(&Kind::Other.at(self.defined, at), &statement);
         }
         if counts && !self.is_stale {
-            self.is_stale = !self.fold.take(graph, rows, &said);
+            let is_in_order = self.fold.take(graph, rows, &statement);
+            self.is_stale = !is_in_order;
         }
         changed.extend(named.into_iter().map(|book| rows.booking(self.defined, book).uid.clone()));
         self.flush(rows, changed);
     }
 
     /// Updates the verdict and the author of one entry, or of all. The fold becomes stale.
-    pub(super) fn judge(
+    pub(super) fn reevaluate(
         &mut self,
-        (graph, people): (&Graph, &dyn People),
+        graph: &Graph,
+        people: &dyn People,
         rows: &mut Rows,
         only: Option<Index>,
         changed: &mut BTreeSet<String>,
     ) {
         let resource = self.defined;
-        let counted = std::mem::replace(&mut self.counts, people.counts(resource));
-        if counted != self.counts {
+        let was_accepted = std::mem::replace(&mut self.counts, people.counts(resource));
+        if was_accepted != self.counts {
             let bookings = rows.values::<Booked>(&Kind::Booking.of(resource));
             changed.extend(bookings.into_iter().map(|booked| booked.uid));
         }
-        self.first.1.owner = people.origin(self.first_key, resource);
+        let (_, first_tenure) = &mut self.first;
+        first_tenure.owner = people.origin(self.first_key, resource);
         let prefix =
             |kind: Kind| only.map_or_else(|| kind.of(resource), |at| kind.at(resource, at));
-        let judged = |at| (people.counts(at), people.origin(graph.author(at), at));
-        for stored in rows.values::<Said>(&prefix(Kind::Other)) {
-            let (mut said, at) = (stored.clone(), stored.at);
-            (said.counts, said.author) = judged(at);
-            if let What::Assign { key, owner, is_admin, .. } = &mut said.what {
-                (*owner, *is_admin) = (people.origin(*key, at), people.is_admin(at));
+        for stored in rows.values::<Statement>(&prefix(Kind::Other)) {
+            let at = stored.at;
+            let mut statement = stored.clone();
+            statement.counts = people.counts(at);
+            statement.author = people.origin(graph.author(at), at);
+            if let Action::Assign { key, owner, is_admin, .. } = &mut statement.what {
+                *owner = people.origin(*key, at);
+                *is_admin = people.is_admin(at);
             }
-            if said != stored {
-                rows.put(&Kind::Other.at(resource, at), &said);
+            if statement != stored {
+                rows.put(&Kind::Other.at(resource, at), &statement);
             }
         }
+
         for stored in rows.values::<Booked>(&prefix(Kind::Booking)) {
-            let (counts, author) = judged(stored.at);
-            if (counts, author) != (stored.counts, stored.author) {
+            let counts = people.counts(stored.at);
+            let author = people.origin(graph.author(stored.at), stored.at);
+            if counts != stored.counts || author != stored.author {
                 let new = Booked { counts, author, ..stored.clone() };
                 rows.replace(resource, stored, new);
             }
@@ -147,23 +174,27 @@ impl Summary {
     }
 
     /// Repeats the fold in memory, from all of the resource's rows, and stores the differences.
-    pub(super) fn fold_anew(
+    pub(super) fn refold(
         &mut self,
         graph: &Graph,
         rows: &mut Rows,
         changed: &mut BTreeSet<String>,
     ) {
-        let (resource, mut scratch) = (self.defined, Rows::in_memory());
-        let mut statements: Vec<Said> = rows.values(&Kind::Other.of(resource));
+        let resource = self.defined;
+        let mut scratch = Rows::in_memory();
+        let mut statements: Vec<Statement> = rows.values(&Kind::Other.of(resource));
         for stored in rows.values::<Booked>(&Kind::Booking.of(resource)) {
             statements.push(stored.statement());
             let unfolded = stored.unfolded();
             scratch.replace(resource, stored, unfolded);
         }
-        statements.retain(|said| said.counts);
-        statements.sort_by_key(|said| said.at);
-        self.fold = Fold::new(self.first.0.clone(), self.first.1);
+        statements.retain(|statement| statement.counts);
+        statements.sort_by_key(|statement| statement.at);
+
+        let (description, tenure) = &self.first;
+        self.fold = Fold::new(description.clone(), *tenure);
         self.fold.take_all(graph, &mut scratch, &statements);
+
         for kind in [Kind::Held, Kind::Waiting, Kind::Name] {
             rows.copy_from(&scratch, &kind.of(resource));
         }
@@ -178,6 +209,7 @@ impl Summary {
         rows.put(&Kind::Summary.of(self.defined), self);
     }
 
+    /// The row for a `Book` entry. It drops releases of claims that do not exist among the entry's ancestors.
     fn new_booking(&self, graph: &Graph, rows: &Rows, at: Index, book: &Book) -> Booked {
         let flags = Flag::ALL.into_iter().filter(|flag| book.releases.contains(&flag.id()));
         let mut releases: Vec<Key> = flags.map(|flag| flag.key(at)).collect();

@@ -1,7 +1,11 @@
 //! A resource's ownership: a sequence of tenures that begins with its definition.
 //!
 //! A tenure ends with the entry that begins the next one. The former owner's entries remain operations only if they are
-//! ancestors of that entry, which means that its author knew them.
+//! ancestors of that entry, which means that its author knew them. An *operation* is an entry that takes effect directly,
+//! without a grant.
+//!
+//! For example, an admin moves a room from Denver to Boston while Denver is offline. The bookings that Denver grants in
+//! the meantime *lapse*, and wait for Boston's grant.
 
 use std::collections::BTreeMap;
 
@@ -81,30 +85,32 @@ impl Tenures {
             return;
         }
         self.next.entry(after).or_default().insert((how, to.hash), to);
-        if let Some(place) = self.path.iter().rposition(|it| it.hash == after) {
+        if let Some(place) = self.path.iter().rposition(|tenure| tenure.hash == after) {
             self.path.truncate(place + 1);
-            while let Some(next) = self.after(self.present(), |_| true) {
+            while let Some(next) = self.successor(self.present(), |_| true) {
                 self.path.push(next);
             }
         }
     }
 
-    fn after(&self, tenure: &Tenure, knows: impl Fn(&Tenure) -> bool) -> Option<Tenure> {
-        let mut all = self.next.get(&tenure.hash)?.values().filter(|it| knows(it));
+    /// The winning successor of a tenure, among the candidates that `knows` accepts.
+    fn successor(&self, tenure: &Tenure, knows: impl Fn(&Tenure) -> bool) -> Option<Tenure> {
+        let mut candidates = self.next.get(&tenure.hash)?.values().filter(|next| knows(next));
+        // A fault that tests inject.
         if is(Mutation::FirstComes) {
-            return all.min_by_key(|it| it.since).copied();
+            return candidates.min_by_key(|next| next.since).copied();
         }
-        all.next().copied()
+        candidates.next().copied()
     }
 
     /// The last position in `path` that an entry's ancestors include, and the latest tenure according to those
     /// ancestors.
     fn known_to(&self, graph: &Graph, at: Index) -> (usize, Tenure) {
-        let knows = |it: &Tenure| graph.is_ancestor(it.since, &graph.node(at).parents);
+        let knows = |tenure: &Tenure| graph.is_ancestor(tenure.since, &graph.node(at).parents);
         // A candidate that wins among all candidates also wins among those that the author knew.
         let place = self.path[1..].partition_point(knows);
         let mut last = self.path[place];
-        while let Some(next) = self.after(&last, knows) {
+        while let Some(next) = self.successor(&last, knows) {
             last = next;
         }
         (place, last)
@@ -116,10 +122,12 @@ impl Tenures {
         if known.owner != *author {
             return Right::None;
         }
-        let end = self.path.get(place + 1);
-        let counts = self.path[place] == known
-            && end.is_none_or(|end| graph.is_ancestor(at, &[end.since]))
-            || is(Mutation::NoTenure);
+
+        let is_effective = self.path[place] == known;
+        let next = self.path.get(place + 1);
+        let is_within_tenure =
+            is_effective && next.is_none_or(|next| graph.is_ancestor(at, &[next.since]));
+        let counts = is_within_tenure || is(Mutation::NoTenure);
         if counts { Right::Owner } else { Right::Lapsed }
     }
 }

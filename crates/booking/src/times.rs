@@ -39,6 +39,7 @@ impl Times {
             if found.len() == limit {
                 break;
             }
+            // A claim of this class that starts any earlier ends before the span.
             let early = span.start.saturating_sub_unsigned(1 << class).min(span.end);
             let lowest = |start| self.key(class, start, Key { book: 0, slot: 0 });
             rows.scan(&lowest(early), &lowest(span.end), |row, end| {
