@@ -51,7 +51,7 @@ pub struct Head {
     pub version: String,
 }
 
-/// One thing in a backup. The order of the variants is the format.
+/// One item in a backup. The order of the variants is part of the file format.
 #[derive(Serialize, Deserialize)]
 enum Record {
     Setting {
@@ -59,7 +59,7 @@ enum Record {
         #[serde(with = "serde_bytes")]
         value: Vec<u8>,
     },
-    /// Of one of the core's tables, by its name.
+    /// A row of the core's table with this name.
     Row {
         table: String,
         #[serde(with = "serde_bytes")]

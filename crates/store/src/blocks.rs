@@ -39,17 +39,17 @@ pub(crate) enum BlockError {
     Format,
     /// The end is missing.
     Short,
-    /// The block that begins there is not as it was written.
+    /// The block at this byte offset has an invalid length or checksum.
     Damaged {
         at: u64,
     },
-    /// Something goes on after the end, or a block can't be unpacked.
+    /// Data follows the end, or a block has an invalid size or cannot be decompressed.
     Unsound(&'static str),
     Read(io::Error),
     Write(io::Error),
 }
 
-/// The checksum of a block, or with no bytes of the end.
+/// The checksum of a block. The end marker counts as an empty block.
 fn next_sha(before: &Sha, bytes: &[u8]) -> Sha {
     use sha2::Digest as _;
     let length = bytes.len() as u32;
@@ -62,7 +62,7 @@ fn first_sha(opening: &[u8]) -> Sha {
     sha2::Sha256::digest(opening).into()
 }
 
-/// Gives what a block holds; never more than [`BLOCK_BYTES_MAX`].
+/// Decompresses a block, to at most [`BLOCK_BYTES_MAX`] bytes.
 pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<u8>, BlockError> {
     zstd::bulk::decompress(packed, BLOCK_BYTES_MAX)
         .map_err(|_| BlockError::Unsound("cannot decompress a block"))
@@ -108,7 +108,7 @@ impl<W: Write> BlockWriter<W> {
         self.block(&packed.map_err(BlockError::Write)?)
     }
 
-    /// Gives the last checksum, and how many bytes were written.
+    /// Writes the end marker. Returns the last checksum and the file's size.
     pub(crate) fn finish(mut self) -> Result<(Sha, u64), BlockError> {
         self.end_block()?;
         self.sha = next_sha(&self.sha, &[]);
@@ -123,7 +123,7 @@ impl<W: Write> BlockWriter<W> {
     }
 }
 
-/// The blocks as they lie in the file.
+/// Reads and verifies blocks, without decompressing them.
 pub(crate) struct BlockReader<R> {
     source: R,
     sha: Sha,
@@ -164,7 +164,7 @@ impl<R: Read> BlockReader<R> {
         Ok((length > 0).then_some(bytes))
     }
 
-    /// After the end: the last checksum, and how many bytes were read.
+    /// Checks that nothing follows the end marker. Returns the last checksum and the file's size.
     pub(crate) fn finish(mut self) -> Result<(Sha, u64), BlockError> {
         let read = self.read;
         match self.take::<1>() {

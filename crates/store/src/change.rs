@@ -8,7 +8,7 @@ use crate::sealed::seal;
 use crate::tables::{SETTINGS, rows_of};
 use crate::{packed, young};
 
-/// A change as it is written down, to be made again elsewhere.
+/// A recorded commit, which a renewal replays into its new file.
 #[derive(Clone, Debug)]
 pub(crate) enum Change {
     Rows(Vec<Write>),
@@ -35,8 +35,8 @@ pub(crate) fn put_settings(
     Ok(())
 }
 
-/// Opens each table that it changes once, as the core gives its writes table by table; and no others, as each costs a page
-/// or two.
+/// Writes rows. The core groups its writes by table, so each changed table is opened once. Others are not opened,
+/// because each costs a page or two.
 pub(crate) fn apply(txn: &WriteTransaction, writes: &[Write]) -> Result<(), CommitError> {
     for of_table in writes.chunk_by(|a, b| a.table == b.table) {
         let table = of_table[0].table;

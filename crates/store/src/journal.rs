@@ -133,7 +133,7 @@ impl Journal {
             return Ok(false);
         }
         let header = [&self.mark.to_bytes()[..], &(body.len() as u32).to_be_bytes()].concat();
-        let mut record = [&header[..], &seal(&placed(&header, self.end), &body)].concat();
+        let mut record = [&header[..], &seal(&with_offset(&header, self.end), &body)].concat();
         record.resize(length, 0);
         self.file.write(self.end as u64, &record)?;
         self.file.sync_data()?;
@@ -154,7 +154,9 @@ impl Journal {
 
     /// Starts the next generation, once the checkpoint is durable.
     pub(crate) fn reset(&mut self) {
-        (self.mark, self.end, self.rows) = (self.next_mark(), BLOCK, JournaledRows::default());
+        self.mark = self.next_mark();
+        self.end = BLOCK;
+        self.rows = JournaledRows::default();
         self.record_position();
     }
 
@@ -181,13 +183,16 @@ pub(crate) fn salvage(
     let Some(start) = mark.or(position.map(|position| position.mark)) else {
         return (Vec::new(), location.is_missing());
     };
-    let (mut bytes, mut is_readable) = (vec![0; location::FILE_BYTES], false);
+
+    let mut bytes = vec![0; location::FILE_BYTES];
+    let mut is_readable = false;
     if let Ok(Some((file, _))) = location.open() {
         is_readable = true;
         for (offset, block) in (0..).step_by(BLOCK).zip(bytes.chunks_mut(BLOCK)) {
             is_readable &= file.read(offset, block).is_ok();
         }
     }
+
     let found = scan(&bytes, start, position, flushed);
     let is_end_known = match position {
         Some(position) => position.allows(mark),
@@ -206,33 +211,39 @@ struct Scan {
     is_torn: bool,
 }
 
+/// Reads the records that continue a database with this mark. `acknowledged` and `flushed` are positions that the journal
+/// is known to have reached, so an earlier end means that records were lost.
 fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>, flushed: Option<&[u8]>) -> Scan {
     let mut found =
         Scan { rows: JournaledRows::default(), end: BLOCK, is_complete: true, is_torn: false };
     let mut records = Vec::new();
     for offset in (BLOCK..bytes.len()).step_by(BLOCK) {
-        let record = parse(bytes, offset, &mark);
-        let Some((generation, body)) = record.filter(|record| record.0 >= mark.generation) else {
+        let Some((generation, body)) = parse(bytes, offset, &mark) else { continue };
+        if generation < mark.generation {
+            // A checkpoint already covers this record.
             continue;
-        };
+        }
         let writes = body.and_then(decode);
         let is_next = generation == mark.generation && offset == found.end;
         match body {
             Some(body) if is_next && writes.is_some() => found.end += padded(body.len()),
+            // A crash interrupted this write, unless a later record or a known position shows otherwise.
             None if is_next => found.is_torn = true,
             _ => found.is_complete = false,
         }
         records.extend(writes.map(|writes| (generation, writes)));
     }
+
     records.sort_by_key(|(generation, _)| *generation);
     records.iter().for_each(|(_, writes)| found.rows.insert(writes));
+
     let mut known = acknowledged.into_iter().chain(flushed.and_then(Position::from_bytes));
     found.is_complete &= known.all(|last| last.mark != mark || last.end <= found.end as u64);
     found
 }
 
 /// The checksum also covers a record's offset, so that a misdirected write cannot pass for the record that it replaced.
-fn placed(header: &[u8], offset: usize) -> Vec<u8> {
+fn with_offset(header: &[u8], offset: usize) -> Vec<u8> {
     [header, &(offset as u64).to_be_bytes()[..]].concat()
 }
 
@@ -248,7 +259,7 @@ fn parse<'a>(bytes: &'a [u8], offset: usize, mark: &Mark) -> Option<(u64, Option
     let sealed = rest.get(..(u32::from_be_bytes(*length) as usize).saturating_add(CHECKSUM));
     // Format 7 left the offset out.
     let body = |sealed: &'a [u8]| {
-        unseal(&placed(header, offset), sealed).or_else(|_| unseal(header, sealed)).ok()
+        unseal(&with_offset(header, offset), sealed).or_else(|_| unseal(header, sealed)).ok()
     };
     Some((found.generation, sealed.and_then(body)))
 }

@@ -1,6 +1,8 @@
 //! Tables whose rows are compressed and split into pieces. redb rounds values longer than a quarter of a page up to
 //! whole pages, which would waste half of the space that compression saves. All keys in such a table have the same
 //! length.
+//!
+//! A piece's key is the row's key followed by the piece's number, as a big-endian `u16`. Each piece has its own checksum.
 
 use std::cell::RefCell;
 
@@ -23,14 +25,14 @@ const PIECE_BYTES: usize = 996;
 pub(crate) type Rows<'txn> = Table<'txn, &'static [u8], &'static [u8]>;
 
 thread_local! {
-    /// Making one costs more than using it.
+    /// Creating a zstd context costs more than using it, so each thread reuses one.
     static PACKER: RefCell<Option<Compressor<'static>>> = RefCell::new(Compressor::new(ZSTD_LEVEL).ok());
     static UNPACKER: RefCell<Option<Decompressor<'static>>> = RefCell::new(Decompressor::new().ok());
 }
 
-/// After a 1 the row's length and then zstd, or after a 0 the row itself, if that is shorter.
+/// Encodes a row as `1 | length u32 | zstd`, or as `0 | row` if compression saves nothing.
 fn pack(row: &[u8]) -> Vec<u8> {
-    match PACKER.with_borrow_mut(|it| it.as_mut()?.compress(row).ok()) {
+    match PACKER.with_borrow_mut(|packer| packer.as_mut()?.compress(row).ok()) {
         Some(packed) if packed.len() + 4 < row.len() => {
             [&[1], &(row.len() as u32).to_be_bytes()[..], &packed].concat()
         }
@@ -43,17 +45,23 @@ pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<u8>, ReadError> {
         [0, row @ ..] => Some(row.to_vec()),
         [1, a, b, c, d, packed @ ..] => {
             let length = u32::from_be_bytes([*a, *b, *c, *d]) as usize;
-            let unpack =
-                |it: &mut Option<Decompressor<'_>>| it.as_mut()?.decompress(packed, length).ok();
-            let row = (length <= ROW_BYTES_MAX).then(|| UNPACKER.with_borrow_mut(unpack)).flatten();
-            row.filter(|row| row.len() == length)
+            decompress(packed, length)
         }
         _ => None,
     };
     row.ok_or_else(|| ReadError::Damaged { what: "cannot decompress a row".into() })
 }
 
-/// The key of a piece: they ascend, and come before those of the next row.
+fn decompress(packed: &[u8], length: usize) -> Option<Vec<u8>> {
+    if length > ROW_BYTES_MAX {
+        return None;
+    }
+    let row =
+        UNPACKER.with_borrow_mut(|unpacker| unpacker.as_mut()?.decompress(packed, length).ok())?;
+    (row.len() == length).then_some(row)
+}
+
+/// The key of a piece. A row's pieces sort in order, before those of the next row.
 fn piece(key: &[u8], number: usize) -> Vec<u8> {
     [key, &(number as u16).to_be_bytes()].concat()
 }
@@ -66,7 +74,7 @@ pub(crate) fn may_follow(previous: &[u8], key: &[u8]) -> bool {
     })
 }
 
-/// Puts a row there in place of the one before, or nothing.
+/// Replaces a row, or removes it if `row` is `None`.
 pub(crate) fn put(rows: &mut Rows<'_>, key: &[u8], row: Option<&[u8]>) -> Result<(), StorageError> {
     let packed = row.map(pack).unwrap_or_default();
     let mut number = 0;
@@ -75,7 +83,7 @@ pub(crate) fn put(rows: &mut Rows<'_>, key: &[u8], row: Option<&[u8]>) -> Result
         rows.insert(&key[..], &seal(&key, bytes)[..])?;
         number += 1;
     }
-    // The one before may have been longer.
+    // The previous value may have had more pieces.
     while rows.remove(&piece(key, number)[..])?.is_some() {
         number += 1;
     }
@@ -87,8 +95,8 @@ pub(crate) fn get(
     key: &[u8],
 ) -> Result<Option<Vec<u8>>, ReadError> {
     let mut found = None;
-    range(rows, key, &mut |of, row| {
-        found = (of == key).then(|| row.to_vec());
+    range(rows, key, &mut |row_key, row| {
+        found = (row_key == key).then(|| row.to_vec());
         false
     })?;
     Ok(found)
@@ -99,16 +107,20 @@ pub(crate) fn range(
     from: &[u8],
     each: &mut Each<'_>,
 ) -> Result<(), ReadError> {
-    let (mut key, mut packed) = (Vec::new(), Vec::new());
+    // The row whose pieces are being collected.
+    let mut key = Vec::new();
+    let mut packed = Vec::new();
     for item in rows.range::<&[u8]>(from..).map_err(ReadError::storage)? {
-        let (of, bytes) = item.map_err(ReadError::storage)?;
-        let piece = unseal(of.value(), bytes.value())?;
-        let Some((of, number)) = of.value().split_last_chunk::<2>() else { continue };
-        if *number == [0; 2] {
+        let (piece_key, sealed) = item.map_err(ReadError::storage)?;
+        let piece = unseal(piece_key.value(), sealed.value())?;
+        let Some((row_key, number)) = piece_key.value().split_last_chunk::<2>() else { continue };
+        let begins_row = *number == [0; 2];
+        if begins_row {
             if !packed.is_empty() && !each(&key, &unpack(&packed)?) {
                 return Ok(());
             }
-            (key, packed) = (of.to_vec(), Vec::new());
+            key = row_key.to_vec();
+            packed = Vec::new();
         }
         packed.extend_from_slice(piece);
     }

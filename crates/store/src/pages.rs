@@ -1,5 +1,9 @@
 //! Reads a database file without redb, which verifies its pages only while it opens the file, and then refuses all of it.
 //!
+//! The file is a set of B-trees. Its header has two *commit slots*, each of which points to a tree that lists the tables.
+//! Each page's checksum is in its parent. Fasti also *seals* each row with a checksum of its own, so that the intact rows
+//! of a damaged page can be told apart.
+//!
 //! This follows file format 3 in redb's `docs/design.md`, for keys and values of variable width. Integers are little-endian.
 //!
 //! ```text
@@ -27,6 +31,8 @@ pub(crate) const META_FORMAT: &str = "format";
 const MAGIC: &[u8] = b"redb";
 const FILE_FORMAT: u8 = 3;
 const SLOTS: [usize; 2] = [64, 192];
+const SLOT_BYTES: usize = 128;
+const HEADER_BYTES: u64 = 320;
 const PAGE_BYTES: u64 = 4096;
 const LEAF: u8 = 1;
 const BRANCH: u8 = 2;
@@ -66,8 +72,8 @@ impl PageFile {
 
     /// Fails for a file format that this reader would misread.
     pub(crate) fn check_format(&mut self, known: u32) -> Result<(), OpenError> {
-        let header = self.read(0, 320);
-        let [Some(first), Some(second)] = SLOTS.map(|at| header.get(at..at + 128)) else {
+        let header = self.read(0, HEADER_BYTES);
+        let [Some(first), Some(second)] = SLOTS.map(|at| header.get(at..at + SLOT_BYTES)) else {
             return Ok(());
         };
         // Another format may have another checksum. Damage does not give both slots the same wrong number.
@@ -82,11 +88,15 @@ impl PageFile {
 
     /// The table lists of the last two commits, newest first, without those whose slot is damaged.
     pub(crate) fn commits(&mut self) -> Vec<Pointer> {
-        let header = self.read(0, 320);
+        let header = self.read(0, HEADER_BYTES);
         let slot = |at: usize| {
-            let slot = header.get(at..at + 128)?;
+            let slot = header.get(at..at + SLOT_BYTES)?;
             let id = u64::from_le_bytes(array(slot, 104)?);
-            Some((id, pointer(slot, 8, 16).filter(|_| is_intact(slot) && slot[1] != 0)?))
+            let has_tables = slot[1] != 0;
+            if !is_intact(slot) || !has_tables {
+                return None;
+            }
+            Some((id, pointer(slot, 8, 16)?))
         };
         let mut slots: Vec<_> = SLOTS.into_iter().filter_map(slot).collect();
         slots.sort_by_key(|(id, _)| *id);
@@ -97,8 +107,11 @@ impl PageFile {
     pub(crate) fn tables(&mut self, commit: Pointer) -> Option<Tables> {
         let mut tables = Tables::new();
         let is_intact = self.walk(commit, &mut |name, table| {
-            let root = pointer(table, 10, 18).filter(|_| table[9] != 0);
-            tables.extend(root.map(|root| (String::from_utf8_lossy(name).into_owned(), root)));
+            if let Some(root) = pointer(table, 10, 18)
+                && table[9] != 0
+            {
+                tables.insert(String::from_utf8_lossy(name).into_owned(), root);
+            }
             true
         });
         is_intact.then_some(tables)
@@ -106,29 +119,26 @@ impl PageFile {
 
     /// Visits a tree's readable rows in order. Returns false if it met a damaged page.
     pub(crate) fn walk(&mut self, root: Pointer, visit: &mut Visit<'_>) -> bool {
-        let (mut stack, mut is_intact) = (vec![root], true);
+        let mut stack = vec![root];
+        let mut is_intact = true;
         while let Some(Pointer { page: number, checksum: expected }) = stack.pop() {
-            let order = number >> 59;
-            let (region, index) = ((number >> 20) & 0xf_ffff, number & (0xf_ffff >> order));
-            let size = PAGE_BYTES << order;
-            let mut page = self.read(PAGE_BYTES + (region << 32) + index * size, size);
+            let mut page = self.read_page(number);
             let is_verified =
                 checksum(&page) == Some(expected) || self.correct(&mut page, expected);
             is_intact &= is_verified;
+
             if is_verified && page[0] == BRANCH {
-                let children = count(&page) + 1;
-                let child = |nth| pointer(&page, 8 + 16 * children + 8 * nth, 8 + 16 * nth);
-                stack.extend((0..children).rev().filter_map(child));
+                stack.extend(children(&page).rev());
                 continue;
             }
             // If every row is intact and yet the page is wrong, it is an older page or belongs elsewhere.
-            let is_format =
-                |key: &Range<usize>| page.get(key.clone()) == Some(META_FORMAT.as_bytes());
-            if !is_verified && rows(&page).all(|row| is_sealed(&page, &row) || is_format(&row[0])) {
+            if !is_verified && has_only_intact_rows(&page) {
                 continue;
             }
+
             for row in rows(&page).filter(|row| is_verified || is_sealed(&page, row)) {
-                if let [Some(key), Some(value)] = row.map(|part| page.get(part))
+                if let Some(key) = page.get(row.key)
+                    && let Some(value) = page.get(row.value)
                     && !visit(key, value)
                 {
                     return is_intact;
@@ -138,15 +148,27 @@ impl PageFile {
         is_intact
     }
 
+    /// A page number has the page's order (its size as a power of two) in the top 5 bits, its region in bits 20 to 39, and
+    /// its index within the region below those. Regions have 4 GiB, and follow the header's page.
+    fn read_page(&mut self, number: u64) -> Vec<u8> {
+        let order = number >> 59;
+        let region = (number >> 20) & 0xf_ffff;
+        let index = number & (0xf_ffff >> order);
+        let size = PAGE_BYTES << order;
+        self.read(PAGE_BYTES + (region << 32) + index * size, size)
+    }
+
     /// Looks for the one bit whose change gives the page its checksum.
     fn correct(&mut self, page: &mut [u8], expected: u128) -> bool {
         let has_intact_rows = rows(page).any(|row| is_sealed(page, &row));
         let damaged = rows(page).find(|row| !is_sealed(page, row));
+        // If only some rows are damaged, the bit is in the first of them or in the leaf's offsets.
         let suspects = match damaged {
-            Some([key, value]) if has_intact_rows => [0..4 + 8 * count(page), key, value],
+            Some(Row { key, value }) if has_intact_rows => [0..4 + 8 * count(page), key, value],
             None if has_intact_rows => return false,
             _ => [0..page.len(), 0..0, 0..0],
         };
+
         let length = page.len();
         let suspects = suspects.map(|range| range.start..range.end.min(length));
         let bits = 8 * suspects.iter().map(ExactSizeIterator::len).sum::<usize>();
@@ -154,6 +176,7 @@ impl PageFile {
             return false;
         };
         self.correction_budget = left;
+
         for at in suspects.into_iter().flatten() {
             for bit in 0..8 {
                 page[at] ^= 1 << bit;
@@ -181,6 +204,7 @@ fn is_intact(slot: &[u8]) -> bool {
     XxHash3_128::oneshot(&slot[..112]).to_le_bytes() == slot[112..]
 }
 
+/// The checksum of a page's used bytes, which end with its last key or value.
 fn checksum(page: &[u8]) -> Option<u128> {
     let last_end = match *page.first()? {
         LEAF => 8 * count(page),
@@ -190,17 +214,36 @@ fn checksum(page: &[u8]) -> Option<u128> {
     Some(XxHash3_128::oneshot(page.get(..offset(page, last_end))?))
 }
 
-/// The positions of a leaf's keys and values. On a damaged page they may be out of bounds.
-fn rows(page: &[u8]) -> impl Iterator<Item = [Range<usize>; 2]> {
-    let rows = if page.first() == Some(&LEAF) { count(page) } else { 0 };
-    let start = move |part| if part == 0 { 4 + 8 * rows } else { offset(page, 4 * part) };
-    (0..rows).map(move |row| [row, rows + row].map(|part| start(part)..start(part + 1)))
+fn children(branch: &[u8]) -> impl DoubleEndedIterator<Item = Pointer> {
+    let children = count(branch) + 1;
+    let page_numbers_start = 8 + 16 * children;
+    (0..children).filter_map(move |nth| pointer(branch, page_numbers_start + 8 * nth, 8 + 16 * nth))
 }
 
-fn is_sealed(page: &[u8], row: &[Range<usize>; 2]) -> bool {
-    match row.clone().map(|part| page.get(part)) {
-        // Four zeros are the checksum of nothing.
-        [Some(key @ [_, ..]), Some(value)] => unseal(key, value).is_ok(),
+/// The position of a key and its value in a leaf. On a damaged page they may be out of bounds.
+struct Row {
+    key: Range<usize>,
+    value: Range<usize>,
+}
+
+fn rows(page: &[u8]) -> impl Iterator<Item = Row> {
+    let rows = if page.first() == Some(&LEAF) { count(page) } else { 0 };
+    // The parts are all keys and then all values. Each begins where the previous one ends.
+    let start = move |part| if part == 0 { 4 + 8 * rows } else { offset(page, 4 * part) };
+    let range = move |part| start(part)..start(part + 1);
+    (0..rows).map(move |row| Row { key: range(row), value: range(rows + row) })
+}
+
+fn has_only_intact_rows(page: &[u8]) -> bool {
+    let is_format = |row: &Row| page.get(row.key.clone()) == Some(META_FORMAT.as_bytes());
+    rows(page).all(|row| is_sealed(page, &row) || is_format(&row))
+}
+
+/// Whether a row has its own valid checksum.
+fn is_sealed(page: &[u8], row: &Row) -> bool {
+    match (page.get(row.key.clone()), page.get(row.value.clone())) {
+        // An empty key would let zeroed bytes pass, because four zeros are the checksum of nothing.
+        (Some(key), Some(value)) if !key.is_empty() => unseal(key, value).is_ok(),
         _ => false,
     }
 }

@@ -21,15 +21,15 @@ use crate::snapshot::Snapshot;
 use crate::tables::{self, rows_of};
 
 /// Bytes that are copied in a transaction.
-const COPIED_AT_ONCE: usize = 8 * 1024 * 1024;
+const BATCH_BYTES: usize = 8 * 1024 * 1024;
 
-/// Changes that may be left when commits are made to wait.
+/// Once a round has at most this many commits to replay, the next round is the last, and blocks new commits.
 const LAST_CHANGES: usize = 8;
 
-/// Readers of the old file have so long to end.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// How long readers of the old file may take to finish.
+const READERS_WAIT_MAX: Duration = Duration::from_secs(300);
 
-/// The new file until it takes the old one's place.
+/// The extension of the new file until it replaces the old one.
 const SUFFIX: &str = "renewed";
 
 /// Removes the file of an interrupted renewal, unless the store is in use and may be writing it.
@@ -42,24 +42,24 @@ pub(crate) fn clear_if_abandoned(path: &Path) {
     }
 }
 
-/// Removes what a renewal left that was cut short.
+/// Removes the file of an interrupted renewal.
 fn clear(path: &Path) {
     let _ = std::fs::remove_file(path.with_extension(SUFFIX));
 }
 
-/// Makes a new file of what is in the one at `path`, and goes on in that.
+/// Copies the database into a new file, and switches to that.
 pub(crate) fn renew(disk: &Reopenable, cache_bytes: usize) -> Result<(), CommitError> {
     clear(disk.path());
     let result = replace(disk, &disk.path().with_extension(SUFFIX), cache_bytes);
     if result.is_err() {
-        disk.stop_noting();
+        disk.stop_recording();
         clear(disk.path());
     }
     result
 }
 
 fn replace(disk: &Reopenable, new: &Path, cache_bytes: usize) -> Result<(), CommitError> {
-    let old = disk.note_changes()?;
+    let old = disk.start_recording()?;
     let failed = |error| CommitError::storage(redb::Error::Io(error));
     // Only its owner may read it.
     let mut options = File::options();
@@ -70,26 +70,25 @@ fn replace(disk: &Reopenable, new: &Path, cache_bytes: usize) -> Result<(), Comm
         reopenable::builder(cache_bytes, Check::None).create(new).map_err(CommitError::storage)?;
     copy(&old, &database)?;
     drop(old);
+
     loop {
-        let changes = disk.take_noted();
+        let changes = disk.take_recorded();
         let is_last = changes.len() <= LAST_CHANGES;
-        make_up(&database, &changes)?;
+        replay(&database, &changes)?;
         if is_last {
             break;
         }
     }
     database.compact().map_err(CommitError::storage)?;
-    let retired = disk.go_on_in((database, new), make_up)?;
-    // Whoever reads the old one may finish.
-    let end = Instant::now() + PATIENCE;
-    while retired.is_read() && Instant::now() < end {
+    let retired = disk.switch_to(database, new, replay)?;
+    let end = Instant::now() + READERS_WAIT_MAX;
+    while retired.has_readers() && Instant::now() < end {
         std::thread::sleep(Duration::from_millis(50));
     }
     Ok(())
 }
 
 fn copy(old: &Snapshot, new: &Database) -> Result<(), CommitError> {
-    let unread = |error| CommitError::from(DiskError::from(ReadError::storage(error)));
     let meta = tables::read_meta(old.txn()).map_err(DiskError::from)?;
     reopenable::transact(new, |txn| {
         tables::create_tables(txn, &meta)?;
@@ -97,32 +96,39 @@ fn copy(old: &Snapshot, new: &Database) -> Result<(), CommitError> {
         settings.iter().try_for_each(|(name, value)| put_settings(txn, &[(name, value)]))
     })?;
     for table in Table::ALL {
-        let rows = old.txn().open_table(rows_of(table)).map_err(CommitError::storage)?;
-        let mut from: Option<Vec<u8>> = Some(Vec::new());
-        while let Some(first) = from.take() {
-            let mut txn = new.begin_write().map_err(CommitError::storage)?;
-            // All of it counts with the last one, or not at all.
-            txn.set_durability(Durability::None).map_err(CommitError::storage)?;
-            {
-                let mut copied = txn.open_table(rows_of(table)).map_err(CommitError::storage)?;
-                let mut bytes = 0;
-                for item in rows.range::<&[u8]>(&first[..]..).map_err(unread)? {
-                    let (key, value) = item.map_err(unread)?;
-                    unseal(key.value(), value.value()).map_err(DiskError::from)?;
-                    if bytes > COPIED_AT_ONCE {
-                        from = Some(key.value().to_vec());
-                        break;
-                    }
-                    bytes += key.value().len() + value.value().len();
-                    copied.insert(key.value(), value.value()).map_err(CommitError::storage)?;
-                }
-            }
-            txn.commit().map_err(CommitError::storage)?;
-        }
+        copy_table(old, new, table)?;
     }
     Ok(())
 }
 
-fn make_up(new: &Database, changes: &[Change]) -> Result<(), CommitError> {
+fn copy_table(old: &Snapshot, new: &Database, table: Table) -> Result<(), CommitError> {
+    let read_failed = |error| CommitError::from(DiskError::from(ReadError::storage(error)));
+    let rows = old.txn().open_table(rows_of(table)).map_err(CommitError::storage)?;
+
+    let mut next_batch: Option<Vec<u8>> = Some(Vec::new());
+    while let Some(first) = next_batch.take() {
+        let mut txn = new.begin_write().map_err(CommitError::storage)?;
+        // An unfinished copy is discarded, so only the final commit must be durable.
+        txn.set_durability(Durability::None).map_err(CommitError::storage)?;
+        {
+            let mut copied = txn.open_table(rows_of(table)).map_err(CommitError::storage)?;
+            let mut bytes = 0;
+            for item in rows.range::<&[u8]>(&first[..]..).map_err(read_failed)? {
+                let (key, value) = item.map_err(read_failed)?;
+                unseal(key.value(), value.value()).map_err(DiskError::from)?;
+                if bytes > BATCH_BYTES {
+                    next_batch = Some(key.value().to_vec());
+                    break;
+                }
+                bytes += key.value().len() + value.value().len();
+                copied.insert(key.value(), value.value()).map_err(CommitError::storage)?;
+            }
+        }
+        txn.commit().map_err(CommitError::storage)?;
+    }
+    Ok(())
+}
+
+fn replay(new: &Database, changes: &[Change]) -> Result<(), CommitError> {
     reopenable::transact(new, |txn| changes.iter().try_for_each(|change| change.apply(txn)))
 }

@@ -1,5 +1,10 @@
 //! The open database, with one writer and the latest snapshot for readers. It recovers from a disk failure by closing
 //! and reopening the file. `store` and `snapshot` handle its content.
+//!
+//! A small commit is appended to the *journal*, a write-ahead log. A *checkpoint* is a redb transaction that moves the
+//! journal's rows into their tables, and advances the *mark*, which names the journal records that still apply. A *flush*
+//! copies most of those rows beforehand, on another thread. A *renewal* rewrites the database into a new file, and
+//! replays the commits that were recorded meanwhile.
 
 use std::cell::Cell;
 use std::fs::File;
@@ -28,12 +33,12 @@ use crate::tables::{self, FORMAT, MetaRows, OLDEST_FORMAT};
 /// million events, and the changes of one core step.
 pub const CACHE_BYTES: usize = 16 * 1024 * 1024;
 
-/// Opens the database anew each time it is called, with all pages checked or none.
+/// Opens the database. It is called again for each reopening.
 type Opener = Box<dyn Fn(Check) -> Result<Database, OpenError> + Send + Sync>;
 
 type Repair = Box<dyn Fn() -> Result<(), OpenError> + Send + Sync>;
 
-/// Whether all pages are to be checked when a file is opened. Those of one that wasn't closed in good order always are.
+/// Whether to verify all pages when a file is opened. After an unclean shutdown, redb always does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Check {
     None,
@@ -44,8 +49,7 @@ pub(crate) enum Check {
 pub(crate) struct Reopenable {
     /// Locked by the writer; none while it is closed.
     open: Mutex<Option<Open>>,
-    /// Taken after each commit, so that reading begins no transaction. It keeps the pages that the next commit frees from
-    /// being used by that one, and by no other.
+    /// Taken after each commit, so that a read needs no new transaction. It delays the reuse of freed pages by only one commit.
     latest: RwLock<Option<Snapshot>>,
     opener: Opener,
     /// Run before reopening, after a failure: see [`rewrite`].
@@ -67,12 +71,12 @@ struct Open {
     journal: Option<Journal>,
     /// The first commit creates the journal. If that fails, as on a full disk, commits go to the database.
     may_create_journal: bool,
-    /// True once a commit failed: redb refuses most of what would follow, but not all (a write that it can do without may
-    /// fail unnoticed). So nothing passes until the database is opened anew.
+    /// Whether a commit has failed. redb then refuses most writes, but not all: the failure of a write that it can do without
+    /// may go unnoticed. All commits are therefore refused until the database is reopened.
     failed: bool,
-    /// What was committed since a new file is being made.
-    noted: Option<Vec<Change>>,
-    /// Shared with all snapshots of it.
+    /// The commits that a running renewal has yet to replay.
+    recorded: Option<Vec<Change>>,
+    /// Each snapshot holds a clone, so the reference count shows whether any remain.
     readers: Arc<()>,
 }
 
@@ -87,7 +91,7 @@ impl Open {
             journal: None,
             may_create_journal: true,
             failed: false,
-            noted: None,
+            recorded: None,
             readers: Arc::default(),
         }
     }
@@ -105,6 +109,7 @@ impl Open {
         }
     }
 
+    /// Whether the open file still has this name, and was not deleted or replaced.
     fn is_at(&self, path: &Path) -> bool {
         self.inode.is_none_or(|own| match inode(path) {
             Ok(found) => found == own,
@@ -115,12 +120,13 @@ impl Open {
     /// Makes writes durable in the journal. Returns false if they need a checkpoint instead, which also follows a flush.
     fn append(&mut self, writes: &[Write]) -> Result<bool, CommitError> {
         let is_flushed = self.flush.as_mut().map_or(Ok(false), Flush::poll)?;
-        let Some(journal) = self.journal.as_mut().filter(|_| !self.has_old_format && !is_flushed)
-        else {
+        if self.has_old_format || is_flushed {
             return Ok(false);
-        };
+        }
+        let Some(journal) = &mut self.journal else { return Ok(false) };
         if self.flush.is_none() && journal.needs_flush() {
-            let (database, rows) = (Arc::clone(&self.database), journal.rows().clone());
+            let database = Arc::clone(&self.database);
+            let rows = journal.rows().clone();
             let position = journal.position();
             let copy = move || {
                 transact(&database, |txn| {
@@ -131,6 +137,7 @@ impl Open {
             // Without a thread, the checkpoint of a full journal copies the rows.
             self.flush = Flush::start(copy).ok();
         }
+
         let is_appended =
             journal.append(writes).map_err(|error| CommitError::storage(redb::Error::Io(error)))?;
         if is_appended && let Some(flush) = &mut self.flush {
@@ -178,11 +185,20 @@ impl Open {
     }
 }
 
-/// A database that another one has taken the place of; dropping it closes it.
+/// The last commit's pages in the database's file.
+pub(crate) struct PinnedPages {
+    /// Keeps the commit's pages from being reused.
+    pub(crate) snapshot: Snapshot,
+    pub(crate) file: PageFile,
+    /// The commit's list of tables, or `None` if the header is damaged.
+    pub(crate) commit: Option<Pointer>,
+}
+
+/// A database that a renewal has replaced. Dropping it closes it.
 pub(crate) struct Retired(Open);
 
 impl Retired {
-    pub(crate) fn is_read(&self) -> bool {
+    pub(crate) fn has_readers(&self) -> bool {
         Arc::strong_count(&self.0.readers) > 1
     }
 }
@@ -194,14 +210,15 @@ impl Reopenable {
         cache_bytes: usize,
         first: Check,
     ) -> Result<Self, OpenError> {
-        let (file, same) = (path.clone(), path.clone());
-        let repair = move || rewrite(&same);
-        let opener = move |check| open_file(&file, cache_bytes, check);
+        let path_to_repair = path.clone();
+        let repair = move || rewrite(&path_to_repair);
+        let path_to_open = path.clone();
+        let opener = move |check| open_file(&path_to_open, cache_bytes, check);
         let journal = Location::beside(&path);
         Self::open(path, Box::new(opener), Box::new(repair), journal, first)
     }
 
-    /// Opens whatever `make` gives, under a name for messages.
+    /// Opens the backend that `make` returns. `path` is only used in messages.
     pub(crate) fn open_backend<B: StorageBackend>(
         path: PathBuf,
         make: impl Fn() -> io::Result<B> + Send + Sync + 'static,
@@ -226,44 +243,58 @@ impl Reopenable {
         journal: Location,
         first: Check,
     ) -> Result<Self, OpenError> {
-        let (open, latest) = (Mutex::default(), RwLock::default());
-        let it = Self { open, latest, opener, repair, path, journal, condition: Arc::default() };
-        let (new, now) = match guarded(|| it.make(first)) {
-            // It may be damaged: then all of it is checked, which says more, and may mend it.
-            None | Some(Err(OpenError::Damaged { .. })) => guarded(|| it.make(Check::All))
-                .ok_or_else(|| OpenError::Damaged {
-                    path: it.path.clone(),
-                    what: "its pages are inconsistent".into(),
-                })??,
-            Some(made) => made?,
+        let disk = Self {
+            open: Mutex::default(),
+            latest: RwLock::default(),
+            opener,
+            repair,
+            path,
+            journal,
+            condition: Arc::default(),
         };
-        it.set_latest(Some(now));
-        *it.writer() = Some(new);
-        Ok(it)
+        let (new, snapshot) = match guarded(|| disk.load(first)) {
+            // A full check describes the damage better, and may repair it.
+            None | Some(Err(OpenError::Damaged { .. })) => {
+                let Some(checked) = guarded(|| disk.load(Check::All)) else {
+                    let what = "its pages are inconsistent".into();
+                    return Err(OpenError::Damaged { path: disk.path.clone(), what });
+                };
+                checked?
+            }
+            Some(loaded) => loaded?,
+        };
+
+        disk.set_latest(Some(snapshot));
+        *disk.writer() = Some(new);
+        Ok(disk)
     }
 
-    fn make(&self, check: Check) -> Result<(Open, Snapshot), OpenError> {
+    /// Opens and validates the database, and recovers its journal if a crash left one.
+    fn load(&self, check: Check) -> Result<(Open, Snapshot), OpenError> {
         let mut new = Open::new((self.opener)(check)?, &self.path, &self.condition);
-        let now = new.snapshot().map_err(|error| read_error(&self.path, error))?;
-        new.has_old_format = check_format(&now, &self.path)? < FORMAT;
-        tables::read_meta(now.txn()).map_err(|error| read_error(&self.path, error))?;
-        let mark = tables::read_mark(now.txn()).map_err(|error| read_error(&self.path, error))?;
+        let snapshot = new.snapshot().map_err(|error| read_error(&self.path, error))?;
+        new.has_old_format = check_format(&snapshot, &self.path)? < FORMAT;
+        tables::read_meta(snapshot.txn()).map_err(|error| read_error(&self.path, error))?;
+
+        let mark =
+            tables::read_mark(snapshot.txn()).map_err(|error| read_error(&self.path, error))?;
         if self.journal.position().is_some_and(|position| !position.allows(mark)) {
             let what = "it lacks acknowledged commits; if you put back an older copy on purpose, delete fasti.position".into();
             return Err(OpenError::Damaged { path: self.path.clone(), what });
         }
+
         let recover = |mark| {
-            let flushed = tables::read_flushed(now.txn())?;
+            let flushed = tables::read_flushed(snapshot.txn())?;
             Journal::recover(&self.journal, mark, flushed.as_deref(), &self.condition)
         };
         let journal = mark.map(recover).transpose();
         new.journal = journal.map_err(|error| read_error(&self.path, error))?;
         let Some(journal) = &new.journal else {
             let _ = self.journal.remove();
-            return Ok((new, now));
+            return Ok((new, snapshot));
         };
-        let now = now.with_journaled(journal.rows());
-        Ok((new, now))
+        let snapshot = snapshot.with_journaled(journal.rows());
+        Ok((new, snapshot))
     }
 
     /// Closes the database and opens it again. Waits for a commit that is under way; readers wait meanwhile.
@@ -274,69 +305,76 @@ impl Reopenable {
         let old = open.take();
         guarded(|| drop(old));
         (self.repair)()?;
-        let (new, now) = self.make(Check::All).inspect_err(|error| {
+        let (new, snapshot) = self.load(Check::All).inspect_err(|error| {
             if let OpenError::Damaged { what, .. } = error {
                 self.condition.note_damage(what);
             }
         })?;
-        (*latest, *open) = (Some(now), Some(new));
+        *latest = Some(snapshot);
+        *open = Some(new);
         Ok(())
     }
 
-    // ---- Going on in another file: see `renewal` ----
+    // ---- Switching to a new file: see `renewal` ----
 
-    /// Notes from now on what is committed, and gives what was there before that.
-    pub(crate) fn note_changes(&self) -> Result<Snapshot, CommitError> {
+    /// Starts recording commits, and returns a snapshot of the state before them.
+    pub(crate) fn start_recording(&self) -> Result<Snapshot, CommitError> {
         let mut before = None;
         // Deleted rows must leave their tables first, or the copy's free pages would keep them.
         let checkpoint = |open: &mut Open| {
             let latest = open.checkpoint(|_| Ok(()))?;
-            (before, open.noted) = (Some(latest.clone()), Some(Vec::new()));
+            before = Some(latest.clone());
+            open.recorded = Some(Vec::new());
             Ok(latest)
         };
         self.with_writer(checkpoint, || Some(Change::Rows(Vec::new())))?;
         before.ok_or(CommitError::NotReopened)
     }
 
-    /// What was noted since this was asked last.
-    pub(crate) fn take_noted(&self) -> Vec<Change> {
+    /// The commits that were recorded since the last call.
+    pub(crate) fn take_recorded(&self) -> Vec<Change> {
         let mut open = self.writer();
-        let noted = open.as_mut().and_then(|it| it.noted.as_mut());
-        noted.map(std::mem::take).unwrap_or_default()
+        let recorded = open.as_mut().and_then(|open| open.recorded.as_mut());
+        recorded.map(std::mem::take).unwrap_or_default()
     }
 
-    pub(crate) fn stop_noting(&self) {
+    pub(crate) fn stop_recording(&self) {
         if let Some(open) = self.writer().as_mut() {
-            open.noted = None;
+            open.recorded = None;
         }
     }
 
-    /// Goes on in another database, once `make_up` has put into it what was noted last; its file takes the place of this one's.
-    /// Commits wait for it.
-    pub(crate) fn go_on_in(
+    /// Replays the last recorded commits into `database`, and renames its file over the current one. Commits wait meanwhile.
+    pub(crate) fn switch_to(
         &self,
-        (database, file): (Database, &Path),
-        make_up: impl FnOnce(&Database, &[Change]) -> Result<(), CommitError>,
+        database: Database,
+        file: &Path,
+        replay: impl FnOnce(&Database, &[Change]) -> Result<(), CommitError>,
     ) -> Result<Retired, CommitError> {
         let mut open = self.writer();
-        // It may have been opened anew meanwhile, or something was not noted.
-        let noted = open.as_mut().filter(|it| !it.failed).and_then(|it| it.noted.take());
-        let Some(noted) = noted else { return Err(CommitError::NotReopened) };
+        // The recording ends if the database is reopened, or if a write cannot be replayed.
+        let recorded =
+            open.as_mut().filter(|open| !open.failed).and_then(|open| open.recorded.take());
+        let Some(recorded) = recorded else { return Err(CommitError::NotReopened) };
         let _writing = self.condition.begin_write();
-        make_up(&database, &noted)?;
+        replay(&database, &recorded)?;
         let mut new = Open::new(database, file, &self.condition);
-        let now = new.snapshot().map_err(DiskError::from)?;
+        let snapshot = new.snapshot().map_err(DiskError::from)?;
         let failed = |error| CommitError::storage(redb::Error::Io(error));
         self.journal.remove_position().map_err(failed)?;
         std::fs::rename(file, &self.path).map_err(failed)?;
-        // From here on the old file has no name, so there is no way back. If it can't be known that the new one keeps its
-        // name, nothing passes until that was opened anew.
-        let folder = self.path.parent().filter(|_| cfg!(unix));
-        let synced = folder.map_or(Ok(()), |it| File::open(it).and_then(|it| it.sync_all()));
-        new.failed = synced.is_err();
+
+        // The old file has no name now, so there is no way back. If the rename may not be durable, commits are refused
+        // until the database is reopened.
+        if cfg!(unix)
+            && let Some(folder) = self.path.parent()
+        {
+            new.failed = File::open(folder).and_then(|folder| folder.sync_all()).is_err();
+        }
         let Some(mut old) = open.replace(new) else { return Err(CommitError::NotReopened) };
-        self.set_latest(Some(now));
-        (old.flush, old.journal) = (None, None);
+        self.set_latest(Some(snapshot));
+        old.flush = None;
+        old.journal = None;
         self.journal.remove().map_err(failed)?;
         Ok(Retired(old))
     }
@@ -367,19 +405,20 @@ impl Reopenable {
 
     pub(crate) fn is_deleted(&self) -> bool {
         self.writer().as_ref().is_some_and(|open| {
-            !open.is_at(&self.path) || open.journal.is_some() && self.journal.is_missing()
+            let is_journal_deleted = || open.journal.is_some() && self.journal.is_missing();
+            !open.is_at(&self.path) || is_journal_deleted()
         })
     }
 
-    /// The database's file and its last commit, with a snapshot that keeps that commit's pages from being reused.
-    pub(crate) fn pin_pages(
-        &self,
-    ) -> Result<Option<(Snapshot, PageFile, Option<Pointer>)>, ReadError> {
+    /// Pins the last commit for a check of its pages. `None` if the database is not a file at its path.
+    pub(crate) fn pin_pages(&self) -> Result<Option<PinnedPages>, ReadError> {
         let mut open = self.writer();
         let open = open.as_mut().filter(|open| !open.failed).ok_or(ReadError::Closed)?;
         if let Some(flush) = &mut open.flush {
             let _writing = self.condition.begin_write();
-            flush.wait().then_some(()).ok_or(ReadError::Closed)?;
+            if !flush.wait() {
+                return Err(ReadError::Closed);
+            }
         }
         if open.inode.is_none() || !open.is_at(&self.path) {
             return Ok(None);
@@ -387,14 +426,14 @@ impl Reopenable {
         let mut file = PageFile::open(&self.path)
             .map_err(|error| ReadError::storage(redb::Error::Io(error)))?;
         let commit = file.commits().first().copied();
-        Ok(Some((open.snapshot()?, file, commit)))
+        Ok(Some(PinnedPages { snapshot: open.snapshot()?, file, commit }))
     }
 
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// What was committed last.
+    /// A snapshot of the last commit.
     pub(crate) fn latest(&self) -> Result<Snapshot, ReadError> {
         let latest = self.latest.read().unwrap_or_else(PoisonError::into_inner);
         latest.clone().ok_or(ReadError::Closed)
@@ -404,18 +443,20 @@ impl Reopenable {
         *self.latest.write().unwrap_or_else(PoisonError::into_inner) = latest;
     }
 
-    /// Runs `change` in a transaction and makes it durable; reads that begin afterwards see it. `note` says what it was.
+    /// Runs `change` in a durable transaction, which later reads see.
+    ///
+    /// `as_change` describes it for a running renewal to replay. If it returns `None`, that renewal fails.
     pub(crate) fn write(
         &self,
         change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
-        note: impl FnOnce() -> Option<Change>,
+        as_change: impl FnOnce() -> Option<Change>,
     ) -> Result<(), CommitError> {
         let commit = |open: &mut Open| {
             // Only a commit with a mark has a recorded position.
             open.begin_journal(&self.journal);
             open.checkpoint(change)
         };
-        self.with_writer(commit, note)
+        self.with_writer(commit, as_change)
     }
 
     /// Like [`Self::write`] for the core's rows, which go into the journal if they fit.
@@ -449,20 +490,20 @@ impl Reopenable {
     fn with_writer(
         &self,
         commit: impl FnOnce(&mut Open) -> Result<Snapshot, CommitError>,
-        note: impl FnOnce() -> Option<Change>,
+        as_change: impl FnOnce() -> Option<Change>,
     ) -> Result<(), CommitError> {
         let mut open = self.writer();
         let Some(open) = open.as_mut().filter(|open| !open.failed) else {
             return Err(CommitError::NotReopened);
         };
-        // Until it is known to have gone well, which a panic is not.
+        // This stays set if the commit fails or panics.
         open.failed = true;
         let _writing = self.condition.begin_write();
         let latest = commit(open)?;
-        if let Some(noted) = &mut open.noted {
-            match note() {
-                Some(change) => noted.push(change),
-                None => open.noted = None,
+        if let Some(recorded) = &mut open.recorded {
+            match as_change() {
+                Some(change) => recorded.push(change),
+                None => open.recorded = None,
             }
         }
         self.set_latest(Some(latest));
@@ -491,10 +532,10 @@ fn check_format(latest: &Snapshot, path: &Path) -> Result<u32, OpenError> {
     }
 }
 
-/// One durable transaction. redb's own default is what fits: `Durability::Immediate`, one phase, one
-/// sync. Two phases would cost a second sync against peers who can forge 128-bit checksums of
-/// pages that they never see; quick repair would cost it for skipping a scan that [`builder`] asks
-/// for anyway.
+/// Runs one durable transaction, with redb's defaults: `Durability::Immediate`, one phase and one sync.
+///
+/// Two phases would cost a second sync, to guard against peers that forge 128-bit checksums of pages which they never see.
+/// Quick repair would cost one too, to skip a scan that [`builder`] asks for anyway.
 pub(crate) fn transact(
     database: &Database,
     change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
@@ -511,18 +552,18 @@ pub(crate) fn builder(cache_bytes: usize, check: Check) -> Builder {
     builder
 }
 
-/// redb trusts the pages of a file that was closed in good order, and may panic on those that were damaged since: then none.
+/// Returns `None` if `read` panics. redb trusts the pages of a cleanly closed file, and may panic on damaged ones.
 pub(crate) fn guarded<T>(read: impl FnOnce() -> T) -> Option<T> {
     thread_local! {
         static GUARDED: Cell<bool> = const { Cell::new(false) };
     }
     static HOOK: Once = Once::new();
-    // What redb says of it helps nobody: whoever called tells it in words of our own.
+    // The panic's message is suppressed, because the caller reports the damage in its own terms.
     HOOK.call_once(|| {
-        let tell = panic::take_hook();
-        panic::set_hook(Box::new(move |it| {
+        let previous_hook = panic::take_hook();
+        panic::set_hook(Box::new(move |info| {
             if !GUARDED.get() {
-                tell(it);
+                previous_hook(info);
             }
         }));
     });
@@ -532,12 +573,13 @@ pub(crate) fn guarded<T>(read: impl FnOnce() -> T) -> Option<T> {
     done
 }
 
-/// Writes a file's blocks over themselves and syncs. After a failed sync Linux may forget that pages
-/// are not on the disk and go on showing them, so that a database could be read, found whole, built
-/// upon, and be lost with the power. After this, what can be read is on the disk. (See Rebello et al.,
-/// "Can Applications Recover from fsync Failures?", 2020.) A crash halfway leaves nothing that
-/// a crash in the failed commit could not have left. Blocks of zeros are skipped: they hold nothing,
-/// and those that were never written would need room.
+/// Writes a file's blocks over themselves and syncs, so that all readable data is really on the disk.
+///
+/// After a failed sync, Linux may keep serving pages that it never wrote. The database would look intact, and lose them at
+/// the next power failure (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
+///
+/// A crash halfway is no worse than a crash in the failed commit. Blocks of zeros are skipped, because they hold no data,
+/// and those that were never written would need disk space.
 fn rewrite(path: &Path) -> Result<(), OpenError> {
     // Locked against other processes: old blocks must not be written over theirs.
     while_locked(path, rewrite_blocks)

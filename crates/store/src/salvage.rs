@@ -71,12 +71,14 @@ impl Store {
         let mut newest_first = commits.iter().enumerate();
         let found = newest_first.find_map(|(age, root)| Some((age, file.tables(*root)?)));
         let Some((age, tables)) = found else { return Ok(None) };
+
         let rows = MetaRows::read(&mut file, &tables);
         match rows.format() {
             Some(found) if found > FORMAT => Err(OpenError::Newer { found, known: FORMAT }),
             Some(found) if found < OLDEST_FORMAT => Err(OpenError::Older { found, known: FORMAT }),
             _ => Ok(()),
         }?;
+
         let unknown =
             Meta { network: NetworkId([0; 32]), office: OfficeId([0; 32]), name: String::new() };
         let store = Self::create(target, &rows.meta().unwrap_or(unknown), &[], &[])?;
@@ -92,11 +94,14 @@ impl Store {
             Some(root) => !copy_settings(&mut file, *root, &store)?,
             None => false,
         };
+
         let location = Location::beside(&path);
         let (writes, has_journal) = journal::salvage(&location, rows.mark(), rows.flushed());
         store.commit(&writes)?;
-        // With a position, the journal's check also shows whether this commit is recent enough.
-        let is_newest = age == 0 && commits.len() == 2 || location.position().is_some();
+
+        // An unreadable commit slot may have had a later commit. With a position, the journal's check rules that out.
+        let is_newest_of_both_slots = age == 0 && commits.len() == 2;
+        let is_newest = is_newest_of_both_slots || location.position().is_some();
         Ok(Some(Salvaged {
             store,
             damaged_tables,
@@ -115,9 +120,13 @@ fn copy_table(
     table: Table,
     store: &Store,
 ) -> Result<bool, CommitError> {
-    let (mut batch, mut bytes, mut previous) = (Vec::new(), 0, Vec::new());
-    let (mut has_all_rows, mut result) = (true, Ok(()));
+    let mut batch = Vec::new();
+    let mut bytes = 0;
+    let mut previous = Vec::new();
+    let mut has_all_rows = true;
+    let mut result = Ok(());
     let has_all_pages = file.walk(root, &mut |key, sealed| {
+        // A compressed row is stored in pieces, and those after a lost one are useless.
         let is_piece = match table {
             Table::Young => crate::young::as_piece(key).is_some(),
             _ => table.is_compressed(),
@@ -127,11 +136,13 @@ fn copy_table(
             has_all_rows = false;
             return true;
         }
+
         key.clone_into(&mut previous);
         batch.push([key.to_vec(), sealed.to_vec()]);
         bytes += key.len() + sealed.len();
         if bytes > BATCH_BYTES {
-            (result, bytes) = (store.put_sealed(table, &std::mem::take(&mut batch)), 0);
+            result = store.put_sealed(table, &std::mem::take(&mut batch));
+            bytes = 0;
         }
         result.is_ok()
     });
@@ -142,7 +153,8 @@ fn copy_table(
 
 /// Returns whether all settings are intact.
 fn copy_settings(file: &mut PageFile, root: Pointer, store: &Store) -> Result<bool, CommitError> {
-    let (mut has_all_rows, mut result) = (true, Ok(()));
+    let mut has_all_rows = true;
+    let mut result = Ok(());
     let has_all_pages = file.walk(root, &mut |name, sealed| {
         match (str::from_utf8(name), unseal(name, sealed)) {
             (Ok(name), Ok(value)) => result = store.set(name, value),

@@ -39,7 +39,7 @@ struct View {
 }
 
 impl Snapshot {
-    /// `readers` says how many there are.
+    /// The snapshot holds `readers`, whose reference count shows whether the database is still read.
     pub(crate) fn take(
         database: &Database,
         readers: Arc<()>,
@@ -60,7 +60,7 @@ impl Snapshot {
         Arc::ptr_eq(&self.view.readers, &other.view.readers)
     }
 
-    /// For what isn't the core's.
+    /// The transaction, for settings and metadata. It does not include the journal's rows.
     pub(crate) fn txn(&self) -> &ReadTransaction {
         &self.view.txn
     }
@@ -74,10 +74,11 @@ impl Snapshot {
         Ok(slot.get_or_init(|| rows))
     }
 
-    /// Reads all of the core's rows, and sees whether each is there as it was written.
+    /// Verifies each row's checksum, and each table's row count.
     pub(crate) fn check(&self) -> Result<(), ReadError> {
         for table in Table::ALL {
-            let (rows, mut count) = (self.rows(table)?, 0);
+            let rows = self.rows(table)?;
+            let mut count = 0;
             for item in rows.iter().map_err(ReadError::storage)? {
                 let (key, row) = item.map_err(ReadError::storage)?;
                 unseal(key.value(), row.value())?;
@@ -105,7 +106,7 @@ impl Snapshot {
         row.map(|row| Ok(unseal(key, row.value())?.to_vec())).transpose()
     }
 
-    /// Merges the journal's rows with the table's.
+    /// Merges the journal's rows with the table's. A journaled row replaces a stored one, or deletes it if it has no value.
     fn try_range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), ReadError> {
         let mut journaled = self.journaled.range(table, from).peekable();
         let mut wants_more = true;

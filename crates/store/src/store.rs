@@ -65,11 +65,11 @@ impl Store {
             io::ErrorKind::AlreadyExists => CreateError::Exists { path: path.clone() },
             _ => io_error(error.error),
         })?;
-        // A name is durable once its folder is. Windows can't open folders, and needn't.
+        // A new name is durable once its directory is synced. Windows cannot open directories, and does not need to.
         if cfg!(unix) {
             let sync = |folder: &Path| File::open(folder).and_then(|folder| folder.sync_all());
             sync(folder).map_err(io_error)?;
-            // The one above may not be ours to open; if the folder is new, it is.
+            // The parent may be unreadable. It matters only if this call created the directory.
             let _ = folder.parent().map(sync);
         }
         Ok(Self::open(folder, CACHE_BYTES)?)
@@ -172,7 +172,7 @@ impl Store {
         let latest = self.disk.latest()?;
         let settings = latest.txn().open_table(SETTINGS).map_err(ReadError::storage)?;
         let value = settings.get(name).map_err(ReadError::storage)?;
-        value.map(|it| Ok(unseal(name.as_bytes(), it.value())?.to_vec())).transpose()
+        value.map(|sealed| Ok(unseal(name.as_bytes(), sealed.value())?.to_vec())).transpose()
     }
 
     /// Stores a setting of this node, replacing any previous value.
@@ -222,8 +222,10 @@ impl Store {
             return Err(CommitError::Deleted);
         }
         // A copy would give damaged pages valid checksums.
-        let known = self.condition().damage().map(|what| ReadError::Damaged { what: what.into() });
-        known.map_or_else(|| self.check(), Err).map_err(DiskError::from)?;
+        if let Some(what) = self.condition().damage() {
+            return Err(DiskError::from(ReadError::Damaged { what: what.into() }).into());
+        }
+        self.check().map_err(DiskError::from)?;
         renewal::renew(&self.disk, self.cache_bytes)
     }
 
@@ -294,9 +296,9 @@ impl Store {
     pub fn bytes(&self) -> u64 {
         let file = std::fs::metadata(self.disk.path());
         #[cfg(unix)]
-        return file.map_or(0, |it| std::os::unix::fs::MetadataExt::blocks(&it) * 512);
+        return file.map_or(0, |metadata| std::os::unix::fs::MetadataExt::blocks(&metadata) * 512);
         #[cfg(not(unix))]
-        return file.map_or(0, |it| it.len());
+        return file.map_or(0, |metadata| metadata.len());
     }
 
     /// Whether a write has failed, on any thread, so that the store needs [`Store::reopen`].

@@ -1,4 +1,7 @@
 //! The names, types and keys of the tables. The crate page shows their layout.
+//!
+//! `meta` has the store's format, its identity and the [`Mark`] of its journal (the write-ahead log). `settings` has the
+//! node's named settings, and the other tables belong to the core. Values are *sealed*: they end in a checksum.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +22,7 @@ pub(crate) const OLDEST_FORMAT: u32 = 7;
 /// Set in the stored format while the file has a [`Mark`].
 const WITH_JOURNAL: u32 = 1 << 16;
 
-/// Never changes its name and types: a file of any format is asked here for its format.
+/// Its name and types never change, so that any release can read any file's format.
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 pub(crate) const SETTINGS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("settings");
 
@@ -140,7 +143,7 @@ pub(crate) fn read_flushed(txn: &ReadTransaction) -> Result<Option<Vec<u8>>, Rea
     Ok(table.get(META_FLUSHED).map_err(ReadError::storage)?.map(|row| row.value().to_vec()))
 }
 
-/// Makes all tables, so that readers always find them, and says what the store is of.
+/// Stores the store's identity, and creates all tables so that readers always find them.
 pub(crate) fn create_tables(txn: &WriteTransaction, meta: &Meta) -> Result<(), CommitError> {
     put_meta(txn, meta)?;
     txn.open_table(SETTINGS).map_err(CommitError::storage)?;
@@ -150,7 +153,7 @@ pub(crate) fn create_tables(txn: &WriteTransaction, meta: &Meta) -> Result<(), C
     Ok(())
 }
 
-/// Says what the store is of.
+/// Stores the current format and the store's identity.
 pub(crate) fn put_meta(txn: &WriteTransaction, meta: &Meta) -> Result<(), CommitError> {
     let mut table = txn.open_table(META).map_err(CommitError::storage)?;
     table.insert(META_FORMAT, &FORMAT.to_be_bytes()[..]).map_err(CommitError::storage)?;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use fasti_core::{Disk as _, Table, Write as Row};
 
 use super::pack::Packer;
-use super::passing::Passing;
+use super::passing::Unsynced;
 use super::unpack::Unpacker;
 use super::{ATTACHMENT_PREFIX, BackupError, Contents, Head, Record, RestoreError, attachment};
 use crate::error::CreateError;
@@ -94,7 +94,7 @@ impl Store {
     pub fn try_restore(folder: &Path, source: impl Read) -> Result<(Self, Contents), RestoreError> {
         let file = tempfile::tempfile_in(folder)
             .map_err(|source| CreateError::Io { path: folder.to_owned(), source })?;
-        let make = move || Passing::over(file.try_clone()?);
+        let make = move || Unsynced::over(file.try_clone()?);
         let (store, contents) =
             Self::restore_to(source, |meta| Self::create_on(make, meta, &[], &[]))?;
         store.reopen().map_err(CreateError::from)?;
@@ -115,7 +115,7 @@ impl Store {
                     Record::Setting { name, .. } if name.starts_with(ATTACHMENT_PREFIX) => {}
                     Record::Setting { name, value } => store.set(&name, &value)?,
                     Record::Row { table, key, value } => {
-                        let table = Table::ALL.into_iter().find(|it| it.name() == table);
+                        let table = Table::ALL.into_iter().find(|known| known.name() == table);
                         let table = table.ok_or_else(|| BackupError::Unsound {
                             what: "rows of an unknown table".into(),
                         })?;

@@ -1,4 +1,4 @@
-//! Writing a backup: gathers records into blocks. Needs the memory of one block.
+//! Writes a backup, by collecting records into checksummed blocks. Memory use is one block.
 
 use std::io::{self, Write};
 
@@ -28,7 +28,7 @@ impl<W: Write> Packer<W> {
         Ok(self.blocks.record(&encode(record)?)?)
     }
 
-    /// Writes a block as it came from another backup with the same head and the same blocks before it.
+    /// Copies a compressed block from another backup, which must have the same head and the same earlier blocks.
     pub(super) fn pass(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
         Ok(self.blocks.block(bytes)?)
     }

@@ -8,15 +8,15 @@ use redb::StorageBackend;
 use redb::backends::FileBackend;
 
 #[derive(Debug)]
-pub(super) struct Passing(FileBackend);
+pub(super) struct Unsynced(FileBackend);
 
-impl Passing {
+impl Unsynced {
     pub(super) fn over(file: File) -> io::Result<Self> {
         FileBackend::new(file).map(Self).map_err(io::Error::other)
     }
 }
 
-impl StorageBackend for Passing {
+impl StorageBackend for Unsynced {
     fn len(&self) -> io::Result<u64> {
         self.0.len()
     }

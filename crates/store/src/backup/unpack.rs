@@ -28,7 +28,7 @@ pub fn check(source: impl Read) -> Result<Contents, BackupError> {
 /// See [`BackupError`]. The error is [`BackupError::Unsound`] if the key belongs to another office.
 pub fn seal(source: impl Read, key: [u8; 32], sink: impl Write) -> Result<Contents, BackupError> {
     let mut unpacker = Unpacker::open(source)?;
-    fits(&key, &unpacker.head)?;
+    check_key(&key, &unpacker.head)?;
     let mut packer = Packer::begin(sink, &unpacker.head, unpacker.format)?;
     while let Some(block) = unpacker.next_block()? {
         packer.pass(&block.packed)?;
@@ -41,7 +41,7 @@ pub fn seal(source: impl Read, key: [u8; 32], sink: impl Write) -> Result<Conten
 pub(super) struct Unpacker<R> {
     blocks: BlockReader<R>,
     pub(super) head: Head,
-    /// The format of the store that it was taken of.
+    /// The format of the store that was backed up.
     format: u32,
     key: Option<[u8; 32]>,
     hashes: Hashes,
@@ -66,7 +66,8 @@ impl<R: Read> Unpacker<R> {
     pub(super) fn next_block(&mut self) -> Result<Option<Block>, BackupError> {
         let Some(packed) = self.blocks.next()? else { return Ok(None) };
         let plain = unpack(&packed)?;
-        let (mut rest, mut records) = (&plain[..], Vec::new());
+        let mut rest = &plain[..];
+        let mut records = Vec::new();
         while !rest.is_empty() {
             let (record, after) =
                 postcard::take_from_bytes(rest).map_err(|_| unsound("a record is unreadable"))?;
@@ -80,13 +81,13 @@ impl<R: Read> Unpacker<R> {
     fn note(&mut self, record: &Record) -> Result<(), BackupError> {
         self.hashes.note(record);
         if let Record::Key(key) = record {
-            fits(key, &self.head)?;
+            check_key(key, &self.head)?;
             self.key = Some(*key);
         }
         Ok(())
     }
 
-    /// After the last block: whether that was all of it.
+    /// Checks that nothing follows the last block, and returns the summary.
     pub(super) fn finish(self) -> Result<Contents, BackupError> {
         let (sha256, bytes) = self.blocks.finish()?;
         Ok(Contents {
@@ -99,7 +100,7 @@ impl<R: Read> Unpacker<R> {
     }
 }
 
-fn fits(key: &[u8; 32], head: &Head) -> Result<(), BackupError> {
+fn check_key(key: &[u8; 32], head: &Head) -> Result<(), BackupError> {
     if Signer::from_seed(key).office() == head.office {
         return Ok(());
     }

@@ -1,4 +1,7 @@
-//! Creates, opens and removes the journal's file.
+//! Creates, opens and removes the files of the journal, the write-ahead log for small commits.
+//!
+//! `fasti.journal` has the records, and `fasti.position` the end of the last acknowledged one. While they are in use, the
+//! database has a *mark* that names the journal.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _};

@@ -1,5 +1,8 @@
 //! `fasti.position`: where the last acknowledged commit ends. Without it, a lost commit would look like an interrupted one.
 //!
+//! A position is an offset in the journal (the write-ahead log) with that journal's [`Mark`]: its random salt, and its
+//! generation, which each checkpoint increases.
+//!
 //! It is written after each sync and never synced itself. It can therefore lag after a power failure, but is never ahead.
 //!
 //! ```text
