@@ -3,7 +3,7 @@
 use libp2p::multiaddr::Protocol;
 use libp2p::{Multiaddr, PeerId};
 
-/// Addresses of one peer that we dial, or tell: a host has a handful of interfaces, a liar has millions.
+/// The most addresses that are dialed or announced for one peer. A host has a few, but a hostile peer can claim millions.
 pub(crate) const ADDRESSES_MAX: usize = 12;
 
 /// Whether an address has a loopback, private or link-local IP address. Returns false for a host name, without
@@ -40,20 +40,21 @@ pub(crate) fn with_peer(address: Multiaddr, peer: &PeerId) -> Multiaddr {
     without_peer(address, peer).with(Protocol::P2p(*peer))
 }
 
-/// What of these addresses of ours is announced to others, each ending in our name: what anybody can dial before what
-/// only neighbours can.
+/// This node's addresses to announce, each ending in its peer ID. Public ones come first, and loopback ones last.
 pub(crate) fn to_announce(all: impl Iterator<Item = Multiaddr>, local: &PeerId) -> Vec<Multiaddr> {
-    let mut all: Vec<_> = all.map(|it| without_peer(it, local)).collect();
-    all.sort_by_cached_key(|it| (is_loopback(it), is_local(it), it.to_string()));
+    let mut all: Vec<_> = all.map(|address| without_peer(address, local)).collect();
+    all.sort_by_cached_key(|address| {
+        (is_loopback(address), is_local(address), address.to_string())
+    });
     all.dedup();
     all.truncate(ADDRESSES_MAX);
-    all.into_iter().map(|it| with_peer(it, local)).collect()
+    all.into_iter().map(|address| with_peer(address, local)).collect()
 }
 
-/// What of these addresses of a peer is dialled: not those that name somebody else.
+/// A peer's addresses to dial, without duplicates and those that name another peer.
 pub(crate) fn to_dial(all: Vec<Multiaddr>, peer: &PeerId) -> Vec<Multiaddr> {
     let mut wanted: Vec<Multiaddr> = Vec::new();
-    for address in all.into_iter().map(|it| without_peer(it, peer)) {
+    for address in all.into_iter().map(|address| without_peer(address, peer)) {
         let names_another = address.iter().any(|part| matches!(part, Protocol::P2p(_)));
         if !names_another && !wanted.contains(&address) && wanted.len() < ADDRESSES_MAX {
             wanted.push(address);

@@ -13,10 +13,11 @@ use crate::key::Key;
 pub(crate) struct Admission {
     pub(crate) members: BTreeMap<PeerId, Key>,
     pub(crate) tickets: BTreeMap<PeerId, Key>,
-    /// Who may not open anything new any more (`links` doesn't know them), but whose connection stays for a
-    /// moment: holders of used tickets, who wait for the answer that made the ticket used; and those who
-    /// were members, to whom what ended that is on its way. What they send is ignored.
+    /// Peers that are no longer admitted, and until when their connection may stay open. The holder of a used ticket still
+    /// needs its response, and a removed member the notice of its removal. They cannot open anything new, and their input
+    /// is ignored.
     retiring: BTreeMap<PeerId, Instant>,
+    /// The peers on libp2p's allow list.
     listed: BTreeSet<PeerId>,
 }
 
@@ -45,6 +46,7 @@ impl Admission {
         }
         self.retiring.retain(|peer, _| !members.contains_key(peer));
         self.members = members;
+
         let tickets = desired.tickets.iter();
         let tickets: BTreeMap<_, _> =
             tickets.filter_map(|id| Some((identity::peer_of(&id.0).ok()?, *id))).collect();
@@ -57,7 +59,7 @@ impl Admission {
         self.list()
     }
 
-    /// Ends the grace of used tickets.
+    /// Removes the retiring peers that have disconnected or run out of time.
     pub(crate) fn tick(&mut self, now: Instant, connected: impl Fn(&PeerId) -> bool) -> Changes {
         let before = self.retiring.len();
         self.retiring.retain(|peer, until| *until > now && connected(peer));
@@ -79,5 +81,5 @@ impl Admission {
 /// How long the holder of a used ticket may take to read its answer.
 const TICKET_GRACE: Duration = Duration::from_secs(10);
 
-/// How long what was queued for a member may take to reach it once it is none.
+/// How long a removed member may take to receive its queued frames.
 const MEMBER_GRACE: Duration = Duration::from_millis(500);

@@ -34,15 +34,9 @@ impl Behaviour {
         let identify = identify::Config::new("/fasti/1".into(), keys.public())
             .with_agent_version(agent_version())
             .with_push_listen_addr_updates(true)
-            // What we dial is chosen by `addresses`.
+            // `addresses` chooses the addresses to dial, so libp2p must not cache its own.
             .with_cache_size(0);
-        let mdns = config.mdns.then(|| {
-            mdns::tokio::Behaviour::new(mdns::Config::default(), local)
-                .inspect_err(
-                    |error| tracing::warn!(%error, "local network discovery is unavailable"),
-                )
-                .ok()
-        });
+        let mdns = if config.mdns { start_mdns(local) } else { None };
         Self {
             allowed: allow_block_list::Behaviour::default(),
             limits: connection_limits::Behaviour::new(
@@ -55,13 +49,19 @@ impl Behaviour {
             links,
             ping: ping::Behaviour::new(ping),
             identify: MembersOnly::new(identify::Behaviour::new(identify)),
-            mdns: mdns.flatten().into(),
+            mdns: mdns.into(),
         }
     }
 }
 
-/// The program, and what tells this start from others: by that a peer sees that we have lost whatever
-/// connection it still holds for ours.
+fn start_mdns(local: PeerId) -> Option<mdns::tokio::Behaviour> {
+    mdns::tokio::Behaviour::new(mdns::Config::default(), local)
+        .inspect_err(|error| tracing::warn!(%error, "local network discovery is unavailable"))
+        .ok()
+}
+
+/// The program's version, and a random ID for this run. A new ID tells a peer that this node has restarted, and has lost
+/// any earlier connection.
 fn agent_version() -> String {
     let start = getrandom::u64().unwrap_or(0);
     format!("fasti/{} {start:016x}", env!("CARGO_PKG_VERSION"))

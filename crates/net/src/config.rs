@@ -70,13 +70,12 @@ impl Config {
         }
     }
 
-    /// A connection on which nothing at all is heard for so long is dead: the transport fails it.
+    /// How long a connection may receive no data at all before the transport fails it.
     pub(crate) fn silence(&self) -> Duration {
         self.ping_interval + self.ping_timeout
     }
 
-    /// One that says something but answers no ping for so long is closed too. Four times as much: a
-    /// ping may wait behind megabytes of a range on a slow line.
+    /// How long a connection that receives data may leave pings unanswered. On a slow line, a ping can wait behind megabytes.
     pub(crate) fn unanswered_max(&self) -> Duration {
         self.silence() * 4
     }

@@ -1,5 +1,8 @@
 //! The swarm task. It applies the desired state, dials the peers that `redial` selects, monitors pings and forwards
 //! events. It waits only for its inputs, and frames do not pass through it.
+//!
+//! The *consumer* is the program that uses this crate. Its *desired state* lists the *members*, which may connect, and the
+//! *neighbors* among them, which this node keeps dialing. A *link* is the one connection that carries a member's frames.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -26,7 +29,7 @@ use crate::redial::Redial;
 use crate::resolve::Resolved;
 use crate::{addresses, expected_key, identity, resolve};
 
-/// How often what only time tells is looked at: small against the 8 s of a dead link.
+/// The interval for checking timeouts. It is small compared with the 8 s after which a silent link is dead.
 const TICK: Duration = Duration::from_millis(250);
 
 /// With this many events waiting for the consumer, nothing new is taken from the swarm.
@@ -37,7 +40,8 @@ pub(crate) struct Driver {
     swarm: Swarm<Behaviour>,
     desired_rx: watch::Receiver<DesiredState>,
     events: mpsc::Sender<Event>,
-    /// Events that the consumer has no room for yet, and the link that is read once it has them.
+    /// Events that wait for room in the consumer's channel. A `Connected` event comes with its link, which is read only
+    /// after the event is sent.
     unsent: VecDeque<(Event, Option<(PeerId, ConnectionId)>)>,
     outboxes: Arc<Outboxes>,
     cells: Arc<Cells>,
@@ -61,7 +65,7 @@ pub(crate) struct Driver {
     /// The addresses of each peer, as they were last reported to the consumer.
     known_addresses: BTreeMap<PeerId, Vec<Multiaddr>>,
     listening: Vec<Multiaddr>,
-    /// Dials whose names have become addresses.
+    /// Carries dials from the tasks that resolve their host names back to this one.
     resolved: mpsc::UnboundedSender<(PeerId, Resolved)>,
     to_dial: mpsc::UnboundedReceiver<(PeerId, Resolved)>,
 }
@@ -108,7 +112,7 @@ impl Driver {
         let events = self.events.clone();
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            let room = self.unsent.len() < UNSENT_MAX;
+            let has_room = self.unsent.len() < UNSENT_MAX;
             let due = self.redial.next_due().map(tokio::time::Instant::from_std);
             tokio::select! {
                 changed = self.desired_rx.changed() => {
@@ -130,7 +134,7 @@ impl Driver {
                     if due.is_some() => self.dial_due(),
                 Some((peer, addresses)) = self.to_dial.recv() => self.dial(peer, addresses),
                 _ = tick.tick() => self.tick(),
-                event = self.swarm.select_next_some(), if room => self.handle_swarm_event(event),
+                event = self.swarm.select_next_some(), if has_room => self.handle_swarm_event(event),
             }
         }
         self.close_all().await;
@@ -139,15 +143,8 @@ impl Driver {
     fn apply_desired_state(&mut self) {
         let desired = self.desired_rx.borrow_and_update().clone();
         let now = Instant::now();
-        let swarm = &self.swarm;
-        let changes = self.admission.update(&desired, |peer| swarm.is_connected(peer), now);
-        let links = &mut self.swarm.behaviour_mut().links;
-        links.admit(self.admission.members.clone(), self.admission.tickets.clone());
-        self.swarm.behaviour_mut().identify.members =
-            self.admission.members.keys().copied().collect();
-        // Whom we couldn't reach because we refused them ourselves.
-        let allowed = changes.allow.clone();
-        self.apply(changes);
+        let newly_allowed = self.update_admission(&desired, now);
+
         let mut neighbours = desired.neighbours;
         for (office, addresses) in &desired.static_addresses {
             if desired.members.contains(office) {
@@ -155,24 +152,47 @@ impl Driver {
                 neighbours.entry(*office).or_default().splice(..0, addresses.iter().cloned());
             }
         }
-        let neighbours = neighbours.into_iter();
-        let neighbours = neighbours.filter_map(|(id, at)| Some((identity::peer_id(&id).ok()?, at)));
-        let neighbours = neighbours.filter(|(peer, _)| *peer != self.local).collect();
+        let neighbours = neighbours
+            .into_iter()
+            .filter_map(|(office, addresses)| Some((identity::peer_id(&office).ok()?, addresses)))
+            .filter(|(peer, _)| *peer != self.local)
+            .collect();
         let links = &self.swarm.behaviour().links;
         self.redial.want(neighbours, |peer| links.is_connected(peer), now);
-        for peer in allowed {
+
+        // Earlier dials to these peers failed only because this node did not admit them.
+        for peer in newly_allowed {
             self.redial.retry_now(&peer, now);
         }
-        for (office, addresses) in &desired.static_addresses {
+        self.update_static_addresses(desired.static_addresses, now);
+    }
+
+    /// Returns the peers that were added to the allow list.
+    fn update_admission(&mut self, desired: &DesiredState, now: Instant) -> Vec<PeerId> {
+        let swarm = &self.swarm;
+        let changes = self.admission.update(desired, |peer| swarm.is_connected(peer), now);
+
+        let behaviour = self.swarm.behaviour_mut();
+        behaviour.links.admit(self.admission.members.clone(), self.admission.tickets.clone());
+        behaviour.identify.members = self.admission.members.keys().copied().collect();
+
+        let newly_allowed = changes.allow.clone();
+        self.apply(changes);
+        newly_allowed
+    }
+
+    /// Dials each disconnected peer whose static addresses changed.
+    fn update_static_addresses(&mut self, new: BTreeMap<Key, Vec<Multiaddr>>, now: Instant) {
+        for (office, addresses) in &new {
             if self.static_addresses.get(office) != Some(addresses)
                 && let Ok(peer) = identity::peer_id(office)
-                && !links.is_connected(&peer)
+                && !self.swarm.behaviour().links.is_connected(&peer)
             {
                 self.moved.insert(peer);
                 self.redial.dial_now(&peer, now);
             }
         }
-        self.static_addresses = desired.static_addresses;
+        self.static_addresses = new;
     }
 
     fn apply(&mut self, changes: Changes) {
@@ -197,7 +217,8 @@ impl Driver {
                 continue;
             }
             if addresses.iter().any(resolve::has_name) {
-                let (resolved, proxy) = (self.resolved.clone(), Arc::clone(&self.proxy));
+                let resolved = self.resolved.clone();
+                let proxy = Arc::clone(&self.proxy);
                 tokio::spawn(async move {
                     let addresses = resolve::resolve_all(addresses, &proxy).await;
                     // Bounded by the number of neighbours: each has one dial under way.
@@ -220,8 +241,8 @@ impl Driver {
         } else {
             PeerCondition::DisconnectedAndNotDialing
         };
-        // From a port of its own: with the listening port at both ends, two dials that cross become one connection in which
-        // both believe to be the client.
+        // Dial from a new port. With the listening port at both ends, two simultaneous dials would become one connection in
+        // which both sides act as the client.
         let dial = DialOpts::peer_id(peer)
             .condition(condition)
             .addresses(addresses::to_dial(addresses, &peer))
@@ -231,7 +252,7 @@ impl Driver {
         Cells::increment(&self.cells.dials);
         match self.swarm.dial(dial) {
             Ok(()) => {}
-            // Connected already, or about to be: the end of that brings it back here.
+            // The peer is already connected, and will be redialed when that connection ends.
             Err(swarm::DialError::DialPeerConditionFalse(_))
                 if self.swarm.behaviour().links.is_connected(&peer) => {}
             Err(error) => {
@@ -406,7 +427,9 @@ impl Driver {
             if self.sighted.insert(found) {
                 self.redial.retry_now(&found, Instant::now());
             }
-        } else if let Some(peer) = identity::key_of(&found).filter(|_| found != self.local) {
+        } else if found != self.local
+            && let Some(peer) = identity::key_of(&found)
+        {
             self.report(Event::Unrecognized {
                 peer,
                 address: addresses::with_peer(address, &found),
@@ -457,7 +480,7 @@ impl Driver {
     }
 }
 
-/// For jitter only. A system without randomness still redials, in step with others like it.
+/// For jitter only. Without a source of randomness, redialing still works.
 fn random() -> u64 {
     getrandom::u64().unwrap_or(0)
 }

@@ -14,8 +14,8 @@ use crate::key::Key;
 use crate::outbox::{Outbox, Pushed};
 use crate::wire::Coded;
 
-/// What the consumer wants. Only the latest state counts, so the driver watches it; there is no
-/// queue of commands that could fill.
+/// The settings that the consumer has made through its [`Handle`]. The driver watches only the latest state, so there is no
+/// command queue that could fill.
 #[derive(Clone, Default)]
 pub(crate) struct DesiredState {
     pub(crate) members: BTreeSet<Key>,

@@ -1,6 +1,8 @@
-//! One connection: opens our two lanes when `links` chooses the connection, acknowledges the peer's,
-//! and polls all four in the connection's own task, so that a frame needs no hop between tasks.
-//! `lane` reads and writes the bytes.
+//! Runs one connection. A *lane* is a one-way stream of frames, and each side opens two: push and sync.
+//!
+//! When `links` chooses this connection as the peer's *link*, the handler opens this node's lanes. It also acknowledges the
+//! peer's lanes, and polls all four in the connection's own task, so a frame never moves between tasks. `lane` reads and
+//! writes the bytes.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -59,7 +61,7 @@ pub(crate) enum Report {
     Up(Arc<Outbox>),
     /// Pushes were dropped, and the queue has drained.
     Drained,
-    /// The peer sent what is no frame.
+    /// The peer sent an invalid frame.
     Bad(String),
     /// A lane can't be opened, or broke.
     Broken(String),
@@ -71,9 +73,12 @@ pub(crate) struct Handler {
     share: Share,
     reports: VecDeque<Report>,
     outbox: Option<Arc<Outbox>>,
+    /// This node's lanes, by [`Lane::index`].
     out: [Out; 2],
+    /// Whether [`Report::Up`] was sent.
     up: bool,
     inbound: [Option<Reader>; 2],
+    /// Whether [`Command::Read`] has arrived.
     reading: bool,
     join: Option<BoxFuture<'static, ()>>,
     /// Reported broken or bad: nothing more is read or written until the connection is closed.
@@ -120,16 +125,16 @@ impl Handler {
         }
     }
 
-    /// The next stream to ask for.
-    fn wanted(&mut self) -> Option<Lane> {
-        Lane::ALL.into_iter().find(|lane| {
+    /// Marks the next wanted lane as opening, and returns it.
+    fn begin_opening(&mut self) -> Option<Lane> {
+        for lane in Lane::ALL {
             let out = &mut self.out[lane.index()];
-            let Out::Wanted { attempt } = *out else {
-                return false;
-            };
-            *out = Out::Opening { attempt };
-            true
-        })
+            if let Out::Wanted { attempt } = *out {
+                *out = Out::Opening { attempt };
+                return Some(lane);
+            }
+        }
+        None
     }
 
     fn poll_acknowledgements(&mut self, cx: &mut Context<'_>) {
@@ -156,9 +161,10 @@ impl Handler {
     }
 
     fn poll_writers(&mut self, cx: &mut Context<'_>) {
-        let (true, Some(outbox)) = (self.up, &self.outbox) else {
+        if !self.up {
             return;
-        };
+        }
+        let Some(outbox) = &self.outbox else { return };
         let mut broken = None;
         for out in &mut self.out {
             if let Out::Open(writer) = out
@@ -194,7 +200,7 @@ impl Handler {
                 Poll::Ready(Err(error)) => ReadError::Io(error),
                 Poll::Ready(Ok(())) | Poll::Pending => continue,
             };
-            if reader.unused() && !matches!(error, ReadError::Unwanted) {
+            if reader.unused() && !matches!(error, ReadError::ConsumerGone) {
                 // An opener that missed our acknowledgement gives the stream up and opens another.
                 *lane = None;
             } else {
@@ -311,7 +317,7 @@ impl ConnectionHandler for Handler {
             return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(report));
         }
         if !self.dead
-            && let Some(lane) = self.wanted()
+            && let Some(lane) = self.begin_opening()
         {
             let upgrade = match lane {
                 Lane::Push => Upgrade(&[Protocol::Lane(Lane::Push)]),
@@ -326,7 +332,7 @@ impl ConnectionHandler for Handler {
 }
 
 impl Drop for Handler {
-    /// However the connection ended, nobody waits for room on it any longer.
+    /// Wakes the senders that wait for queue space, however the connection ended.
     fn drop(&mut self) {
         if let Some(outbox) = &self.outbox {
             outbox.close();

@@ -46,12 +46,12 @@ impl Share {
         Self { inbox, own }
     }
 
-    /// A frame larger than all there is takes all there is.
+    /// A small frame counts as a minimum size, which limits the number of frames. An oversized one takes the whole share.
     fn units_of(&self, frame: usize) -> u32 {
         units(frame).clamp(self.inbox.frame_units_min, self.inbox.each_units)
     }
 
-    /// Room for a frame of so many bytes, if there is any now.
+    /// Reserves room for a frame of this length, unless that requires waiting.
     pub(crate) fn try_take(&self, frame: usize) -> Option<Room> {
         let units = self.units_of(frame);
         let own = Arc::clone(&self.own).try_acquire_many_owned(units).ok()?;
@@ -59,10 +59,11 @@ impl Share {
         Some(Room([own, all]))
     }
 
-    /// Room for it, as soon as there is any.
+    /// Like [`Self::try_take`], but waits for room.
     pub(crate) fn take(&self, frame: usize) -> impl Future<Output = Option<Room>> + use<> {
         let units = self.units_of(frame);
-        let (own, all) = (Arc::clone(&self.own), Arc::clone(&self.inbox.all));
+        let own = Arc::clone(&self.own);
+        let all = Arc::clone(&self.inbox.all);
         // The connection's own room first: waiting for that blocks no other connection.
         async move {
             let own = own.acquire_many_owned(units).await.ok()?;

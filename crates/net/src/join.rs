@@ -45,11 +45,10 @@ impl Version {
 /// One request for each protocol version, most preferred first.
 type Requests = Vec<(Version, Vec<u8>)>;
 
-/// All attempts together. A joining person waits before a terminal; past half a minute the network is
-/// the problem, and they should read why.
+/// The timeout for all attempts together. A user is waiting, and after half a minute should see what failed.
 const TIME_MAX: Duration = Duration::from_secs(30);
 
-/// What an office may answer, in bytes. The roster of a thousand offices is well below.
+/// The largest response, in bytes. The roster of a thousand offices is much smaller.
 const ANSWER_MAX: usize = 16 << 20;
 
 const OTHER_KEY: &str = "the node there has another key; a key change invalidates unused tickets, so ask for a new ticket";
@@ -75,7 +74,7 @@ struct Reasons<'a>(&'a [(Multiaddr, String)]);
 
 impl fmt::Display for Reasons<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|(address, why)| write!(f, "\n  {address}: {why}"))
+        self.0.iter().try_for_each(|(address, reason)| write!(f, "\n  {address}: {reason}"))
     }
 }
 
@@ -176,7 +175,7 @@ pub(crate) async fn join_with(
 #[derive(NetworkBehaviour)]
 struct Joining {
     streams: libp2p_stream::Behaviour,
-    /// Without it nothing is said while the office decides, and either side takes the other for dead.
+    /// Without pings, the connection would be silent while the office decides, and would time out.
     ping: ping::Behaviour,
 }
 
@@ -185,7 +184,7 @@ struct Attempt {
     swarm: Swarm<Joining>,
     requests: Requests,
     dialling: Vec<(ConnectionId, Multiaddr)>,
-    /// Connected, and not asked yet. The one in front is being asked.
+    /// The offices that are connected and have not refused. The request goes to the first.
     reached: VecDeque<(PeerId, Multiaddr)>,
     failed: Vec<(Multiaddr, String)>,
 }
@@ -208,7 +207,7 @@ impl Attempt {
         let id = dial.connection_id();
         match self.swarm.dial(dial) {
             Ok(()) => self.dialling.push((id, address.clone())),
-            Err(error) => self.failed.push((address.clone(), why(&error))),
+            Err(error) => self.failed.push((address.clone(), dial_error_text(&error))),
         }
     }
 
@@ -237,8 +236,8 @@ impl Attempt {
                     asking = None;
                     match answer {
                         Ok(answer) => return Some(answer),
-                        Err(why) => self.failed.extend(
-                            self.reached.pop_front().map(|(_, address)| (address, why)),
+                        Err(reason) => self.failed.extend(
+                            self.reached.pop_front().map(|(_, address)| (address, reason)),
                         ),
                     }
                 }
@@ -250,17 +249,17 @@ impl Attempt {
     fn handle_event(&mut self, event: SwarmEvent<JoiningEvent>) {
         match event {
             SwarmEvent::ConnectionEstablished { connection_id, peer_id, .. } => {
-                if let Some(address) = self.dialled(connection_id) {
+                if let Some(address) = self.finish_dial(connection_id) {
                     self.reached.push_back((peer_id, address));
                 }
             }
             SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
-                if let Some(address) = self.dialled(connection_id) {
+                if let Some(address) = self.finish_dial(connection_id) {
                     let reason = match error {
                         DialError::WrongPeerId { .. } if !self.requests.is_empty() => {
                             OTHER_KEY.into()
                         }
-                        error => why(&error),
+                        error => dial_error_text(&error),
                     };
                     self.failed.push((address, reason));
                 }
@@ -269,8 +268,8 @@ impl Attempt {
         }
     }
 
-    fn dialled(&mut self, id: ConnectionId) -> Option<Multiaddr> {
-        let at = self.dialling.iter().position(|(dialled, _)| *dialled == id)?;
+    fn finish_dial(&mut self, id: ConnectionId) -> Option<Multiaddr> {
+        let at = self.dialling.iter().position(|(pending, _)| *pending == id)?;
         Some(self.dialling.swap_remove(at).1)
     }
 }
@@ -296,8 +295,8 @@ async fn ask(
     Err(refused(io::Error::other("no join protocol in common")))
 }
 
-/// The deepest cause for each address: that is where "connection refused" stands.
-fn why(error: &DialError) -> String {
+/// The root cause for each address, such as "connection refused".
+fn dial_error_text(error: &DialError) -> String {
     let DialError::Transport(errors) = error else {
         return error.to_string();
     };

@@ -16,14 +16,14 @@ use crate::inbox::{Room, Share};
 use crate::outbox::Outbox;
 use crate::wire::{BadFrame, Decoder};
 
-/// What the acceptor of a lane writes once it is reading: opening alone proves nothing, as a busy
-/// acceptor may drop a stream that the opener believes to be open.
+/// The byte that the acceptor of a lane writes once it is reading. A busy acceptor may drop a stream that the opener
+/// believes to be open.
 pub(crate) const ACK: u8 = 1;
 
-/// Frames that one turn of a reader hands on before other work of the connection gets its turn.
+/// The most frames that a reader forwards before it yields to the connection's other work.
 const FRAMES_PER_TURN: usize = 64;
 
-/// A batch buffer that once held a large frame is given back.
+/// A batch buffer that grew beyond this size is freed after use.
 const KEEP_BYTES: usize = 256 << 10;
 
 pub(crate) struct Writer {
@@ -86,7 +86,7 @@ pub(crate) enum ReadError {
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error("the consumer of events is gone")]
-    Unwanted,
+    ConsumerGone,
 }
 
 pub(crate) struct Reader {
@@ -114,6 +114,17 @@ struct Waiting {
     room: BoxFuture<'static, Option<(Room, mpsc::OwnedPermit<Event>)>>,
 }
 
+impl Waiting {
+    fn new(frame: Vec<u8>, share: &Share, events: mpsc::Sender<Event>) -> Self {
+        let room = share.take(frame.len());
+        let room = async move {
+            let room = room.await?;
+            Some((room, events.reserve_owned().await.ok()?))
+        };
+        Self { frame, room: Box::pin(room) }
+    }
+}
+
 impl Reader {
     pub(crate) fn new(stream: Stream, lane: Lane, decoder: Decoder) -> Self {
         Self {
@@ -134,7 +145,7 @@ impl Reader {
         !self.used
     }
 
-    /// Tells the opener that someone reads here.
+    /// Sends [`ACK`] to the opener.
     pub(crate) fn poll_acknowledge(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.acknowledged == Ack::Write {
             let n = ready!(Pin::new(&mut self.stream).poll_write(cx, &[ACK]))?;
@@ -150,8 +161,7 @@ impl Reader {
         Poll::Ready(Ok(()))
     }
 
-    /// Reads frames and hands them on, as `event` makes events of them. Ready only with the error
-    /// that ends the lane.
+    /// Reads frames, converts each with `event`, and sends it to the consumer. Completes only with the error that ends the lane.
     pub(crate) fn poll(
         &mut self,
         share: &Share,
@@ -162,30 +172,22 @@ impl Reader {
     ) -> Poll<ReadError> {
         for _ in 0..FRAMES_PER_TURN {
             if let Some(waiting) = &mut self.waiting {
-                let Some((room, place)) = ready!(waiting.room.poll_unpin(cx)) else {
-                    return Poll::Ready(ReadError::Unwanted);
+                let Some((room, permit)) = ready!(waiting.room.poll_unpin(cx)) else {
+                    return Poll::Ready(ReadError::ConsumerGone);
                 };
                 if let Some(waiting) = self.waiting.take() {
-                    place.send(event(self.lane, waiting.frame, room));
+                    permit.send(event(self.lane, waiting.frame, room));
                 }
             }
-            match self.poll_frame(cells, cx) {
-                Poll::Pending => return Poll::Pending,
-                Poll::Ready(Err(error)) => return Poll::Ready(error),
-                Poll::Ready(Ok(frame)) => {
-                    let room = share.try_take(frame.len());
-                    match room.zip(events.clone().try_reserve_owned().ok()) {
-                        Some((room, place)) => drop(place.send(event(self.lane, frame, room))),
-                        None => {
-                            let (room, place) = (share.take(frame.len()), events.clone());
-                            let room = async move {
-                                let room = room.await?;
-                                Some((room, place.reserve_owned().await.ok()?))
-                            };
-                            self.waiting = Some(Waiting { frame, room: Box::pin(room) });
-                        }
-                    }
-                }
+
+            let frame = match ready!(self.poll_frame(cells, cx)) {
+                Ok(frame) => frame,
+                Err(error) => return Poll::Ready(error),
+            };
+            let room = share.try_take(frame.len());
+            match room.zip(events.clone().try_reserve_owned().ok()) {
+                Some((room, permit)) => drop(permit.send(event(self.lane, frame, room))),
+                None => self.waiting = Some(Waiting::new(frame, share, events.clone())),
             }
         }
         cx.waker().wake_by_ref();
@@ -210,7 +212,8 @@ impl Reader {
                 return Poll::Ready(Err(ReadError::Ended));
             }
             self.used = true;
-            (self.start, self.end) = (0, n);
+            self.start = 0;
+            self.end = n;
         }
     }
 }
@@ -222,6 +225,7 @@ pub(crate) async fn acknowledged(
 ) -> io::Result<Stream> {
     let mut byte = [0];
     let read = futures::AsyncReadExt::read_exact(&mut stream, &mut byte);
-    tokio::time::timeout(within, read).await??;
+    let read_result = tokio::time::timeout(within, read).await?;
+    read_result?;
     if byte[0] == ACK { Ok(stream) } else { Err(io::ErrorKind::InvalidData.into()) }
 }

@@ -1,5 +1,7 @@
 //! Chooses one of a peer's connections as the link. `handler` manages its streams, and `redial` and `driver` dial.
 //!
+//! A *link* is the one connection that carries a member's frames, on streams called *lanes*.
+//!
 //! Two offices that dial each other simultaneously get two connections. If they chose independently, each could close
 //! the other's choice. Therefore the office with the smaller ID, the *chooser*, decides by opening its lanes on one
 //! connection. The other office, the *follower*, opens its lanes there too, and closes the other connections. Frames
@@ -56,7 +58,7 @@ pub(crate) enum LinkEvent {
         peer: PeerId,
         was_up: bool,
         misbehaved: bool,
-        /// We had dialled it, and it hung up without a word: it doesn't admit us.
+        /// This node dialed, and the peer closed without identifying itself, so it does not admit this office.
         refused: bool,
     },
     Drained {
@@ -78,7 +80,7 @@ pub(crate) struct Links {
     joins: BTreeMap<ConnectionId, (PeerId, Instant)>,
     banned: BTreeMap<PeerId, Instant>,
     peers: BTreeMap<PeerId, Peer>,
-    /// Of members that were connected.
+    /// The recent runs of each member that has connected.
     starts: BTreeMap<PeerId, Starts>,
     actions: VecDeque<ToSwarm<LinkEvent, Command>>,
     waker: Option<Waker>,
@@ -89,27 +91,27 @@ struct Peer {
     connections: BTreeMap<ConnectionId, Connection>,
     /// The connection that is the link, or becomes it.
     chosen: Option<ConnectionId>,
-    /// What becomes the link once `chosen` is closed.
+    /// The connection that becomes the link once `chosen` has closed.
     next: Option<ConnectionId>,
     up: bool,
     /// Why we closed `chosen`, if it was us.
     reason: Option<DownReason>,
 }
 
-/// The last two starts of a peer, by the names that they gave themselves.
+/// The IDs of a peer's last two runs. A node picks a random one each time it starts.
 #[derive(Default)]
 struct Starts {
     last: Option<String>,
     before: Option<String>,
-    /// That two nodes run with its key.
-    told: bool,
+    /// Whether the warning about two nodes with this key was logged.
+    has_warned: bool,
 }
 
 struct Connection {
     address: Multiaddr,
     dialled: bool,
     since: Instant,
-    /// What tells this start of the peer from its others, once it has said so.
+    /// The ID of the peer's run, once it has identified itself.
     start: Option<String>,
     closing: bool,
 }
@@ -131,12 +133,11 @@ impl Links {
         }
     }
 
-    /// Who may open what from now on. Closing the connections of others is the allow list's part;
-    /// here they only get their reason.
+    /// Replaces the admitted peers. The allow list closes the connections of others, so this only records the reason.
     pub(crate) fn admit(&mut self, members: BTreeMap<PeerId, Key>, tickets: BTreeMap<PeerId, Key>) {
-        for (peer, it) in &mut self.peers {
+        for (peer, state) in &mut self.peers {
             if !members.contains_key(peer) {
-                it.reason = Some(DownReason::NotAdmitted);
+                state.reason = Some(DownReason::NotAdmitted);
             }
         }
         self.starts.retain(|peer, _| members.contains_key(peer));
@@ -161,30 +162,31 @@ impl Links {
     /// Ends bans, and decides about duplicate connections that have stayed for longer than their grace.
     pub(crate) fn tick(&mut self, now: Instant) {
         self.banned.retain(|_, until| *until > now);
-        let patience = self.shared.open_timeout * 3;
+        let lifetime_max = self.shared.open_timeout * 3;
         let mut switch = Vec::new();
         let overdue = self.joins.iter().filter(|(_, (_, deadline))| *deadline <= now);
         let mut useless = Vec::from_iter(overdue.map(|(id, (peer, _))| (*peer, *id)));
-        for (peer, it) in &self.peers {
-            for (id, connection) in &it.connections {
-                if connection.closing || it.chosen == Some(*id) || it.next == Some(*id) {
+        for (peer, state) in &self.peers {
+            for (id, connection) in &state.connections {
+                let is_duplicate =
+                    !connection.closing && state.chosen != Some(*id) && state.next != Some(*id);
+                if !is_duplicate {
                     continue;
                 }
                 let age = now.saturating_duration_since(connection.since);
-                if self.local < it.office
-                    && it.chosen.is_some()
-                    && it.next.is_none()
-                    && age >= self.grace
-                {
+                let is_chooser = self.local < state.office;
+                let may_switch = is_chooser && state.chosen.is_some() && state.next.is_none();
+                if may_switch && age >= self.grace {
                     switch.push((*peer, *id));
-                } else if age >= patience {
+                } else if age >= lifetime_max {
                     useless.push((*peer, *id));
                 }
             }
         }
+
         for (peer, id) in switch {
             tracing::debug!(%peer, "the peer opened a second connection after losing the first");
-            self.take(peer, id);
+            self.switch_to(peer, id);
         }
         for (peer, id) in useless {
             self.close(peer, id, DownReason::Lost("never became a link".into()));
@@ -206,7 +208,7 @@ impl Links {
             self.joins.insert(id, (peer, Instant::now() + self.shared.limits.join_time_max));
             return;
         };
-        let it = self.peers.entry(peer).or_insert_with(|| Peer {
+        let state = self.peers.entry(peer).or_insert_with(|| Peer {
             office,
             connections: BTreeMap::new(),
             chosen: None,
@@ -215,11 +217,12 @@ impl Links {
             reason: None,
         });
         let address = endpoint.get_remote_address().clone();
-        let (dialled, since) = (endpoint.is_dialer(), Instant::now());
-        let connection = Connection { address, dialled, since, start: None, closing: false };
-        it.connections.insert(id, connection);
-        if it.chosen.is_some() {
-            // Our own dial came too late. An inbound one may be news: see `tick`.
+        let dialled = endpoint.is_dialer();
+        let connection =
+            Connection { address, dialled, since: Instant::now(), start: None, closing: false };
+        state.connections.insert(id, connection);
+        if state.chosen.is_some() {
+            // An outbound duplicate is useless. An inbound one may mean that the peer lost the link, which `tick` decides.
             if dialled {
                 self.close(peer, id, DownReason::Replaced);
             }
@@ -228,46 +231,49 @@ impl Links {
         }
     }
 
-    /// The peer said on this connection what tells its start from its others.
+    /// Records the ID of the peer's run on a connection. If the link belongs to another run, the chooser switches.
     pub(crate) fn identified(&mut self, peer: PeerId, id: ConnectionId, start: String) {
         self.note_start(peer, &start);
-        let Some(it) = self.peers.get_mut(&peer) else { return };
-        let Some(connection) = it.connections.get_mut(&id) else { return };
+        let Some(state) = self.peers.get_mut(&peer) else { return };
+        let Some(connection) = state.connections.get_mut(&id) else { return };
         let closing = connection.closing;
         connection.start = Some(start);
-        let start_of = |id: &ConnectionId| it.connections.get(id)?.start.as_ref();
-        let before = it.chosen.as_ref().and_then(start_of);
+        let start_of = |id: &ConnectionId| state.connections.get(id)?.start.as_ref();
+        let before = state.chosen.as_ref().and_then(start_of);
         let restarted = before.is_some() && before != start_of(&id);
-        if restarted && !closing && self.local < it.office {
+        if restarted && !closing && self.local < state.office {
             tracing::debug!(%peer, "the peer restarted");
-            self.take(peer, id);
+            self.switch_to(peer, id);
         }
     }
 
-    /// A start that was over can't come back, unless it was not over: then two nodes run with one key.
+    /// Warns if a peer's run IDs alternate. A finished run never returns, so two nodes are using one key.
     fn note_start(&mut self, peer: PeerId, start: &str) {
         let Some(&office) = self.members.get(&peer) else { return };
         let starts = self.starts.entry(peer).or_default();
         if starts.last.as_deref() == Some(start) {
             return;
         }
-        if starts.before.as_deref() == Some(start) && !std::mem::replace(&mut starts.told, true) {
+        if starts.before.as_deref() == Some(start)
+            && !std::mem::replace(&mut starts.has_warned, true)
+        {
             tracing::warn!(%office, "two nodes use this office's key; permanently stop one of them");
         }
         starts.before = starts.last.replace(start.to_owned());
     }
 
     /// Makes this connection the link, now or when the one before it is closed.
-    fn take(&mut self, peer: PeerId, id: ConnectionId) {
-        let Some(it) = self.peers.get_mut(&peer) else {
+    fn switch_to(&mut self, peer: PeerId, id: ConnectionId) {
+        let Some(state) = self.peers.get_mut(&peer) else {
             return;
         };
-        if it.chosen == Some(id) || it.next == Some(id) {
+        if state.chosen == Some(id) || state.next == Some(id) {
             return;
         }
-        let others: Vec<_> = it.connections.keys().copied().filter(|other| *other != id).collect();
-        if it.chosen.is_some() {
-            it.next = Some(id);
+        let others: Vec<_> =
+            state.connections.keys().copied().filter(|other| *other != id).collect();
+        if state.chosen.is_some() {
+            state.next = Some(id);
         } else {
             self.choose(peer, id);
         }
@@ -277,36 +283,37 @@ impl Links {
     }
 
     fn choose(&mut self, peer: PeerId, id: ConnectionId) {
-        let Some(it) = self.peers.get_mut(&peer) else {
+        let Some(state) = self.peers.get_mut(&peer) else {
             return;
         };
-        it.chosen = Some(id);
-        it.reason = None;
+        state.chosen = Some(id);
+        state.reason = None;
         let outbox = Arc::new(Outbox::new(&self.shared.limits));
         self.notify(peer, id, Command::Open(outbox));
     }
 
     fn closed(&mut self, peer: PeerId, id: ConnectionId, cause: Option<String>) {
         self.joins.remove(&id);
-        let Some(it) = self.peers.get_mut(&peer) else {
+        let Some(state) = self.peers.get_mut(&peer) else {
             return;
         };
-        let gone = it.connections.remove(&id);
+        let gone = state.connections.remove(&id);
         let refused =
             gone.is_some_and(|gone| gone.dialled && gone.start.is_none() && !gone.closing);
-        if it.next == Some(id) {
-            it.next = None;
+        if state.next == Some(id) {
+            state.next = None;
         }
+
         let mut was_up = false;
         let mut misbehaved = false;
-        if it.chosen == Some(id) {
-            it.chosen = None;
-            was_up = std::mem::take(&mut it.up);
+        if state.chosen == Some(id) {
+            state.chosen = None;
+            was_up = std::mem::take(&mut state.up);
             let by_peer = || DownReason::Lost(cause.unwrap_or_else(|| "closed".into()));
-            let reason = it.reason.take().unwrap_or_else(by_peer);
+            let reason = state.reason.take().unwrap_or_else(by_peer);
             misbehaved = matches!(reason, DownReason::BadFrame(_));
             if was_up {
-                let office = it.office;
+                let office = state.office;
                 self.actions.push_back(ToSwarm::GenerateEvent(LinkEvent::Down {
                     peer,
                     office,
@@ -314,15 +321,17 @@ impl Links {
                 }));
             }
         }
-        if it.connections.is_empty() {
+
+        if state.connections.is_empty() {
             self.peers.remove(&peer);
             let refused = refused && !was_up;
             let closed = LinkEvent::AllClosed { peer, was_up, misbehaved, refused };
             self.actions.push_back(ToSwarm::GenerateEvent(closed));
-        } else if it.chosen.is_none() {
-            let newest = it.connections.iter().rev().find(|(_, it)| !it.closing).map(|(id, _)| *id);
-            let chooser = self.local < it.office;
-            if let Some(id) = it.next.take().or(newest.filter(|_| chooser)) {
+        } else if state.chosen.is_none() {
+            let is_chooser = self.local < state.office;
+            let newest = state.connections.iter().rev().find(|(_, connection)| !connection.closing);
+            let fallback = if is_chooser { newest.map(|(id, _)| *id) } else { None };
+            if let Some(id) = state.next.take().or(fallback) {
                 self.choose(peer, id);
             }
         }
@@ -330,14 +339,15 @@ impl Links {
     }
 
     fn reported(&mut self, peer: PeerId, id: ConnectionId, report: Report) {
-        let Some(it) = self.peers.get_mut(&peer) else {
+        let Some(state) = self.peers.get_mut(&peer) else {
             return;
         };
-        let office = it.office;
+        let office = state.office;
         match report {
             Report::PeerOpened => {
-                if self.local > office {
-                    self.take(peer, id);
+                let is_follower = self.local > office;
+                if is_follower {
+                    self.switch_to(peer, id);
                 }
             }
             Report::Drained => {
@@ -351,10 +361,10 @@ impl Links {
             }
             Report::Broken(why) => self.close(peer, id, DownReason::Lost(why)),
             Report::Up(outbox) => {
-                if it.chosen == Some(id)
-                    && let Some(connection) = it.connections.get(&id)
+                if state.chosen == Some(id)
+                    && let Some(connection) = state.connections.get(&id)
                 {
-                    it.up = true;
+                    state.up = true;
                     self.actions.push_back(ToSwarm::GenerateEvent(LinkEvent::Up {
                         peer,
                         office,
@@ -374,11 +384,11 @@ impl Links {
     }
 
     fn close(&mut self, peer: PeerId, id: ConnectionId, reason: DownReason) {
-        if let Some(it) = self.peers.get_mut(&peer) {
-            if it.chosen == Some(id) {
-                it.reason.get_or_insert(reason);
+        if let Some(state) = self.peers.get_mut(&peer) {
+            if state.chosen == Some(id) {
+                state.reason.get_or_insert(reason);
             }
-            if let Some(connection) = it.connections.get_mut(&id) {
+            if let Some(connection) = state.connections.get_mut(&id) {
                 connection.closing = true;
             }
         }

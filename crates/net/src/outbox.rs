@@ -57,7 +57,7 @@ impl Outbox {
         }
     }
 
-    /// Never blocks. What doesn't fit is dropped and remembered until the queue has drained.
+    /// Never blocks. A frame that does not fit is dropped, which [`Self::drained`] reports later.
     pub(crate) fn push(&self, frame: Bytes) -> Pushed {
         let mut queues = self.lock();
         if queues.closed {
@@ -76,8 +76,7 @@ impl Outbox {
         Pushed::Queued
     }
 
-    /// A frame for this peer was dropped. Wakes the writer, which reports it: there may be nothing
-    /// waiting that would.
+    /// Records a dropped frame. Wakes the writer to report it, because the queue may be empty.
     pub(crate) fn mark_dropped(&self) {
         let mut queues = self.lock();
         queues.dropped = true;
@@ -102,8 +101,7 @@ impl Outbox {
         true
     }
 
-    /// Moves waiting frames of a lane into `buffer`, as many as make a good write. Returns how many;
-    /// for none, the task is woken by the next.
+    /// Moves a batch of a lane's frames into `buffer`, and returns their number. If there are none, the next one wakes the task.
     pub(crate) fn take(&self, lane: Lane, buffer: &mut Vec<u8>, cx: &Context<'_>) -> usize {
         let mut queues = self.lock();
         let mut frames = 0;
@@ -129,7 +127,7 @@ impl Outbox {
         frames
     }
 
-    /// Whether pushes were dropped and the queue has drained since: said once.
+    /// Returns true once, when the push queue has emptied after frames were dropped.
     pub(crate) fn drained(&self) -> bool {
         let mut queues = self.lock();
         queues.push.is_empty() && std::mem::take(&mut queues.dropped)

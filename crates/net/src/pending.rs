@@ -27,7 +27,7 @@ pub(crate) struct Pending {
     most: usize,
     most_of_each: usize,
     all: HashMap<ConnectionId, Option<IpAddr>>,
-    /// From where members came, or where they were found.
+    /// The addresses of members' past connections.
     known: HashSet<IpAddr>,
 }
 
@@ -37,9 +37,12 @@ struct TooMany;
 
 impl Pending {
     pub(crate) fn new(limits: &Limits) -> Self {
-        let [most, most_of_each] =
-            [limits.pending_in, limits.pending_in_each].map(|it| it as usize);
-        Self { most, most_of_each, all: HashMap::new(), known: HashSet::new() }
+        Self {
+            most: limits.pending_in as usize,
+            most_of_each: limits.pending_in_each as usize,
+            all: HashMap::new(),
+            known: HashSet::new(),
+        }
     }
 
     /// Lets a member's address use the reserved handshakes.
@@ -49,16 +52,16 @@ impl Pending {
         }
     }
 
-    /// Whether one more may say who it is.
+    /// Whether another handshake from this address may begin.
     fn has_room(&self, source: Option<IpAddr>) -> bool {
-        let of_source = self.all.values().filter(|it| **it == source).count();
-        let is_known = source.is_some_and(|it| self.known.contains(&it));
+        let of_source = self.all.values().filter(|other| **other == source).count();
+        let is_known = source.is_some_and(|ip| self.known.contains(&ip));
         let most = if is_known { self.most } else { self.most - self.most / 4 };
         self.all.len() < most && of_source < self.most_of_each
     }
 }
 
-/// The address; of IPv6 the network that one subscriber has.
+/// The IP address. For IPv6 it is the /64 network, because one subscriber has a whole one.
 fn source(address: &Multiaddr) -> Option<IpAddr> {
     address.iter().find_map(|part| match part {
         Protocol::Ip4(ip) => Some(ip.into()),

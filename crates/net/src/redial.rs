@@ -23,7 +23,7 @@ struct Neighbour {
     failures: u32,
     /// When the last link came up.
     since: Option<Instant>,
-    /// Links in a row that didn't hold.
+    /// The number of consecutive links that lasted less than [`STABLE`].
     unstable: u32,
     /// `None` while connected or being dialled.
     due: Option<Instant>,
@@ -46,9 +46,10 @@ impl Redial {
         for (peer, addresses) in wanted {
             match self.peers.get_mut(&peer) {
                 Some(known) => {
-                    let news = addresses.iter().any(|address| !known.addresses.contains(address));
+                    let has_new_address =
+                        addresses.iter().any(|address| !known.addresses.contains(address));
                     known.addresses = addresses;
-                    if news && known.due.is_some() {
+                    if has_new_address && known.due.is_some() {
                         known.failures = 0;
                         known.due = Some(now);
                     }
@@ -64,59 +65,64 @@ impl Redial {
         }
     }
 
-    /// Whom to dial now. They are under way until `failed`, `lost` or `linked` is called.
+    /// The neighbors to dial now. They are not due again until `failed` or `lost` is called.
     pub(crate) fn take_due(&mut self, now: Instant) -> Vec<(PeerId, Vec<Multiaddr>)> {
-        let due = self.peers.iter_mut().filter(|(_, it)| it.due.is_some_and(|due| due <= now));
-        due.map(|(peer, it)| {
-            it.due = None;
-            (*peer, it.addresses.clone())
+        let due = self
+            .peers
+            .iter_mut()
+            .filter(|(_, neighbor)| neighbor.due.is_some_and(|due| due <= now));
+        due.map(|(peer, neighbor)| {
+            neighbor.due = None;
+            (*peer, neighbor.addresses.clone())
         })
         .collect()
     }
 
     pub(crate) fn next_due(&self) -> Option<Instant> {
-        self.peers.values().filter_map(|it| it.due).min()
+        self.peers.values().filter_map(|neighbor| neighbor.due).min()
     }
 
     /// A dial failed, or a connection ended before it became a link. `random` is uniform.
     pub(crate) fn failed(&mut self, peer: &PeerId, now: Instant, random: u64) {
         let (min, max) = (self.min, self.max);
-        if let Some(it) = self.peers.get_mut(peer) {
-            let pause = backoff(min, max, it.failures, random);
-            it.failures = it.failures.saturating_add(1);
-            it.due = Some(now + pause);
+        if let Some(neighbor) = self.peers.get_mut(peer) {
+            let pause = backoff(min, max, neighbor.failures, random);
+            neighbor.failures = neighbor.failures.saturating_add(1);
+            neighbor.due = Some(now + pause);
         }
     }
 
-    /// A link went down. The first attempt is made at once: most losses are restarts. But links that are lost
-    /// again and again are pushed out by another node with our key, or the peer's, which comes back as fast.
+    /// Schedules the dial after a link went down. It is immediate, because most losses are restarts.
+    ///
+    /// Repeated short links get a backoff. They mean that a second node with one of the two keys keeps replacing the link.
     pub(crate) fn lost(&mut self, peer: &PeerId, now: Instant, random: u64) {
         let (min, max) = (self.min, self.max);
-        if let Some(it) = self.peers.get_mut(peer) {
-            let held = it.since.map_or(STABLE, |since| now.saturating_duration_since(since));
-            it.failures = 0;
-            it.unstable = if held >= STABLE { 0 } else { it.unstable.saturating_add(1) };
-            let pause = match it.unstable.checked_sub(2) {
+        if let Some(neighbor) = self.peers.get_mut(peer) {
+            let held = neighbor.since.map_or(STABLE, |since| now.saturating_duration_since(since));
+            neighbor.failures = 0;
+            neighbor.unstable =
+                if held >= STABLE { 0 } else { neighbor.unstable.saturating_add(1) };
+            let pause = match neighbor.unstable.checked_sub(2) {
                 None => Duration::ZERO,
                 Some(losses) => backoff(min, max, losses, random),
             };
-            it.due = Some(now + pause);
+            neighbor.due = Some(now + pause);
         }
     }
 
     /// The peer misbehaved: the link goes down, and there is no hurry to see it again.
     pub(crate) fn penalise(&mut self, peer: &PeerId, now: Instant, random: u64) {
-        if let Some(it) = self.peers.get_mut(peer) {
-            it.failures = it.failures.max(PENALTY_FAILURES);
+        if let Some(neighbor) = self.peers.get_mut(peer) {
+            neighbor.failures = neighbor.failures.max(PENALTY_FAILURES);
         }
         self.failed(peer, now, random);
     }
 
     pub(crate) fn linked(&mut self, peer: &PeerId, now: Instant) {
-        if let Some(it) = self.peers.get_mut(peer) {
-            it.failures = 0;
-            it.since = Some(now);
-            it.due = None;
+        if let Some(neighbor) = self.peers.get_mut(peer) {
+            neighbor.failures = 0;
+            neighbor.since = Some(now);
+            neighbor.due = None;
         }
     }
 
@@ -128,13 +134,13 @@ impl Redial {
         }
     }
 
-    /// What kept the peer away is gone: try now.
+    /// Ends a neighbor's backoff, because the cause of its failures may be gone.
     pub(crate) fn retry_now(&mut self, peer: &PeerId, now: Instant) {
-        if let Some(it) = self.peers.get_mut(peer)
-            && it.due.is_some()
+        if let Some(neighbor) = self.peers.get_mut(peer)
+            && neighbor.due.is_some()
         {
-            it.failures = 0;
-            it.due = Some(now);
+            neighbor.failures = 0;
+            neighbor.due = Some(now);
         }
     }
 }

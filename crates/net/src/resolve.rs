@@ -47,7 +47,7 @@ pub(crate) async fn lookup(address: &Multiaddr) -> Vec<Multiaddr> {
         tracing::debug!(%address, "name not resolved");
         return Vec::new();
     };
-    let ips = found.map(|it| it.ip()).filter(|ip| if ip.is_ipv4() { v4 } else { v6 });
+    let ips = found.map(|socket| socket.ip()).filter(|ip| if ip.is_ipv4() { v4 } else { v6 });
     ips.map(|ip| {
         let ip = match ip {
             IpAddr::V4(ip) => Protocol::Ip4(ip),

@@ -26,9 +26,8 @@ use crate::websocket::Socket;
 /// A dial and its handshakes may take this long: several round trips of a satellite link.
 const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(8);
 
-/// What a closing connection may still spend on saying goodbye. A link that died under load has full
-/// buffers, and the goodbye would wait for the kernel to give up (a quarter of an hour for TCP),
-/// with libp2p counting the peer as connected all the while.
+/// How long a connection may take to close gracefully. One that died under load has full buffers, so closing would wait
+/// for TCP to give up after a quarter of an hour, while libp2p still counts the peer as connected.
 const CLOSE_TIME_MAX: Duration = Duration::from_millis(500);
 
 /// The transport, with the proxy of the current task.
@@ -40,8 +39,8 @@ pub(crate) fn build(
     build_with_proxy(keys, silence, streams, proxy::current())
 }
 
-/// The transport. `silence`: a connection on which nothing at all was heard for this long is dead: see [`IdleTimeout`]. Both
-/// sides ping, so that a live one is never silent.
+/// Builds the transport. A connection fails after receiving nothing for `silence`. Both sides ping, so a live one is never
+/// silent.
 pub(crate) fn build_with_proxy(
     keys: &Keypair,
     silence: Duration,
@@ -60,8 +59,8 @@ pub(crate) fn build_with_proxy(
     Ok(transport.boxed())
 }
 
-/// Whether someone else has this port. libp2p binds with `SO_REUSEPORT`, with which two processes of
-/// one user share a port without an error and each sees half of the connections.
+/// Fails if another process has this port. libp2p binds with `SO_REUSEPORT`, so two processes of one user would share the
+/// port without an error, and each would get half of the connections.
 pub(crate) fn probe(address: &Multiaddr) -> io::Result<()> {
     let mut parts = address.iter();
     let ip = match parts.next() {
@@ -126,9 +125,8 @@ where
     }
 }
 
-/// A TCP stream that fails when nothing was heard on it for a while. What counts is what arrives and not
-/// whether a ping was answered: on a slow line a ping waits behind megabytes of a range in the socket's
-/// buffer, and a link that is busy must not pass for dead.
+/// A TCP stream that fails after receiving nothing for a while. Any data counts, not only answers to pings, because on a
+/// slow line a ping can wait behind megabytes of a bulk transfer.
 struct IdleTimeout<S> {
     stream: S,
     silence: Duration,
@@ -142,8 +140,8 @@ impl<S> IdleTimeout<S> {
         Self { stream, silence, last, check: Box::pin(tokio::time::sleep_until(last + silence)) }
     }
 
-    /// Called with whatever waits, as a connection with full buffers may wait for writing only. The
-    /// timer is moved when it fires and not with every read: that keeps reads cheap.
+    /// Called whenever a read or write is pending, because a connection with full buffers may only be waiting to write. The
+    /// timer is reset when it fires instead of at every read, which keeps reads cheap.
     fn poll_idle<T>(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<T>> {
         while self.check.poll_unpin(cx).is_ready() {
             let due = self.last + self.silence;
