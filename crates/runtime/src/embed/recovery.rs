@@ -101,7 +101,8 @@ pub async fn recover(
         tokio::time::timeout(TIMEOUT, read_network(&link, &mut events, peer, address)).await;
     drop(events);
     link.shutdown().await;
-    let found = found.map_err(|_| RecoverError::NoResponse(address.clone()))??;
+    let response = found.map_err(|_| RecoverError::NoResponse(address.clone()))?;
+    let found = response?;
     if let Some(expected) = network.filter(|expected| *expected != found) {
         return Err(RecoverError::WrongNetwork { expected, found });
     }
@@ -172,7 +173,8 @@ async fn read_network(
             // A frontier that differs from the peer's makes it list its logs.
             Event::Connected { .. } => {
                 let time = Timestamp::now().as_millisecond();
-                let (boot, frontier) = (time.unsigned_abs(), Digest([0; 32]));
+                let boot = time.unsigned_abs();
+                let frontier = Digest([0; 32]);
                 send(Message::Hello { boot, time, frontier, notices: [0; 16] });
             }
             Event::Refused { .. } => {

@@ -40,7 +40,8 @@ pub async fn init_at_level(
     level: Level,
 ) -> Result<NetworkId, InitError> {
     fasti_core::check_name(office)?;
-    let (dir, name) = (dir.as_ref().to_owned(), office.to_owned());
+    let dir = dir.as_ref().to_owned();
+    let name = office.to_owned();
     blocking(move || {
         let signer = claim(&dir)?;
         let mut nonce = [0; 16];

@@ -19,14 +19,14 @@ pub const FOLDER: &str = "audit";
 /// The `request` of a record that the node wrote about its own action.
 pub const INTERNAL: &str = Record::INTERNAL;
 
-/// Priorities of syslog (RFC 5424, section 6.2.1): of the facility for security, what is to be noted, and what is a warning.
+/// Syslog priorities (RFC 5424, section 6.2.1): the security facility (10) times 8, plus the severity.
 const NOTICE: u8 = 10 * 8 + 5;
 const WARNING: u8 = 10 * 8 + 4;
 
 /// Appends records to the files and, optionally, to syslog.
 pub struct AuditLog {
     folder: PathBuf,
-    /// This machine's syslog, if it is to have them as well.
+    /// The socket of the local syslog, if it gets a copy of each record.
     syslog: Option<PathBuf>,
     failures: Mutex<AuditFailures>,
 }
@@ -52,10 +52,12 @@ impl AuditLog {
         let mut files = match fs::read_dir(folder) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             entries => entries
-                .and_then(|all| all.map(|it| Ok(it?.path())).collect::<io::Result<Vec<PathBuf>>>())
+                .and_then(|all| {
+                    all.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<PathBuf>>>()
+                })
                 .with_context(|| format!("cannot read {}", folder.display()))?,
         };
-        files.retain(|file| file.extension().is_some_and(|it| it == "jsonl"));
+        files.retain(|file| file.extension().is_some_and(|extension| extension == "jsonl"));
         files.sort();
         Ok(files)
     }
@@ -85,7 +87,8 @@ impl AuditLog {
     pub fn write(&self, record: &Record) -> io::Result<()> {
         let line = serde_json::to_string(record)?;
         let stored = self.store(record, &line);
-        let sent = self.syslog.as_ref().map_or(Ok(()), |socket| tell(socket, record, &line));
+        let sent =
+            self.syslog.as_ref().map_or(Ok(()), |socket| send_to_syslog(socket, record, &line));
         let result = stored.and(sent);
         let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
         failures.current = result.as_ref().err().map(ToString::to_string);
@@ -99,21 +102,21 @@ impl AuditLog {
     fn store(&self, record: &Record, line: &str) -> io::Result<()> {
         let month = record.time.get(..7).unwrap_or("unknown");
         let mut file = self.open(&format!("{month}.jsonl"))?;
-        // What broke off in the last line is no part of this one.
+        // If a crash cut the last line short, this record starts a new one.
         let mut last = [b'\n'];
         if file.seek(SeekFrom::End(-1)).is_ok() {
             file.read_exact(&mut last)?;
         }
         let begin = if last == [b'\n'] { "" } else { "\n" };
-        // At once, so that no line gets into another.
+        // A single write, so that concurrent records do not interleave.
         file.write_all(format!("{begin}{line}\n").as_bytes())?;
         file.sync_data()
     }
 }
 
-/// As programs write to the local syslog, whichever one it is: it adds the host, and sends on what it is told to.
+/// Sends a record in the format that local syslog daemons accept. The daemon adds the host name.
 #[cfg(unix)]
-fn tell(socket: &Path, record: &Record, line: &str) -> io::Result<()> {
+fn send_to_syslog(socket: &Path, record: &Record, line: &str) -> io::Result<()> {
     let priority = if record.refused.is_some() { WARNING } else { NOTICE };
     let now = Timestamp::now().to_zoned_datetime(TimeZone::system());
     let now = now.strftime("%b %e %H:%M:%S").to_string();

@@ -43,7 +43,7 @@ pub fn take_with_key(
     std::thread::scope(|scope| {
         let taking = scope.spawn(|| take(snapshot, files, writer));
         let sealed = seal(reader, key, sink);
-        // What failed first is what is to be told: the other end sees a stream that is cut short, or that nobody reads.
+        // Report the cause. If one side of the pipe fails, the other only sees a truncated or closed stream.
         match (taking.join(), sealed) {
             (Ok(Err(error)), Err(BackupError::Short)) => Err(error),
             (_, sealed) => sealed,

@@ -142,7 +142,8 @@ pub fn restore(unfinished: &Path, name: &str, chunk: &[u8]) -> io::Result<()> {
 
 /// Moves the restored documents into the data directory, durably.
 pub fn finish_restore(unfinished: &Path, dir: &Path) -> io::Result<()> {
-    let (restored, folder) = (files(unfinished)?, dir.join(FOLDER));
+    let restored = files(unfinished)?;
+    let folder = dir.join(FOLDER);
     if restored.is_empty() {
         return Ok(());
     }
@@ -156,7 +157,8 @@ pub fn finish_restore(unfinished: &Path, dir: &Path) -> io::Result<()> {
 
 /// Links the documents into a repair's directory, because the node deletes those whose entries were lost.
 pub fn keep(dir: &Path, kept: &Path) -> io::Result<()> {
-    let (stored, folder) = (files(dir)?, kept.join(FOLDER));
+    let stored = files(dir)?;
+    let folder = kept.join(FOLDER);
     if stored.is_empty() {
         return Ok(());
     }
@@ -178,7 +180,8 @@ fn describe(reference: &DocumentReference) -> String {
 }
 
 fn sha256(mut file: File) -> io::Result<[u8; 32]> {
-    let (mut hasher, mut buffer) = (Sha256::new(), vec![0; 64 << 10]);
+    let mut hasher = Sha256::new();
+    let mut buffer = vec![0; 64 << 10];
     while let count @ 1.. = file.read(&mut buffer)? {
         hasher.update(&buffer[..count]);
     }

@@ -20,8 +20,8 @@ pub const SUCCESSOR: &str = "office.key.successor";
 /// The old key, until an admin has replaced it.
 pub(super) const PREVIOUS: &str = "office.key.previous";
 
-/// The key in the folder, or a new one. A key without a store is what an interrupted `init` or `join`
-/// leaves; using it again lets the second attempt go on where the first ended.
+/// Reads the office's key, or creates it. An interrupted `init` or `join` leaves a key without a database, which the next
+/// attempt reuses.
 pub(crate) fn find_or_draw(dir: &Path) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
     make(dir).map_err(|error| DirectoryError::Create(dir.to_owned(), error))?;
     keep_private(dir)?;
@@ -57,8 +57,7 @@ pub fn replace(dir: &Path, by: &str) -> Result<(), DirectoryError> {
         .map_err(|error| DirectoryError::WriteKey(dir.to_owned(), error))
 }
 
-/// The token that callers show, or a new one: kept, so that programs on this machine go on after a
-/// restart.
+/// Reads the API token, or creates it. It is stored, so that local programs keep working after a restart.
 pub(crate) fn find_or_draw_token(dir: &Path) -> Result<Zeroizing<String>, DirectoryError> {
     if let Some(token) = find_token(dir)? {
         return Ok(token);

@@ -11,10 +11,10 @@ use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
 };
 
-/// Its name there.
+/// The socket's file name in the data directory.
 const SOCKET: &str = "http.sock";
 
-/// Begins to listen there. Only one node at a time has the folder, so that what is there was left by one that is gone.
+/// Binds the socket. Only one node at a time can use the directory, so an existing socket file is stale.
 pub fn listen(dir: &Path) -> io::Result<(UnixListener, PathBuf)> {
     let path = std::path::absolute(dir)?.join(SOCKET);
     match std::fs::remove_file(&path) {
@@ -58,8 +58,8 @@ struct Socket {
     is_closed: bool,
 }
 
-/// What took too long says so as ureq does.
-fn in_time<T>(done: io::Result<T>, timeout: &NextTimeout) -> Result<T, ureq::Error> {
+/// Converts an I/O timeout to ureq's own timeout error.
+fn map_timeout<T>(done: io::Result<T>, timeout: &NextTimeout) -> Result<T, ureq::Error> {
     use io::ErrorKind::{TimedOut, WouldBlock};
     done.map_err(|error| match error.kind() {
         TimedOut | WouldBlock => ureq::Error::Timeout(timeout.reason),
@@ -73,25 +73,25 @@ impl Transport for Socket {
     }
 
     fn transmit_output(&mut self, amount: usize, timeout: NextTimeout) -> Result<(), ureq::Error> {
-        self.stream.set_write_timeout(timeout.not_zero().map(|it| *it))?;
+        self.stream.set_write_timeout(timeout.not_zero().map(|duration| *duration))?;
         match self.stream.write_all(&self.buffers.output()[..amount]) {
             // A node that does not need the body may respond and close first. Its response can still be read.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
                 self.is_closed = true;
                 Ok(())
             }
-            written => in_time(written, &timeout),
+            written => map_timeout(written, &timeout),
         }
     }
 
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
-        self.stream.set_read_timeout(timeout.not_zero().map(|it| *it))?;
-        let amount = in_time(self.stream.read(self.buffers.input_append_buf()), &timeout)?;
+        self.stream.set_read_timeout(timeout.not_zero().map(|duration| *duration))?;
+        let amount = map_timeout(self.stream.read(self.buffers.input_append_buf()), &timeout)?;
         self.buffers.input_appended(amount);
         Ok(amount > 0)
     }
 
-    /// Each call of the command line asks a few things at once, and the node keeps connections for longer than that.
+    /// A command makes only a few requests in quick succession, and the node keeps idle connections open for longer.
     fn is_open(&mut self) -> bool {
         !self.is_closed
     }

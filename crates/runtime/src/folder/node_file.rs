@@ -45,7 +45,7 @@ impl NodeFile {
     /// If disk I/O fails.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
         let temporary = dir.join("node.json.new");
-        // What a crash left there may be readable for others: permissions are set for new files only.
+        // A file left by a crash may be readable by others, and permissions are set only on new files.
         match fs::remove_file(&temporary) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}

@@ -27,9 +27,11 @@ impl NodeFile {
     /// If TLS can't be set up.
     pub fn agent(&self, config: ureq::config::Config) -> Result<ureq::Agent, rustls::Error> {
         let mut pinned = [0; 32];
-        let certificate =
-            self.certificate.as_ref().filter(|hex| hex::decode_to_slice(hex, &mut pinned).is_ok());
-        let connector = PinnedConnector::new(certificate.map(|_| pinned))?;
+        let has_fingerprint = self
+            .certificate
+            .as_ref()
+            .is_some_and(|hex| hex::decode_to_slice(hex, &mut pinned).is_ok());
+        let connector = PinnedConnector::new(has_fingerprint.then_some(pinned))?;
         let connector = TcpConnector::default().chain(connector);
         Ok(ureq::Agent::with_parts(config, connector, DefaultResolver::default()))
     }
@@ -161,7 +163,7 @@ impl ServerCertVerifier for Pinned {
         Err(CertificateError::ApplicationVerificationFailure.into())
     }
 
-    // Whoever shows the certificate must hold its key.
+    // The server must also prove that it has the certificate's private key.
     fn verify_tls12_signature(
         &self,
         message: &[u8],

@@ -1,4 +1,7 @@
 //! The files of a key replacement that awaits an admin. The old key stays until then, so that the request can be canceled.
+//!
+//! An office whose key is lost or stolen creates a new one, and asks an admin to accept it. `office.key.successor` is the
+//! key for the next start, and `office.key.previous` is the old one. `office.key.next` belongs to an unfinished rotation.
 
 use std::path::Path;
 use std::{fs, io};

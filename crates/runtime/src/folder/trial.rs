@@ -22,7 +22,9 @@ pub fn open(
     backup.rewind()?;
     let (store, restored) = Store::try_restore(folder, BufReader::new(backup))
         .with_context(|| format!("cannot run a trial restore in {}", folder.display()))?;
-    let Some(key) = contents.key.filter(|_| restored == *contents) else {
+    let is_unchanged = restored == *contents;
+    let key = if is_unchanged { contents.key } else { None };
+    let Some(key) = key else {
         bail!("the backup changed while it was read: try again");
     };
     let store = Arc::new(store);
@@ -32,7 +34,7 @@ pub fn open(
     Ok((store, frontier))
 }
 
-/// The frontier of a node that starts from this disk.
+/// The frontier of a node that starts from this disk: a digest that identifies its set of log entries.
 pub fn frontier(disk: Arc<dyn Disk>, network: NetworkId, key: &[u8; 32]) -> anyhow::Result<Digest> {
     Ok(open_core(disk, network, key)?.frontier())
 }
@@ -44,7 +46,7 @@ pub fn open_core(disk: Arc<dyn Disk>, network: NetworkId, key: &[u8; 32]) -> any
     Ok(Core::open(config, disk, now)?)
 }
 
-/// Fails unless there are so many entries, and each is what its hash says.
+/// Checks the number of entries, and each entry's hash.
 fn read_entries(disk: &dyn Disk, expected: u64) -> anyhow::Result<()> {
     let count = log::count(disk)?;
     if u64::from(count) != expected {

@@ -39,21 +39,21 @@ struct Files {
 struct Current {
     stamps: Stamps,
     key: Arc<CertifiedKey>,
-    /// What was complained about already.
+    /// The stamps of the invalid files that were last logged, so that each is logged once.
     unusable: Option<Stamps>,
 }
 
-/// What shows that a file is another one now.
+/// The modification time and size of the certificate and of the key, which show when they are replaced.
 type Stamps = [Option<(SystemTime, u64)>; 2];
 
 impl Certificate {
-    /// The operator's, in PEM.
+    /// Loads the operator's certificate and key from PEM files.
     pub(crate) fn load(certificate: &Path, key: &Path) -> Result<Arc<Self>, TlsError> {
         Self::of(Files { certificate: certificate.to_owned(), key: key.to_owned() })
     }
 
-    /// The node's own: made at the first time, and made anew for the same key when it lacks one of these
-    /// names. It never expires, because whoever trusts it trusts this one and nobody who signed it.
+    /// Loads the node's self-signed certificate. Creates one, with the same key if there is one, if it is missing or lacks one
+    /// of `names`. It never expires, because clients trust this exact certificate and no issuer.
     pub(crate) fn own(dir: &Path, names: &[String]) -> Result<Arc<Self>, TlsError> {
         let files = Files { certificate: dir.join(OWN_CERTIFICATE), key: dir.join(OWN_KEY) };
         if files.certificate.exists()
@@ -95,8 +95,8 @@ impl Certificate {
         Ok(Arc::new(config))
     }
 
-    /// Reads the files again if they have changed; whether there is another certificate now. What can't
-    /// be used yet, as only one of the files has been replaced, is looked at again the next time.
+    /// Reloads the files if they have changed, and returns whether it did. An invalid pair is retried at the next call,
+    /// because only one of the files may have been replaced so far.
     pub(crate) fn renew(&self) -> bool {
         let seen = self.current.read().unwrap_or_else(PoisonError::into_inner).stamps;
         let stamps = self.files.stamps();
@@ -197,9 +197,10 @@ impl Files {
     }
 
     fn read(&self) -> Result<Current, TlsError> {
-        // Before the files: what changes while they are read is read again.
+        // The stamps come first, so that a change during the read causes another reload.
         let stamps = self.stamps();
-        let (certificate, key) = (self.certificate.clone(), self.key.clone());
+        let certificate = self.certificate.clone();
+        let key = self.key.clone();
         let bytes = fs::read(&certificate)
             .map_err(|error| TlsError::ReadCertificate(certificate.clone(), error))?;
         let chain = CertificateDer::pem_slice_iter(&bytes).collect::<Result<Vec<_>, _>>();
@@ -220,6 +221,7 @@ impl Files {
         let Ok(secret) = provider().key_provider.load_private_key(secret) else {
             return Err(TlsError::UnsupportedKey(key));
         };
+
         let pair = CertifiedKey::new(chain, secret);
         match pair.keys_match() {
             Ok(()) => {}
@@ -251,13 +253,13 @@ fn warn_of_dates(certificate: &CertificateDer<'_>, path: &Path) {
     }
 }
 
-/// What a client says that believes nobody: it looks at the dates before it looks for who signed.
+/// The error from verifying a certificate without any trusted issuer. rustls checks the dates before the issuer.
 fn date_problem(certificate: &CertificateDer<'_>) -> Option<CertificateError> {
     let parsed = ParsedCertificate::try_from(certificate).ok()?;
-    let (nobody, algorithms) =
-        (RootCertStore::empty(), provider().signature_verification_algorithms.all);
+    let no_issuers = RootCertStore::empty();
+    let algorithms = provider().signature_verification_algorithms.all;
     let now = UnixTime::now();
-    match verify_server_cert_signed_by_trust_anchor(&parsed, &nobody, &[], now, algorithms) {
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &no_issuers, &[], now, algorithms) {
         Err(rustls::Error::InvalidCertificate(problem)) => Some(problem),
         _ => None,
     }
@@ -296,7 +298,7 @@ fn own_key(path: &Path) -> Result<Option<KeyPair>, TlsError> {
         .map_err(|error| TlsError::SelfSignedKey(path.into(), error))
 }
 
-/// With the key that is there, if there is one: whoever trusts the key goes on.
+/// Creates a self-signed certificate. It reuses an existing key, so clients that trust that key keep working.
 fn make(dir: &Path, files: &Files, names: &[String]) -> Result<(), TlsError> {
     let key = if let Some(key) = own_key(&files.key)? {
         key

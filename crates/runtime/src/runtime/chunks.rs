@@ -17,18 +17,18 @@ use tokio::runtime::Handle;
 use crate::logging;
 
 pub(crate) struct ChunkServer {
-    /// As it is at each look: entries stay where they are, and a slow peer must not hold on to a state of long ago.
+    /// Reads the latest commit each time. Entries never move, and a slow peer must not hold an old snapshot open.
     disk: Arc<dyn Disk>,
     net: net::Handle,
     runtime: Handle,
     queues: BTreeMap<OfficeId, Arc<PeerQueue>>,
 }
 
-/// Where a peer is served. However often it asks, one answer is under way and one request waits.
+/// One peer's fetches. However often it asks, at most one is being served and one waits.
 #[derive(Default)]
 struct PeerQueue {
     state: Mutex<QueueState>,
-    /// Frames are under way to it.
+    /// Whether [`ChunkServer::send`] is still sending to this peer.
     sending: AtomicBool,
 }
 
@@ -76,15 +76,17 @@ impl ChunkServer {
         });
     }
 
-    /// Tells a newcomer what takes place.
+    /// Sends a joining node a preview of the calendar, which it shows until it has the log.
     pub(crate) fn show(&self, to: OfficeId, from: i64) {
-        let (net, runtime, disk) = (self.net.clone(), self.runtime.clone(), Arc::clone(&self.disk));
+        let net = self.net.clone();
+        let runtime = self.runtime.clone();
+        let disk = Arc::clone(&self.disk);
         self.runtime.spawn_blocking(move || {
             let send = |message: Message| {
                 runtime.block_on(net.sync(Key(to.0), Bytes::from(message.encode()))).is_ok()
             };
             if let Err(error) = present(&*disk, from, send) {
-                // It waits for the log then.
+                // The peer then waits for the log.
                 logging::warn!(peer = %to, %error, "cannot send a preview to a joining node");
             }
         });
@@ -99,12 +101,19 @@ impl ChunkServer {
                 return;
             }
         }
-        let (net, runtime, disk) = (self.net.clone(), self.runtime.clone(), Arc::clone(&self.disk));
+        let net = self.net.clone();
+        let runtime = self.runtime.clone();
+        let disk = Arc::clone(&self.disk);
         self.runtime.spawn_blocking(move || {
             let _end = EndOnPanic(Arc::clone(&queue));
             while let Some(request) = queue.next() {
-                let (queue, net, runtime) = (Arc::clone(&queue), net.clone(), runtime.clone());
-                let fetch = Fetch { to, request, queue, net, runtime };
+                let fetch = Fetch {
+                    to,
+                    request,
+                    queue: Arc::clone(&queue),
+                    net: net.clone(),
+                    runtime: runtime.clone(),
+                };
                 if let Err(error) = fetch.run(&*disk) {
                     // The peer notices that nothing comes and asks again, here or elsewhere.
                     logging::warn!(peer = %to, %error, "a fetch could not be served");
@@ -145,7 +154,7 @@ impl Fetch {
         Ok(())
     }
 
-    /// Waits for room; false if nobody wants it any more.
+    /// Sends a chunk, waiting for queue space. Returns false if a newer request replaced this one, or the link is gone.
     fn send(&self, bundle: Bundle, last: bool) -> bool {
         let frame = Message::Chunk { fetch: self.request.number, last, bundle }.encode();
         self.queue.state().next.is_none()

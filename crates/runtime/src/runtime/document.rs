@@ -66,12 +66,14 @@ impl DocumentFile {
         document: u64,
         visit: &mut dyn FnMut(&[u8]),
     ) -> Result<Option<Vec<u8>>, redb::Error> {
-        let (database, identity) = (self.take_database()?, self.identity()?);
+        let database = self.take_database()?;
+        let identity = self.identity()?;
         let rows = database.begin_read()?.open_table(ROWS)?;
         let is_original = rows.get(FILE)?.is_some_and(|file| file.value() == identity.as_bytes());
-        let Some(checkpoint) = rows.get(CHECKPOINT)?.filter(|_| is_original) else {
+        let Some(checkpoint) = rows.get(CHECKPOINT)? else { return Ok(None) };
+        if !is_original {
             return Ok(None);
-        };
+        }
         for row in rows.range(&chunk_key(document, 0)[..]..&chunk_key(document, u64::MAX)[..])? {
             visit(row?.1.value());
         }
@@ -136,7 +138,8 @@ impl DocumentStore for DocumentFile {
     }
 
     fn remove_document(&mut self, document: u64) -> io::Result<()> {
-        let [first, end] = [0, u64::MAX].map(|index| chunk_key(document, index));
+        let first = chunk_key(document, 0);
+        let end = chunk_key(document, u64::MAX);
         self.write_rows(|rows| rows.retain_in(&first[..]..&end[..], |_, _| false))
             .map_err(io::Error::other)
     }

@@ -98,7 +98,7 @@ impl EffectRunner {
                 let _ = self.appended.send(appended.into());
             }
             Effect::Subscriptions(all) => {
-                self.systems.know(&all);
+                self.systems.set_subscriptions(&all);
                 self.deliverer.subscriptions(&all);
             }
             Effect::Deliver(attempts) if entry_log::is_enabled() => {

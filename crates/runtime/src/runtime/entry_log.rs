@@ -29,7 +29,9 @@ impl EntryLog {
         self.uncommitted.get_or_insert(first);
         for (hash, author) in (first..).map_while(|position| core.entry_at(position)) {
             let _span = span(hash).entered();
-            if let Some(peer) = peer.filter(|_| author != core.office()) {
+            if let Some(peer) = peer
+                && author != core.office()
+            {
                 debug!(target: ENTRY_LOG, from = core.called(&peer), author = core.called(&author), "received");
             } else {
                 debug!(target: ENTRY_LOG, "written");
@@ -76,7 +78,8 @@ impl EntryLog {
     /// Logs the result of an attempt.
     pub(crate) fn tried(&mut self, tried: &Tried) {
         let Some((span, version)) = self.attempts.remove(&tried.number) else { return };
-        let (_span, behind) = (span.entered(), tried.outcome.behind(version));
+        let _span = span.entered();
+        let behind = tried.outcome.behind(version);
         let failure = match &tried.outcome {
             Outcome::Confirmed { .. } => behind.as_ref(),
             Outcome::Failed { reason, .. } | Outcome::Gone { reason } => Some(reason),

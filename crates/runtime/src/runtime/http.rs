@@ -16,8 +16,7 @@ use super::error::{StartError, TlsError};
 use crate::folder::{NodeFile, keys, local};
 use crate::logging;
 
-/// How often the certificate's files are looked at: two calls to the system, and a renewal is used long
-/// before the old one ends.
+/// How often the certificate's files are checked for a renewal. A check costs two system calls.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A server that is bound but does not serve yet.
@@ -148,8 +147,7 @@ impl Drop for Discovery {
     }
 }
 
-/// Where people on other machines find a node that was told its name: at the port that it listens at, or else at a proxy
-/// with TLS.
+/// The URL for other machines, if the node has a configured name. It has the listener's port, unless a proxy serves TLS.
 fn public_url(config: &HttpConfig, listener: SocketAddr) -> Option<String> {
     let name = config.names.first()?;
     let is_proxied = config.behind_proxy || listener.ip().to_canonical().is_loopback();
@@ -181,10 +179,10 @@ fn self_signed_names(config: &HttpConfig) -> Option<Vec<String>> {
     if config.tls.is_some() || config.behind_proxy || ip.is_loopback() {
         return None;
     }
-    let here = ["localhost", "127.0.0.1", "::1"].map(str::to_owned);
+    let loopback = ["localhost", "127.0.0.1", "::1"].map(str::to_owned);
     let bound = (!ip.is_unspecified()).then(|| ip.to_string());
-    let told = config.names.iter().map(|name| without_port(name).to_owned());
-    Some(here.into_iter().chain(bound).chain(told).collect())
+    let configured = config.names.iter().map(|name| without_port(name).to_owned());
+    Some(loopback.into_iter().chain(bound).chain(configured).collect())
 }
 
 /// Whether a name has a port of its own.
@@ -201,7 +199,7 @@ fn without_port(name: &str) -> &str {
     host.trim_matches(['[', ']'])
 }
 
-/// Where callers on this machine find it.
+/// The URL for clients on this machine.
 fn url(mut address: SocketAddr, tls: bool) -> String {
     match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
@@ -219,11 +217,13 @@ async fn maintain(certificate: Option<&Certificate>, discovery: &mut Discovery) 
         if let Some(certificate) = renewed {
             discovery.file.certificate = Some(certificate.fingerprint());
         }
-        if (renewed.is_some() || discovery.is_outdated)
-            && let Err(error) = discovery.write()
-            && renewed.is_some()
-        {
-            logging::warn!(%error, "cannot write node.json; local programs will not trust the new certificate");
+        if renewed.is_some() {
+            if let Err(error) = discovery.write() {
+                logging::warn!(%error, "cannot write node.json; local programs will not trust the new certificate");
+            }
+        } else if discovery.is_outdated {
+            // The first failure is already in the log.
+            let _ = discovery.write();
         }
     }
     std::future::pending().await

@@ -58,7 +58,8 @@ impl Introducer {
             return;
         }
         self.recent.insert(peer, Instant::now());
-        let (seed, client) = (self.seed, self.client.clone());
+        let seed = self.seed;
+        let client = self.client.clone();
         self.runtime.spawn(net::with_proxy(self.proxy.clone(), async move {
             introduce(seed, &client, peer, address).await;
         }));

@@ -15,7 +15,7 @@ pub(crate) enum Protocol {
     V2,
 }
 
-/// Admits a newcomer, if its ticket is good, and tells it where the others are.
+/// Admits an office with a valid ticket, and responds with the members' addresses.
 pub(crate) async fn answer(
     handle: Client,
     ticket: TicketId,
@@ -25,9 +25,9 @@ pub(crate) async fn answer(
 ) {
     let mut admitted = None;
     let answer = match request {
-        Ok(asked) => {
-            let office = asked.admit.office;
-            let answer = admit(&handle, ticket, asked).await;
+        Ok(request) => {
+            let office = request.admit.office;
+            let answer = admit(&handle, ticket, request).await;
             answer.map(|(all, was_member)| {
                 let member = all.iter().find(|member| member.office == office);
                 admitted = member.map(|member| Admitted {

@@ -28,8 +28,8 @@ use schedule::Schedule;
 
 const REBUILD_POLL: Duration = Duration::from_secs(1);
 
-/// Where they are, and whose.
-struct Shelf {
+/// The directory of an office's scheduled backups, with the settings for taking them.
+struct BackupFolder {
     folder: PathBuf,
     schedule: Schedule,
     data_dir: PathBuf,
@@ -47,7 +47,7 @@ pub(crate) fn start(
     service: &Arc<BackupService>,
 ) {
     let schedule = Schedule { every: config.interval.as_secs(), keep: config.retention.as_secs() };
-    let shelf = Arc::new(Shelf {
+    let backups = Arc::new(BackupFolder {
         folder: config.dir,
         data_dir: dir.to_owned(),
         recipients,
@@ -55,26 +55,32 @@ pub(crate) fn start(
         meta: store.meta().clone(),
         audit: AuditLog::new(dir, None),
     });
-    service.update_schedule(|it| it.every_s = schedule.every);
-    tokio::spawn(run(shelf, dir.to_owned(), Arc::clone(store), Arc::clone(service)));
+    service.update_schedule(|status| status.every_s = schedule.every);
+    tokio::spawn(run(backups, dir.to_owned(), Arc::clone(store), Arc::clone(service)));
 }
 
-async fn run(shelf: Arc<Shelf>, dir: PathBuf, store: Arc<Store>, service: Arc<BackupService>) {
-    let (mut failures, mut taken) = (0, None);
+async fn run(
+    backups: Arc<BackupFolder>,
+    dir: PathBuf,
+    store: Arc<Store>,
+    service: Arc<BackupService>,
+) {
+    let mut failures = 0;
+    let mut last_taken = None;
     loop {
-        let pause = match shelf.advance(&dir, &store, &service, &mut taken).await {
+        let pause = match backups.advance(&dir, &store, &service, &mut last_taken).await {
             Ok(pause) => {
                 failures = 0;
                 pause
             }
             Err(error) => {
                 failures += 1;
-                let pause = shelf.schedule.pause_after(failures);
+                let pause = backups.schedule.pause_after(failures);
                 let seconds = pause.as_secs();
                 logging::error!("the backup failed: {error:#}; retrying in {seconds} s");
-                service.update_schedule(|it| {
-                    it.failures += 1;
-                    it.problem = Some(format!("{error:#}"));
+                service.update_schedule(|status| {
+                    status.failures += 1;
+                    status.problem = Some(format!("{error:#}"));
                 });
                 pause
             }
@@ -83,31 +89,33 @@ async fn run(shelf: Arc<Shelf>, dir: PathBuf, store: Arc<Store>, service: Arc<Ba
     }
 }
 
-impl Shelf {
-    /// Does what is to be done now. Gives how long there is nothing more. `taken` is when it took the last one: somebody may move
-    /// them elsewhere as soon as they are there.
+impl BackupFolder {
+    /// Deletes expired backups, and takes one if it is due. Returns how long to wait before the next call.
+    ///
+    /// `last_taken` is the time of this run's last backup, because an operator may move the files away as soon as they appear.
     async fn advance(
         self: &Arc<Self>,
         dir: &Path,
         store: &Store,
         service: &BackupService,
-        taken: &mut Option<i64>,
+        last_taken: &mut Option<i64>,
     ) -> anyhow::Result<Duration> {
-        let shelf = Arc::clone(self);
-        let tidying = spawn_blocking(move || {
-            let last = shelf.tidy()?;
+        let backups = Arc::clone(self);
+        let cleanup = spawn_blocking(move || {
+            let last = backups.remove_expired()?;
             io::Result::Ok((
                 last,
-                host::is_on_data_disk(&shelf.data_dir, &shelf.folder.metadata()?),
+                host::is_on_data_disk(&backups.data_dir, &backups.folder.metadata()?),
             ))
         });
-        let (last, is_on_data_disk) = tidying.await?.map_err(|error| self.unusable(error))?;
+        let (last, is_on_data_disk) = cleanup.await?.map_err(|error| self.unusable(error))?;
         service.is_on_data_disk.store(is_on_data_disk, Relaxed);
-        let known: Vec<i64> = last.into_iter().chain(*taken).collect();
+
+        let known: Vec<i64> = last.into_iter().chain(*last_taken).collect();
         let last = self.schedule.last(&known, now());
-        service.update_schedule(|it| it.last = last.map(|last| last * 1000));
+        service.update_schedule(|status| status.last = last.map(|last| last * 1000));
         if let Some(pause) = self.schedule.pause(last, now()) {
-            service.update_schedule(|it| it.problem = None);
+            service.update_schedule(|status| status.problem = None);
             return Ok(pause);
         }
         // A backup of part of the log would pass its check, and let complete older ones expire.
@@ -117,24 +125,28 @@ impl Shelf {
         if let Some(what) = store.condition().damage() {
             bail!(ReadError::Damaged { what: what.into() });
         }
-        let turn = service.lock().await;
-        let (shelf, snapshot, key) = (Arc::clone(self), store.snapshot()?, keys::read(dir)?);
+
+        let guard = service.lock().await;
+        let backups = Arc::clone(self);
+        let snapshot = store.snapshot()?;
+        let key = keys::read(dir)?;
         let dir = dir.to_owned();
         let take = move || {
-            let time = shelf.take(snapshot, &key, turn)?;
+            let time = backups.take(snapshot, &key, guard)?;
             // `fasti doctor` reads this while the node is stopped. The backup is good even if it fails.
-            let _ = fs::metadata(&shelf.folder).and_then(|folder| {
-                host::note_backup(&dir, shelf.meta.office, time * 1000, &folder)
+            let _ = fs::metadata(&backups.folder).and_then(|folder| {
+                host::note_backup(&dir, backups.meta.office, time * 1000, &folder)
             });
             anyhow::Ok(time)
         };
-        *taken = Some(spawn_blocking(take).await??);
-        // What it left to be done is seen at once.
+        let result = spawn_blocking(take).await?;
+        *last_taken = Some(result?);
+        // The new backup may let an old one expire.
         Ok(Duration::ZERO)
     }
 
-    /// Removes what has had its time, and what broke off. Gives when the last good one was taken.
-    fn tidy(&self) -> io::Result<Option<i64>> {
+    /// Deletes expired and unfinished backups. Returns the time of the last valid one.
+    fn remove_expired(&self) -> io::Result<Option<i64>> {
         let office = &self.meta.office;
         let mut backups = Vec::new();
         for file in fs::read_dir(&self.folder)? {
@@ -145,7 +157,7 @@ impl Shelf {
             }
             backups.extend(schedule::time_of(&name, office).map(|time| (time, file.path())));
         }
-        let times: Vec<i64> = backups.iter().map(|it| it.0).collect();
+        let times: Vec<i64> = backups.iter().map(|(time, _)| *time).collect();
         let now = now();
         let last = self.schedule.last(&times, now);
         for (time, file) in backups {
@@ -159,22 +171,24 @@ impl Shelf {
         Ok(last)
     }
 
-    /// Takes one, restores it, and only then gives it its name. Gives its time.
+    /// Writes a backup, verifies it with a test restore, and only then names it. Returns its time.
     fn take(
         &self,
         snapshot: Snapshot,
         key: &[u8; 32],
-        turn: OwnedMutexGuard<()>,
+        guard: OwnedMutexGuard<()>,
     ) -> anyhow::Result<i64> {
-        let (started, time) = (Instant::now(), now());
+        let started = Instant::now();
+        let time = now();
         let Meta { network, office, name } = &self.meta;
         let is_encrypted = !self.recipients.is_empty();
         let suffix = if is_encrypted { encryption::SUFFIX } else { "" };
         let file = self.folder.join(schedule::name(office, name, time) + suffix);
         let unfinished = Unfinished::begin(&file).map_err(|error| self.unusable(error))?;
-        let held = trial::frontier(Arc::new(snapshot.clone()), *network, key)?;
+        let expected = trial::frontier(Arc::new(snapshot.clone()), *network, key)?;
+
         // The node cannot decrypt, so it verifies first. Unencrypted data must stay on the data's disk.
-        let (mut plain, room) = if is_encrypted {
+        let (mut plain, trial_dir) = if is_encrypted {
             (tempfile::tempfile_in(&self.data_dir)?, &self.data_dir)
         } else {
             (unfinished.as_file().try_clone()?, &self.folder)
@@ -183,13 +197,13 @@ impl Shelf {
         let contents =
             backup::take_with_key(&snapshot, &backup::attachments(&self.audit)?, *key, sink)
                 .with_context(|| format!("cannot write {}", file.display()))?;
-        // Others may take theirs, and the store use its old pages again.
-        drop((snapshot, turn));
-        let (store, restored) = trial::open(&plain, &contents, room)?;
+        // Let other backups start, and the store reuse its freed pages.
+        drop((snapshot, guard));
+        let (store, restored) = trial::open(&plain, &contents, trial_dir)?;
         let documents = crate::folder::documents::Verified::of_backup(&contents);
         let lacking = documents.lacking(&*store)?.len();
         drop(store);
-        if restored != held {
+        if restored != expected {
             bail!("its entries differ from the node's; please report this");
         }
         if is_encrypted {
@@ -216,7 +230,7 @@ impl Shelf {
         Ok(time)
     }
 
-    /// What to do about the folder.
+    /// Adds the remedy to an error about the directory.
     fn unusable(&self, error: io::Error) -> anyhow::Error {
         let folder = self.folder.display();
         let advice = match error.kind() {

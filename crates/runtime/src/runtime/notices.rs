@@ -1,4 +1,7 @@
 //! Mails duties to users and to the `notices` recipients of mail subscriptions. Each item is sent once, also across restarts.
+//!
+//! A *duty* is something that needs a person's action, such as a conflict, a sign-off or a failing integration. An
+//! [`Assignee`] selects one recipient's duties, and an [`Item`] is a duty in the words of the mail.
 
 mod wording;
 
@@ -101,19 +104,9 @@ impl Notifier {
             let cached = self.sent.get_mut(&id).and_then(|sent| sent.cached.take());
             let items = match cached.filter(|(known, _)| *known == assignee) {
                 Some((_, items)) => items,
-                None => {
-                    let own = self.items(&assignee).await?;
-                    let lacks = |item: &Item| {
-                        public.as_ref().is_none_or(|all| !all.contains_key(&item.key))
-                    };
-                    if own.iter().any(lacks) {
-                        let items = self.items(&Assignee::public()).await?.into_iter();
-                        public =
-                            Some(items.map(|item| (item.key.clone(), Arc::new(item))).collect());
-                    }
-                    own.into_iter().map(|item| redact(item, public.as_ref())).collect()
-                }
+                None => self.redacted_items(&assignee, &mut public).await?,
             };
+
             let sent = self.sent.entry(id).or_default();
             let before = sent.ids.clone();
             sent.forget_settled(&items);
@@ -129,6 +122,24 @@ impl Notifier {
         Ok(())
     }
 
+    /// A recipient's items without private details. `public` caches the items that anyone may see, by key, and is reloaded if
+    /// it lacks one of them.
+    async fn redacted_items(
+        &self,
+        assignee: &Assignee,
+        public: &mut Option<BTreeMap<String, Arc<Item>>>,
+    ) -> Result<Vec<Arc<Item>>, CommandError> {
+        let own = self.items(assignee).await?;
+        let is_cached =
+            |item: &Item| public.as_ref().is_some_and(|all| all.contains_key(&item.key));
+        if !own.iter().all(is_cached) {
+            let items = self.items(&Assignee::public()).await?.into_iter();
+            *public = Some(items.map(|item| (item.key.clone(), Arc::new(item))).collect());
+        }
+        Ok(own.into_iter().map(|item| redact(item, public.as_ref())).collect())
+    }
+
+    /// Each recipient's key in `sent`, the selection of its duties, and its mail address.
     fn recipients(&self) -> Result<Vec<(String, Assignee, Notified)>, CommandError> {
         let lists = self.deliverer.notified().into_iter();
         let mut all: Vec<_> =
@@ -144,7 +155,8 @@ impl Notifier {
     }
 
     async fn items(&self, assignee: &Assignee) -> Result<Vec<Item>, CommandError> {
-        let (mut items, mut next) = (Vec::<Item>::new(), Some(String::new()));
+        let mut items: Vec<Item> = Vec::new();
+        let mut next = Some(String::new());
         while let Some(after) = next {
             if items.iter().map(|item| item.text.len()).sum::<usize>() > TEXT_BYTES_MAX {
                 logging::warn!(listed = items.len(), "too many duties; notices omit the rest");
@@ -184,9 +196,9 @@ impl Sent {
         let now = Timestamp::now().as_millisecond();
         let new: Vec<&Item> =
             items.iter().map(Arc::as_ref).filter(|item| !self.ids.contains(&item.key)).collect();
-        let is_early = recipient.is_daily() && now - self.last < DAY_MS
-            || self.retry.is_some_and(|(failed, wait)| failed.elapsed() < wait);
-        if new.is_empty() || is_early {
+        let has_had_daily_notice = recipient.is_daily() && now - self.last < DAY_MS;
+        let is_backing_off = self.retry.is_some_and(|(failed, wait)| failed.elapsed() < wait);
+        if new.is_empty() || has_had_daily_notice || is_backing_off {
             return;
         }
         let (subject, body) = wording::message(&new, web_url);
@@ -196,10 +208,14 @@ impl Sent {
             logging::warn!(system = %recipient.system, problem = %error, "cannot send a notice about duties");
             return;
         }
-        (self.last, self.retry) = (now, None);
+
+        self.last = now;
+        self.retry = None;
         for item in new {
             self.ids.insert(item.key.clone());
-            self.repairs.extend((item.kind == DutyKind::Repair).then(|| item.key.clone()));
+            if item.kind == DutyKind::Repair {
+                self.repairs.insert(item.key.clone());
+            }
         }
     }
 }

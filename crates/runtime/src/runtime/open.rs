@@ -42,20 +42,24 @@ pub(super) fn open(
             "discarded the journal's last record, which an interrupted write left incomplete"
         );
     }
-    // Before the first write, which converts the database, unless the key is about to change.
-    let seed = (!dir.join(keys::SUCCESSOR).exists()).then(|| read_key(&store, dir)).transpose()?;
+
+    // The first write converts the database, so check the key before that, unless it is about to change.
+    let has_successor = dir.join(keys::SUCCESSOR).exists();
+    let seed = if has_successor { None } else { Some(read_key(&store, dir)?) };
     if store.upgrade()? {
         // Requests a compaction, because older releases left deleted confidential events in the file.
         store.set(settings::DESTROYED, &[])?;
     }
     successor::use_successor(&mut store, dir)?;
     learn_name(&mut store)?;
-    begin_anew_if_copied(&store, dir)?;
+    start_new_log_if_copied(&store, dir)?;
     log_if_restored(&store)?;
+
     let store = Arc::new(store);
     let seed = seed.map_or_else(|| read_key(&store, dir), Ok)?;
     let signer = Signer::from_seed(&seed);
-    let (clock, started) = (Clock::start(), Instant::now());
+    let clock = Clock::start();
+    let started = Instant::now();
     let core = core(&store, &signer, zone, clock.now())?;
     logging::info!(
         office = %core.office(),
@@ -111,9 +115,9 @@ fn bootstrap(store: &Store) -> Result<BTreeMap<OfficeId, Vec<String>>, StartErro
     postcard::from_bytes(&bytes).map_err(StartError::DamagedPeers)
 }
 
-/// A store that was copied or restored may lack entries of its log that others have. Others are asked before
-/// the first write; but where the file is seen to be another one, a new incarnation is begun at once.
-fn begin_anew_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> {
+/// A copied or restored database may lack entries of its own log that peers have. A node asks its peers about that before
+/// its first write. If the file is evidently a copy, it starts a new log at once instead.
+fn start_new_log_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> {
     let Some(file) = folder::store_identity(dir) else { return Ok(()) };
     let known = store.setting(settings::FILE)?;
     if known.as_deref() == Some(file.as_bytes()) {

@@ -17,14 +17,14 @@ use super::services::Background;
 use crate::folder::{self, settings};
 use crate::logging;
 
-/// How often the file is looked at.
-const EVERY: Duration = Duration::from_secs(5);
+/// How often the thread decides whether a compaction is due.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How often all of it is read.
-const CHECKED_EVERY: Duration = Duration::from_secs(86_400);
+/// How often the integrity check runs.
+const CHECK_INTERVAL: Duration = Duration::from_secs(86_400);
 
-/// A file of so many bytes may be as it is.
-const SMALL: u64 = 64 << 20;
+/// A file up to this size is compacted only after an erasure.
+const SMALL_BYTES_MAX: u64 = 64 << 20;
 
 /// A compaction is followed by a pause this many times as long, so that frequent deletions cannot keep the disk busy.
 const PAUSE_FACTOR: u32 = 10;
@@ -42,8 +42,11 @@ impl Renewal {
         dir: &Path,
         results: &Arc<Background>,
     ) -> io::Result<Self> {
-        let (shared, dir, span) = (Arc::clone(store), dir.to_owned(), tracing::Span::current());
-        let ((stop, stopped), results) = (mpsc::channel(), Arc::clone(results));
+        let shared = Arc::clone(store);
+        let dir = dir.to_owned();
+        let results = Arc::clone(results);
+        let span = tracing::Span::current();
+        let (stop, stopped) = mpsc::channel();
         let thread = std::thread::Builder::new()
             .name("renewal".into())
             .spawn(move || span.in_scope(|| run(&shared, &dir, &results, &stopped)))?;
@@ -54,7 +57,7 @@ impl Renewal {
     /// aborts its compaction, which the next start repeats.
     pub(super) fn stop(self) {
         drop(self.stop);
-        if self.store.bytes() > SMALL {
+        if self.store.bytes() > SMALL_BYTES_MAX {
             self.store.close();
         }
         let _ = self.thread.join();
@@ -65,27 +68,20 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
     let is_running_after = |pause| stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout);
     let mut checked: Option<Instant> = None;
     // Reading a large file would slow down the first requests.
-    let mut pause = if store.bytes() > SMALL { EVERY } else { Duration::ZERO };
+    let mut pause = if store.bytes() > SMALL_BYTES_MAX { POLL_INTERVAL } else { Duration::ZERO };
     while is_running_after(pause) {
-        if checked.is_none_or(|last| last.elapsed() >= CHECKED_EVERY) {
-            match apart(|| store.check()) {
-                // The node stops, or reopens the database.
-                Err(ReadError::Closed) => {}
-                result => {
-                    checked = Some(Instant::now());
-                    let error =
-                        result.err().map(|error| format!("{:#}", anyhow::Error::from(error)));
-                    if let Some(error) = &error {
-                        logging::error!(error, "database integrity check failed");
-                    }
-                    results.record_check(error);
-                }
-            }
+        let is_check_due = checked.is_none_or(|last| last.elapsed() >= CHECK_INTERVAL);
+        if is_check_due {
+            checked = check(store, results).or(checked);
         }
+
         let began = Instant::now();
-        let error = look(store, dir).err().map(|error| format!("{error:#}"));
-        pause =
-            if store.bytes() > SMALL { EVERY.max(began.elapsed() * PAUSE_FACTOR) } else { EVERY };
+        let error = compact_if_due(store, dir).err().map(|error| format!("{error:#}"));
+        pause = if store.bytes() > SMALL_BYTES_MAX {
+            POLL_INTERVAL.max(began.elapsed() * PAUSE_FACTOR)
+        } else {
+            POLL_INTERVAL
+        };
         // A shutdown also makes a compaction fail.
         if is_running_after(Duration::ZERO)
             && results.record_compaction(error.clone())
@@ -94,33 +90,50 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
             logging::warn!(error, "database compaction failed");
         }
     }
-    if store.bytes() <= SMALL
-        && let Err(error) = look(store, dir)
+    if store.bytes() <= SMALL_BYTES_MAX
+        && let Err(error) = compact_if_due(store, dir)
     {
         logging::warn!(error = format!("{error:#}"), "database compaction failed");
     }
 }
 
-/// In a thread of its own: with its end the allocator gives back what it needed, which is far more than this node needs else.
-fn apart<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+/// Runs the integrity check and records its result. Returns when it ended, or `None` if the database was closed meanwhile,
+/// because the node stops or reopens it.
+fn check(store: &Store, results: &Background) -> Option<Instant> {
+    let result = on_own_thread(|| store.check());
+    if matches!(result, Err(ReadError::Closed)) {
+        return None;
+    }
+    let ended = Instant::now();
+    let error = result.err().map(|error| format!("{:#}", anyhow::Error::from(error)));
+    if let Some(error) = &error {
+        logging::error!(error, "database integrity check failed");
+    }
+    results.record_check(error);
+    Some(ended)
+}
+
+/// When the thread ends, the allocator returns its memory, which is far more than the node otherwise needs.
+fn on_own_thread<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     std::thread::scope(|threads| match threads.spawn(work).join() {
         Ok(done) => done,
         Err(panic) => std::panic::resume_unwind(panic),
     })
 }
 
-fn look(store: &Store, dir: &Path) -> anyhow::Result<()> {
-    let after_last = store.setting(settings::RENEWED)?;
-    let after_last = after_last.and_then(|it| Some(u64::from_be_bytes(it.try_into().ok()?)));
+fn compact_if_due(store: &Store, dir: &Path) -> anyhow::Result<()> {
+    let size_after_last = store.setting(settings::RENEWED)?;
+    let size_after_last =
+        size_after_last.and_then(|bytes| Some(u64::from_be_bytes(bytes.try_into().ok()?)));
     let before = store.bytes();
     let destroyed = fasti_core::destroyed(store)?.to_be_bytes();
     let is_clean = store.setting(settings::DESTROYED)?.unwrap_or_else(|| vec![0; 8]) == destroyed;
-    if is_clean && before <= SMALL + 2 * after_last.unwrap_or_default() {
+    if is_clean && before <= SMALL_BYTES_MAX + 2 * size_after_last.unwrap_or_default() {
         return Ok(());
     }
     let began = Instant::now();
-    apart(|| store.renew())?;
-    // It is no copy of the one before.
+    on_own_thread(|| store.renew())?;
+    // Record the new file, or the next start would take it for a copy.
     if let Some(identity) = folder::store_identity(dir) {
         store.set(settings::FILE, identity.as_bytes())?;
     }

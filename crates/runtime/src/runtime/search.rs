@@ -35,7 +35,8 @@ pub(super) struct Search {
 impl Search {
     /// Runs until the node stops.
     pub(super) async fn run(self) {
-        let (mut found, mut backoff) = (BTreeMap::new(), PAUSE_MIN);
+        let mut found = BTreeMap::new();
+        let mut backoff = PAUSE_MIN;
         loop {
             let has_tried = self.search(&mut found).await.unwrap_or(false);
             let pause = if has_tried { backoff } else { IDLE_INTERVAL };
@@ -56,24 +57,17 @@ impl Search {
         addresses
             .extend(former.values().flatten().filter_map(|text| text.parse::<Multiaddr>().ok()));
         found.retain(|address, _| addresses.contains(address));
+
+        // Skip the addresses that lead to a linked office or to this one.
         let mut reached = BTreeSet::from_iter(self.net.linked());
         reached.insert(Key(self.office.0));
         addresses.retain(|address| found.get(address).is_none_or(|key| !reached.contains(key)));
         self.services.peers.retain_errors(&(&addresses & &entered));
+
         let mut attempts = JoinSet::new();
         for address in addresses.clone() {
-            let (seed, client, offices) = (self.seed, self.client.clone(), Arc::clone(&offices));
-            attempts.spawn(net::with_proxy(self.proxy.clone(), async move {
-                let result = net::identify(seed, &address).await;
-                if let Ok(peer) = result
-                    && !is_known(&offices, &OfficeId(peer.0))
-                    && let Ok(id) = net::peer_id(&peer)
-                    && let Ok(address) = address.clone().with_p2p(id)
-                {
-                    introductions::introduce(seed, &client, peer, address).await;
-                }
-                (address, result)
-            }));
+            let attempt = probe(self.seed, self.client.clone(), Arc::clone(&offices), address);
+            attempts.spawn(net::with_proxy(self.proxy.clone(), attempt));
         }
         while let Some(attempt) = attempts.join_next().await {
             let Ok((address, result)) = attempt else { continue };
@@ -86,6 +80,24 @@ impl Search {
         self.services.peers.set_found(found);
         Ok(!addresses.is_empty())
     }
+}
+
+/// Finds out which key answers at an address. If it is unknown, exchanges introductions with that node.
+async fn probe(
+    seed: [u8; 32],
+    client: Client,
+    offices: Arc<[OfficeView]>,
+    address: Multiaddr,
+) -> (Multiaddr, Result<Key, JoinError>) {
+    let result = net::identify(seed, &address).await;
+    if let Ok(peer) = result
+        && !is_known(&offices, &OfficeId(peer.0))
+        && let Ok(id) = net::peer_id(&peer)
+        && let Ok(address) = address.clone().with_p2p(id)
+    {
+        introductions::introduce(seed, &client, peer, address).await;
+    }
+    (address, result)
 }
 
 /// Why an attempt leads to no link, if it does not.

@@ -1,4 +1,7 @@
 //! Completes the key change that `fasti key rotate` or `fasti key replace` began.
+//!
+//! The new key, the *successor*, waits in a file until the next start. The node then records the old key as its
+//! *predecessor*, and removes that from the network.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,7 +20,7 @@ use crate::folder::replacement;
 use crate::folder::settings::PREDECESSOR;
 use crate::logging;
 
-/// At the node's start: puts a key that is ready in the place of the old one.
+/// Switches to the successor key, if there is one. It runs when the node starts.
 pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartError> {
     if !dir.join(SUCCESSOR).exists() {
         return Ok(());
@@ -43,7 +46,7 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Client, store: Arc<
     loop {
         match handle.ask(Remove { office: OfficeId(old) }).await {
             Ok(_) => logging::info!("the old key is no longer valid"),
-            // Somebody else did.
+            // Another office has already removed it.
             Err(
                 CommandError::Only { .. }
                 | CommandError::NotAllowed(_)

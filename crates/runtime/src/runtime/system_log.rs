@@ -9,8 +9,8 @@ use fasti_core::outbox::{Outcome, Subscription, SubscriptionId, Tried};
 
 use crate::logging;
 
-/// Between two lines about a system that fails, at first; then twice as long each time. Nor is there another one so soon
-/// after it worked again: where one event is refused and all others are taken, that is so every other moment.
+/// The first pause between two warnings about a failing system, which then doubles. It also follows a recovery, because a
+/// system that refuses one event and accepts the others keeps alternating between the two states.
 const PAUSE: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
@@ -19,14 +19,14 @@ pub(crate) struct SystemLog(BTreeMap<SubscriptionId, System>);
 #[derive(Default)]
 struct System {
     name: String,
-    /// Since when, and how many attempts, since the last one that succeeded.
+    /// The time of the first failure since the last success, and the number of failed attempts.
     failing: Option<(Instant, u64)>,
-    /// It was said that it fails.
-    told: bool,
+    /// Whether the current failure was logged.
+    is_logged: bool,
     quiet_until: Option<Instant>,
 }
 
-/// What there is to say.
+/// A change to log: the number of failed attempts and, for a recovery, how long they lasted.
 #[derive(Debug, PartialEq, Eq)]
 enum News {
     Fails(u64),
@@ -34,27 +34,28 @@ enum News {
 }
 
 impl SystemLog {
-    /// Those that there are.
-    pub(crate) fn know(&mut self, all: &[Arc<Subscription>]) {
-        self.0.retain(|id, _| all.iter().any(|it| it.id == *id));
-        for it in all {
-            self.0.entry(it.id).or_default().name.clone_from(&it.name);
+    /// Updates the systems' names, and forgets those that were removed.
+    pub(crate) fn set_subscriptions(&mut self, all: &[Arc<Subscription>]) {
+        self.0.retain(|id, _| all.iter().any(|subscription| subscription.id == *id));
+        for subscription in all {
+            self.0.entry(subscription.id).or_default().name.clone_from(&subscription.name);
         }
     }
 
     pub(crate) fn tried(&mut self, tried: &Tried, now: Instant) {
-        let Some(it) = self.0.get_mut(&tried.subscription) else { return };
-        let (system, event) = (&it.name.clone(), &tried.uid);
+        let Some(state) = self.0.get_mut(&tried.subscription) else { return };
+        let system = &state.name.clone();
+        let event = &tried.uid;
         match &tried.outcome {
             Outcome::Confirmed { .. } => {
-                if let Some(News::Works(after, attempts)) = it.succeeded(now) {
+                if let Some(News::Works(after, attempts)) = state.succeeded(now) {
                     let after_s = after.as_secs();
                     logging::info!(system, after_s, attempts, "an external system has recovered");
                 }
             }
             Outcome::Skipped { .. } => {}
             Outcome::Failed { reason, .. } => {
-                if let Some(News::Fails(attempts)) = it.failed(now) {
+                if let Some(News::Fails(attempts)) = state.failed(now) {
                     logging::warn!(
                         system,
                         event,
@@ -82,18 +83,18 @@ impl System {
         if self.quiet_until.is_some_and(|until| now < until) {
             return None;
         }
-        self.told = true;
+        self.is_logged = true;
         self.quiet_until = Some(now + PAUSE.max(now - *since));
         Some(News::Fails(*attempts))
     }
 
     fn succeeded(&mut self, now: Instant) -> Option<News> {
         let (since, attempts) = self.failing.take()?;
-        let told = std::mem::take(&mut self.told);
-        told.then(|| {
-            self.quiet_until = Some(now + PAUSE);
-            News::Works(now - since, attempts)
-        })
+        if !std::mem::take(&mut self.is_logged) {
+            return None;
+        }
+        self.quiet_until = Some(now + PAUSE);
+        Some(News::Works(now - since, attempts))
     }
 }
 

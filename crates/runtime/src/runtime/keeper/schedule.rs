@@ -12,17 +12,17 @@ use jiff::tz::TimeZone;
 use crate::folder::encryption;
 use crate::folder::unfinished::UNFINISHED;
 
-/// Clocks are set and machines sleep, so it is looked again after an hour at the latest.
+/// The longest pause, because the clock may be set or the machine may sleep.
 const LOOK_EVERY: u64 = 3600;
 
-/// How soon one that failed is tried again: each time after twice as long, up to an hour.
+/// The pause after a failure. It doubles each time, up to [`RETRY_MAX`].
 const RETRY: u64 = 60;
 const RETRY_MAX: u64 = 3600;
 
 const TIME: &str = "%Y-%m-%dT%H%M%SZ";
 const BACKUP: &str = ".backup";
 
-/// What `fasti run` was asked for, in seconds.
+/// The interval between backups and their retention period, in seconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Schedule {
     pub(super) every: u64,
@@ -30,20 +30,20 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    /// The last good one. One that is further ahead than the next would be was taken while the clock was wrong.
+    /// The time of the last backup. One that is more than an interval in the future is ignored, because the clock was wrong.
     pub(super) fn last(&self, times: &[i64], now: i64) -> Option<i64> {
         let ahead = now.saturating_add_unsigned(self.every);
         times.iter().copied().filter(|time| *time <= ahead).max()
     }
 
-    /// For how long nothing is to be done; none if a backup is due.
+    /// How long to wait, or `None` if a backup is due.
     pub(super) fn pause(&self, last: Option<i64>, now: i64) -> Option<Duration> {
         let due = last?.saturating_add_unsigned(self.every);
-        let seconds = u64::try_from(due.saturating_sub(now)).ok().filter(|it| *it > 0)?;
+        let seconds = u64::try_from(due.saturating_sub(now)).ok().filter(|seconds| *seconds > 0)?;
         Some(Duration::from_secs(seconds.min(LOOK_EVERY)))
     }
 
-    /// How long to wait after so many failures, one after the other.
+    /// How long to wait after this many consecutive failures.
     pub(super) fn pause_after(&self, failures: u32) -> Duration {
         let longer = RETRY.saturating_mul(1 << failures.saturating_sub(1).min(16));
         Duration::from_secs(longer.min(RETRY_MAX).min(self.every))
@@ -56,33 +56,34 @@ impl Schedule {
         newer.count() as u64 >= self.keep / self.every.max(1)
     }
 
-    /// Whether one has had its time. The last good one stays, however old it is.
+    /// Whether a backup's retention period has passed. The last one is kept regardless.
     pub(super) fn is_over(&self, time: i64, last: Option<i64>, now: i64) -> bool {
         last.is_some_and(|last| time < last) && time.saturating_add_unsigned(self.keep) <= now
     }
 }
 
-/// `Denver-1f2e3d4c-2026-12-17T000000Z.backup`: with the beginning of the office's key, as several offices may use one folder,
-/// and what was taken under an earlier key is worth nothing.
-pub(super) fn name(office: &OfficeId, called: &str, time: i64) -> String {
-    let called = called.replace(|c: char| !c.is_alphanumeric(), "-");
+/// A name such as `Denver-1f2e3d4c-2026-12-17T000000Z.backup`. It includes the start of the office's key, because several
+/// offices may share a directory, and a backup with an earlier key is useless.
+pub(super) fn name(office: &OfficeId, office_name: &str, time: i64) -> String {
+    let office_name = office_name.replace(|c: char| !c.is_alphanumeric(), "-");
     let at = Timestamp::from_second(time).unwrap_or_default().strftime(TIME);
-    format!("{called}-{}-{at}{BACKUP}", key(office))
+    format!("{office_name}-{}-{at}{BACKUP}", key(office))
 }
 
-/// When the backup was taken that has this name; none for files that are not this office's, or no backups.
+/// The time in the name of one of this office's backups. `None` for other files.
 pub(super) fn time_of(name: &str, office: &OfficeId) -> Option<i64> {
     let name = name.strip_suffix(encryption::SUFFIX).unwrap_or(name);
-    let (rest, time) = name.strip_suffix(BACKUP)?.split_at_checked(name.len().checked_sub(25)?)?;
+    let time_start = name.len().checked_sub("2026-12-17T000000Z.backup".len())?;
+    let (rest, time) = name.strip_suffix(BACKUP)?.split_at_checked(time_start)?;
     rest.strip_suffix('-')?.strip_suffix(&key(office))?.strip_suffix('-')?;
     let time = DateTime::strptime(TIME, time).ok()?;
     Some(TimeZone::UTC.to_timestamp(time).ok()?.as_second())
 }
 
-/// Whether it is what a backup of this office left that broke off.
+/// Whether this is the hidden file of one of this office's interrupted backups: `.NAME.RANDOM.unfinished`.
 pub(super) fn is_left_over(name: &str, office: &OfficeId) -> bool {
-    let begun = name.strip_prefix('.').and_then(|it| it.strip_suffix(UNFINISHED));
-    let begun = begun.and_then(|it| it.rsplit_once('.'));
+    let begun = name.strip_prefix('.').and_then(|rest| rest.strip_suffix(UNFINISHED));
+    let begun = begun.and_then(|rest| rest.rsplit_once('.'));
     begun.is_some_and(|(name, _)| time_of(name, office).is_some())
 }
 

@@ -1,4 +1,4 @@
-//! The text of a notice about duties.
+//! The text of a mail about *duties*: things that need a person's action, such as a conflict or a sign-off.
 
 use std::fmt::Write as _;
 
@@ -40,7 +40,11 @@ impl Item {
         };
         let title = one_line(&duty.title);
         let mut text = format!("{title}\n  {}\n", one_line(&duty.summary));
-        text.extend(duty.conflict.as_ref().filter(|_| duty.kind == DutyKind::Resolve).map(sides));
+        if duty.kind == DutyKind::Resolve
+            && let Some(conflict) = &duty.conflict
+        {
+            text.push_str(&sides(conflict));
+        }
         let key = duty.id + &duty.days_left.map(reminder).unwrap_or_default();
         let subject = format!("{action}: {title}");
         Self { key, kind: duty.kind, subject, text, link: duty.link }

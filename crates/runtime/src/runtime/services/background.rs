@@ -32,7 +32,8 @@ impl Background {
 
     pub(crate) fn record_check(&self, error: Option<String>) {
         let mut facts = self.recorded();
-        (facts.checked, facts.check_error) = (Some(Timestamp::now().as_millisecond()), error);
+        facts.checked = Some(Timestamp::now().as_millisecond());
+        facts.check_error = error;
     }
 
     /// Returns whether the result differs from the previous one.
@@ -54,7 +55,8 @@ impl Background {
     }
 
     pub(super) fn facts(&self) -> BackgroundFacts {
-        let (condition, mut facts) = (self.store.condition(), self.recorded().clone());
+        let condition = self.store.condition();
+        let mut facts = self.recorded().clone();
         facts.damage = condition.damage().map(str::to_owned);
         facts.stalled = condition.current_write().filter(|time| *time >= STALLED_AFTER);
         facts.is_deleted = self.is_deleted();

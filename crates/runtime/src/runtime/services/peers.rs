@@ -1,4 +1,7 @@
 //! Peers' addresses from operators: stored through the API, or listed in the configuration.
+//!
+//! An address may name no office, or one that has left. The *search* (`runtime::search`) dials those, and reports which
+//! key answered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -143,7 +146,10 @@ impl AddressBook {
                     entries.configured != matched || entries.offices != known
                 };
                 if has_changed {
-                    self.update(|entries| (entries.configured, entries.offices) = (matched, known));
+                    self.update(|entries| {
+                        entries.configured = matched;
+                        entries.offices = known;
+                    });
                     self.changed.notify_one();
                 }
             }

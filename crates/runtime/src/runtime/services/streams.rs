@@ -8,41 +8,40 @@ use tokio::sync::{OwnedMutexGuard, mpsc};
 
 use crate::logging;
 
-/// StreamWriter, of a few mebibytes at most, that wait to be taken.
+/// The most chunks that wait for the client. Each has at most a few mebibytes.
 const CHUNKS_MAX: usize = 2;
 
-/// Whoever takes nothing for so long gets no more: a backup that is being taken keeps the store from using its old
-/// pages again.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a client may stall. A running backup keeps the store from reusing its freed pages.
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Begins to write; what fails there is the last piece. `turn` is given back when it is done. For callers inside of a
-/// runtime.
+/// Runs `write` on a blocking thread, and returns its output. An error is the last item. `guard` is held until the end.
+/// Needs a Tokio runtime.
 pub(crate) fn begin(
     what: &'static str,
-    turn: OwnedMutexGuard<()>,
+    guard: OwnedMutexGuard<()>,
     write: impl FnOnce(StreamWriter) -> anyhow::Result<()> + Send + 'static,
 ) -> mpsc::Receiver<io::Result<Vec<u8>>> {
-    let (pieces, receiver) = mpsc::channel(CHUNKS_MAX);
+    let (chunks, receiver) = mpsc::channel(CHUNKS_MAX);
     let runtime = Handle::current();
     runtime.clone().spawn_blocking(move || {
-        let _turn = turn;
-        if let Err(error) = write(StreamWriter { pieces: pieces.clone(), runtime }) {
+        let _guard = guard;
+        if let Err(error) = write(StreamWriter { chunks: chunks.clone(), runtime }) {
             logging::warn!("{what} was interrupted: {error:#}");
-            let _ = pieces.blocking_send(Err(io::Error::other(format!("{error:#}"))));
+            let _ = chunks.blocking_send(Err(io::Error::other(format!("{error:#}"))));
         }
     });
     receiver
 }
 
-/// Where it is written to.
+/// Sends each write to the client as one chunk.
 pub(crate) struct StreamWriter {
-    pieces: mpsc::Sender<io::Result<Vec<u8>>>,
+    chunks: mpsc::Sender<io::Result<Vec<u8>>>,
     runtime: Handle,
 }
 
 impl Write for StreamWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let sent = tokio::time::timeout(PATIENCE, self.pieces.send(Ok(bytes.to_vec())));
+        let sent = tokio::time::timeout(STALL_TIMEOUT, self.chunks.send(Ok(bytes.to_vec())));
         match self.runtime.block_on(sent) {
             Ok(Ok(())) => Ok(bytes.len()),
             Ok(Err(_)) => Err(io::Error::other("the client disconnected")),

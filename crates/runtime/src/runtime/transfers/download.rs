@@ -1,4 +1,7 @@
 //! Receives one document from one peer, from where any earlier attempt ended.
+//!
+//! The download requests consecutive byte ranges, and keeps several requests *open* (unanswered) at once. A [`Window`]
+//! decides how many bytes that may be. A reply that is shorter than its range ends the document.
 
 use std::collections::VecDeque;
 use std::io;
@@ -113,6 +116,7 @@ impl Download {
                 false => self.finish().await.map(Some),
             };
         };
+
         let pause = self.window.pause_until(now).map_or(LINK_CHECK_INTERVAL, |end| end - now);
         let event = timeout(pause.min(LINK_CHECK_INTERVAL), events.recv()).await.ok().flatten();
         match event.filter(|(peer, _)| *peer == self.peer).map(|(_, event)| event) {
@@ -138,12 +142,12 @@ impl Download {
 
     fn next_request(&mut self, now: Instant) -> Option<Range> {
         let Self { hash, offset, .. } = *self;
+        // The stated size may be wrong, so a request beyond it is allowed once all others are answered.
         let end = if self.open.is_empty() { u64::MAX } else { self.size };
-        if self.is_pausing
-            || u64::from(offset) > end.min(DOCUMENT_BYTES_MAX)
-            || self.open.len() >= usize::from(self.requests_max)
-            || !self.open.is_empty() && self.window.pause_until(now).is_some()
-        {
+        let is_past_end = u64::from(offset) > end.min(DOCUMENT_BYTES_MAX);
+        let is_at_limit = self.open.len() >= usize::from(self.requests_max);
+        let is_paced = !self.open.is_empty() && self.window.pause_until(now).is_some();
+        if self.is_pausing || is_past_end || is_at_limit || is_paced {
             return None;
         }
         if self.open.is_empty() && !self.window.is_measured() {
@@ -161,7 +165,8 @@ impl Download {
         if bytes.is_empty() {
             return Ok(());
         }
-        let (file, hash) = (self.file.take(), self.hash);
+        let file = self.file.take();
+        let hash = self.hash;
         let writing = blocking(&self.inventory, move |inventory| {
             let mut file = file.map_or_else(|| inventory.files().resume(hash), Ok)?;
             inventory.note_chunk();

@@ -1,4 +1,7 @@
 //! The task that keeps the directory of documents in line with the log: it fetches, smallest first, deletes and verifies.
+//!
+//! A *document* is a file that a policy refers to by its hash. A *plan* compares the directory with the log, and queues
+//! the missing documents. One that no peer had is tried again after *news*: a new link, or a peer's changed inventory.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
@@ -60,8 +63,18 @@ impl Fetcher {
         events: mpsc::Receiver<(Key, PeerEvent)>,
         news: watch::Receiver<()>,
     ) -> Self {
-        let (attempts, queue, now) = (Attempts::default(), VecDeque::new(), Instant::now());
-        Self { inventory, client, net, events, news, attempts, queue, planned: now, round: now }
+        let now = Instant::now();
+        Self {
+            inventory,
+            client,
+            net,
+            events,
+            news,
+            attempts: Attempts::default(),
+            queue: VecDeque::new(),
+            planned: now,
+            round: now,
+        }
     }
 
     pub(super) async fn run(mut self) {
@@ -97,7 +110,8 @@ impl Fetcher {
                 Ok(Outcome::Interrupted) => continue,
                 Ok(Outcome::Stored) => self.inventory.set_store_error(None),
                 _ => {
-                    self.attempts.unavailable.insert(wanted.1);
+                    let (_, hash) = wanted;
+                    self.attempts.unavailable.insert(hash);
                     self.attempts.last_failure = Some(Instant::now());
                 }
             }
@@ -125,8 +139,9 @@ impl Fetcher {
         {
             self.attempts = Attempts::default();
         }
-        let (Attempts { unavailable, reported, .. }, summary) =
-            (&mut self.attempts, holdings.summary());
+
+        let Attempts { unavailable, reported, .. } = &mut self.attempts;
+        let summary = holdings.summary();
         if holdings.is_used && reported.as_ref() != Some(&summary) {
             let frame = Message::Missing(reported.insert(summary).clone()).encode();
             self.net.linked().into_iter().for_each(|peer| self.net.push(peer, frame.clone()));
@@ -134,8 +149,10 @@ impl Fetcher {
         if holdings.missing.is_empty() {
             self.inventory.set_store_error(None);
         }
+
         let wanted = holdings.wanted.iter().filter(|(_, hash)| !unavailable.contains(hash));
-        (self.queue, self.planned) = (wanted.copied().collect(), Instant::now());
+        self.queue = wanted.copied().collect();
+        self.planned = Instant::now();
         Ok(())
     }
 
@@ -148,7 +165,8 @@ impl Fetcher {
     }
 
     async fn fetch_from_any(&mut self, wanted: (u64, DocumentHash)) -> io::Result<Outcome> {
-        let (mut peers, (_, hash)) = (self.net.linked(), wanted);
+        let (_, hash) = wanted;
+        let mut peers = self.net.linked();
         peers.retain(|peer| !self.attempts.failed.contains(peer));
         // Spreads a backlog over the peers.
         peers.sort_by_key(|peer| peer.0[0] ^ hash.0[0]);

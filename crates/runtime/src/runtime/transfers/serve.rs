@@ -71,12 +71,15 @@ impl Source {
 
     /// Unpublished, private and erased documents never leave the office.
     fn read(&self, Range { hash, offset, length }: Range) -> io::Result<Option<Vec<u8>>> {
-        let (disk, files) = (self.storage.snapshot()?, self.inventory.files());
+        let disk = self.storage.snapshot()?;
+        let files = self.inventory.files();
         let references =
             Reader::office(&*disk).document_references(Some(hash)).map_err(io::Error::other)?;
         if !references.iter().any(DocumentReference::is_shared) {
             return Ok(None);
         }
+
+        // `open` verifies the whole file, so only the first chunk does that.
         let file = if offset == 0 { files.open(hash)? } else { File::open(files.path(hash)).ok() };
         let Some(mut file) = file else { return Ok(None) };
         let mut bytes = Vec::new();

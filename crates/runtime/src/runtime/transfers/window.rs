@@ -39,6 +39,7 @@ pub(super) struct Window {
     /// The bytes per second that may be requested on a full link.
     pace: Option<f64>,
     next_request: Option<Instant>,
+    /// The window's size, before it is clamped.
     bytes: u32,
 }
 
@@ -57,11 +58,14 @@ impl Window {
         if has_grown {
             self.step = self.peak;
         }
-        if has_grown || latency <= round_trip + DELAY_MAX || total < self.peak / 5 * 4 {
+        let is_prompt = latency <= round_trip + DELAY_MAX;
+        let is_below_peak = total < self.peak / 5 * 4;
+        if has_grown || is_prompt || is_below_peak {
             self.last_slack = Some(arrived);
         } else if self.last_slack.is_some_and(|time| arrived - time > margin * STANDING_MARGINS) {
             self.full_until = Some(arrived + FULL_TIME);
         }
+
         let is_full = self.full_until.is_some_and(|end| arrived < end);
         let rate = f64::from(self.peak) / (round_trip + margin).as_secs_f64();
         self.pace = is_full.then_some(rate * FULL_SHARE);
