@@ -11,7 +11,12 @@ pub const RETENTION: &str = "fasti:retention";
 
 /// Determines the permission checks, and the name in the entries that a command writes.
 #[derive(Clone, Debug)]
-pub struct Actor(Option<Requester>, Option<Account>);
+pub struct Actor(
+    /// The name and role. `None` for the node itself.
+    Option<Requester>,
+    /// The account, which only a user has.
+    Option<Account>,
+);
 
 impl Actor {
     /// The node itself, which only its office's roles limit.
@@ -31,7 +36,9 @@ impl Actor {
 
     /// The same name and role, with the events and addresses of an account. Only a user can have one.
     pub fn with_account(self, account: Account) -> Self {
-        Self(self.0, self.1.and(Some(account)))
+        let Self(requester, old_account) = self;
+        let is_user = old_account.is_some();
+        Self(requester, is_user.then_some(account))
     }
 
     /// The user's account. `None` for the node, its tokens and external systems.

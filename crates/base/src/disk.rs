@@ -431,6 +431,7 @@ impl Pages {
         self.range_until(table, from, None, each)
     }
 
+    /// Merges the buffered writes with the stored rows, in key order. A buffered deletion hides its row.
     fn range_until(
         &self,
         table: Table,
@@ -440,23 +441,26 @@ impl Pages {
     ) -> Result<(), DiskError> {
         let is_inside = |key: &[u8]| to.is_none_or(|to| key < to);
         let written = self.written.range((table, from.to_vec())..);
-        let mut written = written.take_while(|it| it.0.0 == table && is_inside(&it.0.1)).peekable();
-        let mut goes_on = true;
+        let mut written = written
+            .take_while(|((of, key), _)| *of == table && is_inside(key))
+            .map(|((_, key), row)| (key.as_slice(), row))
+            .peekable();
+        let mut wants_more = true;
         self.disk.range(table, from, &mut |key, value| {
             if !is_inside(key) {
                 return false;
             }
-            while goes_on && let Some(((_, new), row)) = written.next_if(|it| &*it.0.1 < key) {
-                goes_on = row.as_ref().is_none_or(|row| each(new, row));
+            while wants_more && let Some((new, row)) = written.next_if(|(new, _)| *new < key) {
+                wants_more = row.as_ref().is_none_or(|row| each(new, row));
             }
             // A buffered write shadows the stored row.
-            if goes_on && written.peek().is_none_or(|it| it.0.1 != key) {
-                goes_on = each(key, value);
+            if wants_more && written.peek().is_none_or(|(new, _)| *new != key) {
+                wants_more = each(key, value);
             }
-            goes_on
+            wants_more
         })?;
-        while goes_on && let Some(((_, new), row)) = written.next() {
-            goes_on = row.as_ref().is_none_or(|row| each(new, row));
+        while wants_more && let Some((new, row)) = written.next() {
+            wants_more = row.as_ref().is_none_or(|row| each(new, row));
         }
         Ok(())
     }

@@ -111,7 +111,7 @@ pub struct SortedObject<'a>(pub &'a Object);
 impl Serialize for SortedObject<'_> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let mut members: Vec<(&String, &Value)> = self.0.iter().collect();
-        members.sort_unstable_by_key(|it| it.0);
+        members.sort_unstable_by_key(|(name, _)| *name);
         to.collect_map(members.into_iter().map(|(name, value)| (name, Sorted(value))))
     }
 }
@@ -119,7 +119,9 @@ impl Serialize for SortedObject<'_> {
 /// Whether a string is a valid path: within the limits, without empty keys or control characters.
 pub fn is_path(path: &str) -> bool {
     // One pass, because every path of every flattened event is checked.
-    let (mut keys, mut previous, mut is_plain) = (1, b'/', true);
+    let mut keys = 1;
+    let mut previous = b'/';
+    let mut is_plain = true;
     for byte in path.bytes() {
         if byte == b'/' && previous == b'/' {
             return false;

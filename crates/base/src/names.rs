@@ -1,4 +1,7 @@
 //! Finds whole names and mail addresses in text, given either the names or their salted hashes.
+//!
+//! A text is split into *tokens*: words and mail addresses. A name matches a run of whole tokens, so `Dana` is not found
+//! in `Danae`. Names are compared in a normalized form, which ignores case and the way that accents are encoded.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -88,15 +91,19 @@ impl Names {
     /// Whether the entire text is one of the names.
     pub fn contains(&self, text: &str) -> bool {
         let name = normalize(text);
-        self.plain.contains(&name)
-            || self.hashed.as_ref().is_some_and(|HashedNames { salt, hashes }| {
-                // Release 0.2 hashes a name in the form that was typed.
-                let mut forms = other_forms(&name);
-                forms.extend((!text.is_ascii()).then(|| simplify(text)));
-                forms.insert(name);
-                let mut wanted = forms.iter().map(|form| hash(salt, form));
-                wanted.any(|wanted| hashes.iter().any(|(_, known)| *known == wanted))
-            })
+        if self.plain.contains(&name) {
+            return true;
+        }
+        let Some(HashedNames { salt, hashes }) = &self.hashed else { return false };
+
+        // Release 0.2 hashes a name in the form that was typed.
+        let mut forms = other_forms(&name);
+        if !text.is_ascii() {
+            forms.insert(simplify(text));
+        }
+        forms.insert(name);
+        let mut wanted = forms.iter().map(|form| hash(salt, form));
+        wanted.any(|wanted| hashes.iter().any(|(_, known)| *known == wanted))
     }
 
     /// The byte ranges of all matches, except those inside a longer name from `others`.
@@ -167,7 +174,8 @@ fn simplify(name: &str) -> String {
 pub fn tokens(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     // No address starts before `plain_until`. This keeps the scan linear.
-    let (mut at, mut plain_until) = (0, 0);
+    let mut plain_until = 0;
+    let mut at = 0;
     while let Some(first) = text[at..].chars().next() {
         let rest = &text[at..];
         if !first.is_alphanumeric() {

@@ -217,9 +217,9 @@ const PUBLISHER_PREFIX: &str = "publisher:";
 
 /// Whether an entry's author is `name`. The empty name covers all of the node's tokens and systems.
 pub fn is_author(author: &str, name: &str) -> bool {
-    author == name
-        || name.is_empty()
-            && (author.starts_with(SYSTEM_PREFIX) || Person::token_name(author).is_some())
+    let is_token_or_system =
+        || author.starts_with(SYSTEM_PREFIX) || Person::token_name(author).is_some();
+    if name.is_empty() { author.is_empty() || is_token_or_system() } else { author == name }
 }
 
 /// Longest name of a person in bytes.
