@@ -1,4 +1,7 @@
 //! A set of changes, by their positions in a history.
+//!
+//! A history numbers a document's changes from 0, each after its dependencies. The usual set is one change with all
+//! that it descends from: `[0..7, 9..10]` is change 9, which was made without knowing changes 7 and 8.
 
 use std::ops::Range;
 

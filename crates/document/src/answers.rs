@@ -1,4 +1,8 @@
 //! The node's answers to clients' changes, under `edits` in their user's document.
+//!
+//! A [`Batch`] is a group of unanswered changes, interpreted as [`Edit`]s: writes to one policy each. The caller writes
+//! each edit to the log and records its result here. Each change then gets an [`Answer`], with an outcome for each
+//! field that it touched. [`write`] adds the answers to the document.
 
 use std::collections::BTreeMap;
 
@@ -26,8 +30,8 @@ impl Batch {
         let mut edit = self.edits.front()?.0.clone();
         // A refused day that is still on the screen is tried again with the other one.
         for day in DAYS {
-            if let Some(shown) =
-                edit.base.get_mut(day).filter(|shown| edit.terms.get(day) == Some(shown))
+            if let Some(shown) = edit.base.get_mut(day)
+                && edit.terms.get(day) == Some(&*shown)
             {
                 *shown = self.unwritten.written(&edit.policy, day, shown.take());
             }
@@ -36,7 +40,9 @@ impl Batch {
         for name in Vec::from_iter(edit.changed_fields().map(String::from)) {
             let base = edit.base.get(&name).unwrap_or(&Value::Null);
             let written = self.unwritten.written(&edit.policy, &name, base.clone());
-            edit.seen.extend((written != *base).then(|| (json::escape(&name), written)));
+            if written != *base {
+                edit.seen.push((json::escape(&name), written));
+            }
         }
         Some(edit)
     }
@@ -49,6 +55,7 @@ impl Batch {
     }
 }
 
+/// Distributes the result of one write among the answers of `authors`, the changes behind it.
 fn record_write(batch: &mut Batch, authors: &Authors, edit: &Edit, result: WriteResult) {
     let (fields, is_pending) = match result {
         WriteResult::Written { fields, is_pending, warnings } => {
@@ -66,42 +73,61 @@ fn record_write(batch: &mut Batch, authors: &Authors, edit: &Edit, result: Write
             (edit.changed_fields().map(refused).collect(), false)
         }
         WriteResult::Parts(results) => {
-            return edit
-                .parts()
-                .iter()
-                .zip(results)
-                .for_each(|(part, result)| record_write(batch, authors, part, result));
+            for (part, result) in edit.parts().iter().zip(results) {
+                record_write(batch, authors, part, result);
+            }
+            return;
         }
     };
-    let from = edit.terms.get(FROM).and_then(Value::as_str);
-    let from = from.filter(|day| day.len() <= "YYYY-MM-DD".len()).map(String::from);
-    let mut by_name = BTreeMap::<_, Vec<_>>::new();
-    for FieldResult { field, outcome, reason } in fields {
-        let pending =
-            outcome == OutcomeKind::Pending || is_pending && outcome == OutcomeKind::Conflict;
-        let stated = EditOutcome::new(Some(&edit.policy), &field, outcome);
-        let stated = EditOutcome {
-            value: edit.value(&field),
-            reason,
-            from: from.clone(),
-            pending,
-            ..stated
-        };
-        by_name.entry(json::first_key(&field)).or_default().push(stated);
-    }
+
     let mut kinds = BTreeMap::new();
-    for (name, outcomes) in by_name {
-        let is_written = outcomes.iter().any(|stated| stated.outcome != OutcomeKind::NotApplied);
-        batch.unwritten.note(edit, &name, is_written && !edit.is_dated());
-        let kind = match (is_written, outcomes.iter().any(|stated| stated.pending)) {
-            (false, _) => OutcomeKind::NotApplied,
-            (true, true) => OutcomeKind::Pending,
-            (true, false) => OutcomeKind::Applied,
-        };
-        kinds.insert(name.clone(), kind);
+    for (name, outcomes) in outcomes_by_name(edit, fields, is_pending) {
+        let kind = overall_kind(&outcomes);
+        let is_in_todays_terms = kind != OutcomeKind::NotApplied && !edit.is_dated();
+        batch.unwritten.note(edit, &name, is_in_todays_terms);
         batch.report(&authors.of(&name), &json::escape(&name), outcomes);
+        kinds.insert(name, kind);
     }
     batch.written.push((edit.clone(), kinds));
+}
+
+/// Groups a write's outcomes by top-level field. For example, `limits/meals` and `limits/hotel` are under `limits`.
+fn outcomes_by_name(
+    edit: &Edit,
+    fields: Vec<FieldResult>,
+    is_write_pending: bool,
+) -> BTreeMap<String, Vec<EditOutcome>> {
+    let from = edit.terms.get(FROM).and_then(Value::as_str);
+    let from = from.filter(|day| day.len() <= "YYYY-MM-DD".len());
+
+    let mut by_name = BTreeMap::<_, Vec<_>>::new();
+    for FieldResult { field, outcome: kind, reason } in fields {
+        let pending = match kind {
+            OutcomeKind::Pending => true,
+            OutcomeKind::Conflict => is_write_pending,
+            OutcomeKind::Applied | OutcomeKind::NotApplied => false,
+        };
+        let outcome = EditOutcome {
+            value: edit.value(&field),
+            reason,
+            from: from.map(String::from),
+            pending,
+            ..EditOutcome::new(Some(&edit.policy), &field, kind)
+        };
+        by_name.entry(json::first_key(&field)).or_default().push(outcome);
+    }
+    by_name
+}
+
+/// What happened to a top-level field as a whole. It counts as written if any part of it was.
+fn overall_kind(outcomes: &[EditOutcome]) -> OutcomeKind {
+    if outcomes.iter().all(|part| part.outcome == OutcomeKind::NotApplied) {
+        OutcomeKind::NotApplied
+    } else if outcomes.iter().any(|part| part.pending) {
+        OutcomeKind::Pending
+    } else {
+        OutcomeKind::Applied
+    }
 }
 
 /// The changes whose answers a batch displaces.
@@ -119,10 +145,11 @@ pub(crate) fn write(
     expired: &[ChangeHash],
 ) -> Result<(), AutomergeError> {
     let before = *update.size;
+    // The keys of `edits` that clients wrote. `None` stands for `edits` itself.
     let touched = Vec::from_iter(
         batch.touched.iter().filter(|path| &*path[0] == EDITS).map(|path| path.get(1)),
     );
-    // A client's own `edits` goes. If that lost to the node's, other devices keep their answers.
+    // Remove an `edits` that a client created. If it lost to the node's, other devices keep their answers.
     if touched.contains(&None)
         && let Some((_, ObjId::Id(_, actor, _))) = update.tx.get(ROOT, EDITS)?
         && Author::of(&actor) != Author::Node
@@ -144,22 +171,29 @@ pub(crate) fn write(
         update.tx.put(&edits, "", true)?;
         update.tx.delete(&edits, "")?;
     }
+    // Answers count as history, and not as current values.
     update.size.history = before.history + update.size.total - before.total;
     Ok(())
 }
 
-/// The entry in a text document, which repeats only refused values and pending amendments. A keystroke that was folded gets none.
+/// The entry in a text document, which repeats only refused values and pending amendments.
+/// `None` for a keystroke that was folded into a later change, unless it has warnings.
 fn shortened(answer: &Answer) -> Option<Value> {
     let mut short = answer.clone();
-    short.outcomes.retain(|stated| stated.folded_into.is_none());
-    for stated in &mut short.outcomes {
-        let is_pending_amendment = stated.pending && stated.from.is_some();
-        stated
-            .value
-            .take_if(|_| stated.outcome != OutcomeKind::NotApplied && !is_pending_amendment);
+    short.outcomes.retain(|field| field.folded_into.is_none());
+    for field in &mut short.outcomes {
+        let is_refused = field.outcome == OutcomeKind::NotApplied;
+        let is_pending_amendment = field.pending && field.from.is_some();
+        if !is_refused && !is_pending_amendment {
+            field.value = None;
+        }
     }
+
     let is_folded = short.outcomes.is_empty() && !answer.outcomes.is_empty();
-    (!is_folded || !short.warnings.is_empty()).then(|| json!(short))
+    if is_folded && short.warnings.is_empty() {
+        return None;
+    }
+    Some(json!(short))
 }
 
 /// The answer to a change, if the document still has it.

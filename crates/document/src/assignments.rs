@@ -3,6 +3,12 @@
 //! Of two concurrent assignments, Automerge shows the one with the higher counter. So the node replaces a client's value
 //! with the lowest possible counter, and removes rival values without writing the winner again. A transaction can do
 //! neither, so these changes are built from operations.
+//!
+//! A *place* is a map's key or a list's item. Its concurrent values are *rivals*, and the one shown is the *winner*. A
+//! *low actor* is an actor ID of the node that loses a tie of counters against any client's.
+//!
+//! For example, a client assigns a value with counter 10, and sends its next assignment with counter 11. The node
+//! corrects the first value with counter 11 under a low actor, so the second assignment still shows when it arrives.
 
 use std::collections::BTreeSet;
 
@@ -28,9 +34,16 @@ pub(crate) fn settle<'a>(
     past: &Ancestors,
     wanted: impl Iterator<Item = (&'a Path, Option<&'a Json>)>,
 ) -> Result<Ancestors, Error> {
-    let (first, heads) = (history.links.len(), history.hashes(&history.heads(past)));
-    let (removals, visited) = Default::default();
-    let mut places = Places { history, operations, strings, heads, removals, visited };
+    let first = history.links.len();
+    let heads = history.hashes(&history.heads(past));
+    let mut places = Places {
+        history,
+        operations,
+        strings,
+        heads,
+        removals: Vec::new(),
+        visited: BTreeSet::new(),
+    };
     for (path, value) in wanted {
         let Some((key, parents)) = path.split_last() else { continue };
         if let Some(map) = json::map_at(&places.history.document, parents, Some(&places.heads)) {
@@ -45,17 +58,21 @@ pub(crate) fn settle<'a>(
     Ok(past.union(&history.ancestors(&Vec::from_iter(first..history.links.len()))))
 }
 
+/// A walk over the touched places.
 struct Places<'a> {
     history: &'a mut History,
     operations: &'a mut Operations,
     strings: Strings,
+    /// The version of the document that is read.
     heads: Vec<ChangeHash>,
+    /// The deletions of rivals, which become one change at the end.
     removals: Vec<Op>,
     /// One touched path can contain another.
     visited: BTreeSet<OpId>,
 }
 
 impl Places<'_> {
+    /// Leaves one value in a place, and then does the same inside that value.
     fn visit(
         &mut self,
         parent: &ObjId,
@@ -72,6 +89,7 @@ impl Places<'_> {
             return Ok(());
         }
         let mut kept = winner.clone();
+        // Replace a client's value if the place should show another scalar.
         if let Some(scalar) = wanted.and_then(|wanted| self.strings.scalar(wanted))
             && value.as_scalar() != Some(&scalar)
             && let Some((own, writer)) =
@@ -84,11 +102,14 @@ impl Places<'_> {
                 kept = own.clone();
             }
         }
+
+        // Remove all other rivals.
         ids.retain(|id| *id != kept);
         if !ids.is_empty() {
             let removal = self.operation(parent, &prop, OpType::Delete, ids)?;
             self.removals.push(removal);
         }
+
         match (value, wanted) {
             (Value::Object(ObjType::Map), Some(Json::Object(members))) => members
                 .iter()
@@ -103,21 +124,19 @@ impl Places<'_> {
     /// Visits the items that clients have written.
     fn visit_list(&mut self, list: &ObjId, wanted: &[Json]) -> Result<(), AutomergeError> {
         let document = &self.history.document;
-        let (is_assigned, contents): (Vec<_>, Vec<_>) =
-            (document.list_range_at(list, .., &self.heads))
-                .map(|item| {
-                    let (id, has_rivals, value) =
-                        (item.id(), item.conflict, item.value.into_value());
-                    let is_assigned = has_rivals
-                        || value.is_object() && value != Value::text()
-                        || op_id(&id).and_then(|id| self.client_change(&id)).is_some();
-                    (
-                        is_assigned,
-                        json::value_at(document, (value, id), Some(&self.heads))
-                            .unwrap_or_default(),
-                    )
-                })
-                .unzip();
+        let mut is_assigned = Vec::new();
+        let mut contents = Vec::new();
+        for item in document.list_range_at(list, .., &self.heads) {
+            let id = item.id();
+            let has_rivals = item.conflict;
+            let value = item.value.into_value();
+            let is_map_or_list = value.is_object() && value != Value::text();
+            let is_from_client = || op_id(&id).and_then(|id| self.client_change(&id)).is_some();
+            is_assigned.push(has_rivals || is_map_or_list || is_from_client());
+            contents
+                .push(json::value_at(document, (value, id), Some(&self.heads)).unwrap_or_default());
+        }
+
         // The last items are the likeliest to be assigned again, so they get the low actors.
         for step in diff::steps(&contents, wanted).into_iter().rev() {
             if let Step::Pair(old, new) = step
@@ -129,6 +148,7 @@ impl Places<'_> {
         Ok(())
     }
 
+    /// The position of the change that has this operation, if a client made it.
     fn client_change(&self, id: &OpId) -> Option<usize> {
         self.history
             .position_of_operation(id)
@@ -146,6 +166,7 @@ impl Places<'_> {
         true
     }
 
+    /// An operation that overwrites the values `replaced`, which are all in one place.
     fn operation(
         &mut self,
         parent: &ObjId,
@@ -156,8 +177,10 @@ impl Places<'_> {
         let key = match prop {
             Prop::Map(key) => Key::Map(key.into()),
             Prop::Seq(index) => {
+                // An operation names a list's item by the ID of the operation that inserted it.
                 let found = self.operations.find(self.history, &replaced[0]);
-                match found.ok_or(AutomergeError::InvalidIndex(*index))?.1.op() {
+                let (_, found) = found.ok_or(AutomergeError::InvalidIndex(*index))?;
+                match found.op() {
                     Op { insert: false, key, .. } => key.clone(),
                     _ => Key::Seq(ElementId::Id(replaced[0].clone())),
                 }
@@ -168,6 +191,7 @@ impl Places<'_> {
     }
 }
 
+/// Adds a low actor's next change, whose first operation has the counter `start`.
 fn add(
     history: &mut History,
     actor: ActorId,

@@ -1,5 +1,8 @@
 //! The stored form of a node's documents: a catalog, and a list of chunks for each document.
 //!
+//! The node has one *shared* document for read-only clients, and an *editor's* document for each [`Owner`]. A *chunk* is
+//! a byte string that is appended to a document's list, and never changed.
+//!
 //! ```text
 //! shared document   = change*
 //! editor's document = first (change | "P" pending fields)*    `first` can be a whole saved document
@@ -75,7 +78,8 @@ pub(crate) struct Entry {
 pub type Chunk = (u64, Vec<u8>);
 
 impl Owner {
-    /// The quiet after which changes are answered, so that keystrokes become one write, and the longest delay.
+    /// How long changes wait for their answer: `[after the last change, at most after the first]`.
+    /// The wait lets a user's keystrokes become one write.
     pub(crate) fn answer_times(&self) -> [Duration; 2] {
         match self.strings {
             Strings::Scalar => [200, 2000],
@@ -93,16 +97,18 @@ impl Entry {
         unstored: &[Chunk],
         mut load: impl FnMut(&[u8]) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let (mut count, mut is_valid) = (0, true);
+        let mut count = 0;
+        let mut is_valid = true;
         let mut visit = |chunk: &[u8]| {
             count += 1;
             is_valid = is_valid && load(chunk).is_ok();
         };
         host.read(self.number, &mut visit)?;
-        unstored
-            .iter()
-            .filter(|(number, _)| *number == self.number)
-            .for_each(|(_, chunk)| visit(chunk));
+        for (number, chunk) in unstored {
+            if *number == self.number {
+                visit(chunk);
+            }
+        }
         if is_valid && count == self.chunks { Ok(()) } else { Err(Error::Damaged) }
     }
 

@@ -1,5 +1,8 @@
 //! Checks that a change refers only to what its ancestors contain. Automerge assumes that, and otherwise panics or
 //! corrupts its document.
+//!
+//! A change is a list of *operations*. Each has an ID, made of a counter and its actor. By such IDs, it names the object
+//! that it edits (`obj`), the list element (`key`), and the values that it replaces (`pred`).
 
 use std::sync::Arc;
 
@@ -103,10 +106,11 @@ impl Scope<'_> {
             _ => false,
         };
         require(is_placed, Invalid("it edits an unknown element"))?;
+
         let is_distinct = op.pred.iter().is_sorted_by(|a, b| a < b);
-        let replaces =
+        let replaces_known_values =
             op.pred.iter().all(|id| self.earlier(id).is_some_and(|old| replaces(op, id, old.op())));
-        require(is_distinct && replaces, Invalid("it replaces an unknown value"))
+        require(is_distinct && replaces_known_values, Invalid("it replaces an unknown value"))
     }
 
     /// An operation of an ancestor, or an earlier one of this change.
@@ -119,6 +123,7 @@ impl Scope<'_> {
     }
 }
 
+/// Refuses an action that has no JSON form in this kind of object.
 fn check_action(op: &Op, object: ObjType) -> Result<(), Refusal> {
     match (&op.action, object) {
         (OpType::Delete, _) => require(!op.pred.is_empty(), Invalid("it deletes nothing")),

@@ -1,4 +1,8 @@
 //! Compares two sequences in bounded time, with Myers's algorithm.
+//!
+//! A position `x` in the old sequence and a position `y` in the new one form a point. An *edit* is a deletion, which
+//! advances `x`, or an insertion, which advances `y`. Equal items advance both for free. The search tries paths of one
+//! edit, then of two, and so on, until one reaches the end of both sequences.
 
 use std::ops::Range;
 
@@ -20,31 +24,34 @@ pub(crate) type Hunk = (Range<usize>, Range<usize>);
 /// The steps for all items, in order. Lists that differ too much are paired by position.
 pub(crate) fn steps<T: PartialEq>(old: &[T], new: &[T]) -> Vec<Step> {
     let hunks = hunks(old, new).unwrap_or_else(|| vec![(0..old.len(), 0..new.len())]);
+    // An empty last hunk covers the equal items at the end.
     let end = (old.len()..old.len(), new.len()..new.len());
-    let (mut steps, mut done) = (Vec::new(), (0, 0));
+    let mut steps = Vec::new();
+    let mut old_start = 0;
+    let mut new_start = 0;
     for (removed, added) in hunks.into_iter().chain([end]) {
-        let (old, new) = (done.0..removed.end, done.1..added.end);
+        // These ranges have the equal items before the hunk, and the hunk itself.
+        let old = old_start..removed.end;
+        let new = new_start..added.end;
         let paired = old.len().min(new.len());
         steps.extend((0..paired).map(|at| Step::Pair(old.start + at, new.start + at)));
         steps.extend(old.skip(paired).map(Step::Delete));
         steps.extend(new.skip(paired).map(Step::Insert));
-        done = (removed.end, added.end);
+        old_start = removed.end;
+        new_start = added.end;
     }
     steps
 }
 
 /// The runs of words that differ, as ranges of characters. Each space and punctuation mark is a word of its own.
 pub(crate) fn words(old: &[char], new: &[char]) -> Vec<Hunk> {
-    let [old, new] = [old, new].map(|text| {
-        Vec::from_iter(text.chunk_by(|a, b| a.is_alphanumeric() && b.is_alphanumeric()))
-    });
-    let [from, to] = [&old, &new].map(|words| {
-        let mut offsets = vec![0];
-        words.iter().enumerate().for_each(|(at, word)| offsets.push(offsets[at] + word.len()));
-        offsets
-    });
-    let hunks =
-        hunks(&old, &new).unwrap_or_else(|| vec![trim(&old, &new, (0..old.len(), 0..new.len()))]);
+    let old = split_words(old);
+    let new = split_words(new);
+    let whole = (0..old.len(), 0..new.len());
+    let hunks = hunks(&old, &new).unwrap_or_else(|| vec![trim(&old, &new, whole)]);
+
+    let from = offsets(&old);
+    let to = offsets(&new);
     let changed = hunks.into_iter().filter(|(removed, added)| removed.len() + added.len() > 0);
     changed
         .map(|(removed, added)| {
@@ -53,7 +60,22 @@ pub(crate) fn words(old: &[char], new: &[char]) -> Vec<Hunk> {
         .collect()
 }
 
-/// The same without the characters that stay at either end of each run.
+fn split_words(text: &[char]) -> Vec<&[char]> {
+    text.chunk_by(|a, b| a.is_alphanumeric() && b.is_alphanumeric()).collect()
+}
+
+/// The position of each word's first character, followed by the text's length.
+fn offsets(words: &[&[char]]) -> Vec<usize> {
+    let mut offsets = vec![0];
+    let mut end = 0;
+    for word in words {
+        end += word.len();
+        offsets.push(end);
+    }
+    offsets
+}
+
+/// Like [`words`], without the characters that stay at either end of each run.
 pub(crate) fn splices(old: &[char], new: &[char]) -> Vec<Hunk> {
     words(old, new).into_iter().map(|hunk| trim(old, new, hunk)).collect()
 }
@@ -71,6 +93,7 @@ pub(crate) fn common_suffix<T: PartialEq>(a: &[T], b: &[T]) -> usize {
     a.iter().rev().zip(b.iter().rev()).take_while(|(a, b)| a == b).count()
 }
 
+/// Shrinks a hunk by the equal items at its start and end.
 fn trim<T: PartialEq>(old: &[T], new: &[T], (removed, added): Hunk) -> Hunk {
     let (old, new) = (&old[removed.clone()], &new[added.clone()]);
     let prefix = common_prefix(old, new);
@@ -78,6 +101,7 @@ fn trim<T: PartialEq>(old: &[T], new: &[T], (removed, added): Hunk) -> Hunk {
     (removed.start + prefix..removed.end - suffix, added.start + prefix..added.end - suffix)
 }
 
+/// The hunks of a shortest diff, in order. `None` if the search exceeds [`STEPS_MAX`].
 fn hunks<T: PartialEq>(old: &[T], new: &[T]) -> Option<Vec<Hunk>> {
     let start = common_prefix(old, new);
     let suffix = common_suffix(&old[start..], &new[start..]);
@@ -86,12 +110,15 @@ fn hunks<T: PartialEq>(old: &[T], new: &[T]) -> Option<Vec<Hunk>> {
         return Some(vec![(start..old.len(), start..new.len())]);
     }
     // `rows[edits][deletions]` is the furthest position in `old` that so many edits reach.
-    let (mut rows, mut budget) = (vec![vec![start]], STEPS_MAX);
+    let mut rows = vec![vec![start]];
+    let mut budget = STEPS_MAX;
     loop {
-        let (edits, mut row) = (rows.len(), Vec::new());
+        let edits = rows.len();
+        let mut row = Vec::new();
         for deletions in 0..=edits {
             let (_, x) = last_edit(&rows[edits - 1], deletions);
-            let y = x + edits - 2 * deletions;
+            let insertions = edits - deletions;
+            let y = x + insertions - deletions;
             let same = old.get(x..).zip(new.get(y..)).map_or(0, |(a, b)| common_prefix(a, b));
             if (x + same, y + same) == (old.len(), new.len()) {
                 return Some(trace_back(&rows, deletions));
@@ -110,6 +137,7 @@ fn last_edit(previous: &[usize], deletions: usize) -> (bool, usize) {
     (deleting > inserting, deleting.max(inserting).unwrap_or(0))
 }
 
+/// Follows the path that reached the end back to its start, and joins adjacent edits into hunks.
 fn trace_back(rows: &[Vec<usize>], mut deletions: usize) -> Vec<Hunk> {
     let mut hunks = Vec::<Hunk>::new();
     for (earlier_edits, row) in rows.iter().enumerate().rev() {

@@ -1,4 +1,11 @@
 //! One user's document: the policies, the changes of that user's clients, and the node's answers.
+//!
+//! The node writes the clients' changes to its log, a [`Batch`] at a time. It then *answers* them with a change of its
+//! own, which reports their outcomes and corrects the values. The correct values come from the [`Shared`] document,
+//! which has the adopted policies. A policy that may differ from the shared one is *stale*.
+//!
+//! In a *text document*, strings are collaborative text, and users type into them directly. Such a document also keeps
+//! the user's half-typed and pending values: its *overlay*.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,7 +72,9 @@ pub struct Editor {
     /// Whether some unanswered changes may be in the log. Until they are answered, it takes no more: a new change
     /// could join a write and change its idempotency key.
     is_sealed: bool,
+    /// The values that the user meant, where Automerge showed a mix of concurrent edits.
     meant: Cache,
+    /// The fields whose last edit was refused or dated.
     unwritten: Unwritten,
     overlay: Overlay,
 }
@@ -87,38 +96,34 @@ impl Editor {
     /// # Errors
     /// If Automerge fails, or a working copy cannot be read.
     pub fn answer(&mut self, source: &Source<'_>, mut batch: Batch) -> Result<(), Error> {
-        if self.history.unanswered.values().next().map(Change::hash)
-            != batch.hashes.first().copied()
-        {
+        let first_unanswered = self.history.unanswered.values().next().map(Change::hash);
+        if first_unanswered != batch.hashes.first().copied() {
             return Ok(());
         }
+
         self.unwritten = std::mem::take(&mut batch.unwritten);
         if self.strings == Strings::Text {
-            batch
-                .written
-                .iter()
-                .for_each(|(edit, outcomes)| self.overlay.note(edit, outcomes, source.now));
+            for (edit, outcomes) in &batch.written {
+                self.overlay.note(edit, outcomes, source.now);
+            }
         }
+
+        // Find the policies that the batch touched.
         let paths = batch.touched.iter().filter(|path| &*path[0] == POLICIES);
         let mut ids =
             BTreeSet::from_iter(paths.filter_map(|path| path.get(1)).map(ToString::to_string));
-        if batch.touched.contains(&Path::from([POLICIES.into()])) {
+        let replaces_all_policies = batch.touched.contains(&Path::from([POLICIES.into()]));
+        if replaces_all_policies {
             self.mark_all_stale(source.shared);
             // Later updates read the user's own values from this answer.
             ids.extend(self.overlay.policies().cloned());
         }
+
+        // The answer descends from the batch and from earlier answers, but not from clients' later changes.
         let history = &self.history;
         let past = history.answered.union(&history.ancestors(&history.positions(&batch.hashes)));
         let policies = self.wanted(source, &past, ids)?;
-        let wanted = batch.touched.iter().map(|path| {
-            let policy = path.get(1).and_then(|id| policies.get(&**id)?.as_ref());
-            (
-                path,
-                policy.and_then(|policy| {
-                    path[2..].iter().try_fold(policy, |map, key| map.get(&**key))
-                }),
-            )
-        });
+        let wanted = batch.touched.iter().map(|path| (path, value_at_path(&policies, path)));
         let past = assignments::settle(
             &mut self.history,
             &mut self.operations,
@@ -126,7 +131,9 @@ impl Editor {
             &past,
             wanted,
         )?;
-        let (strings, expired) = (self.strings, answers::expired(&batch, &self.history));
+
+        let strings = self.strings;
+        let expired = answers::expired(&batch, &self.history);
         self.history.write(&past, CommitOptions::default(), |tx, size| {
             let mut update = Update::new(tx, size, strings);
             let map = write_root(&mut update, source.shared)?;
@@ -201,7 +208,9 @@ impl Editor {
         }
         let change = Change::try_from(chunk).map_err(|_| Error::Damaged)?;
         let author = Author::of(change.actor_id());
-        if let Some(message) = change.message().filter(|_| author == Author::Node) {
+        if let Some(message) = change.message()
+            && author == Author::Node
+        {
             self.stopped = message.starts_with(STOPPED).then(|| message.to_owned());
         }
         self.history.load(change, author)
@@ -222,17 +231,24 @@ impl Editor {
     /// Ends the pauses that are over, and returns whether there were any.
     pub(crate) fn resume(&mut self, now: Instant) -> bool {
         let policies = self.overlay.resume(now);
-        policies.iter().for_each(|id| _ = self.stale.get_or_insert_default().insert(id.clone()));
+        for id in &policies {
+            self.stale.get_or_insert_default().insert(id.clone());
+        }
         !policies.is_empty()
     }
 
-    /// Takes the changes of the shared document that a client has from a download, given some that it has.
+    /// Adds the shared document's changes that a client got by downloading it. `known` are changes that the client has.
     pub(crate) fn adopt(&mut self, source: &Source<'_>, known: &[ChangeHash]) -> Result<(), Error> {
-        let shared = &source.shared.history;
-        let last = shared.positions(known).into_iter().max().filter(|_| source.takes_downloads);
-        let Some(last) = last.filter(|at| !self.history.has(&shared.links[*at].hash)) else {
+        if !source.takes_downloads {
             return Ok(());
-        };
+        }
+        let shared = &source.shared.history;
+        let Some(last) = shared.positions(known).into_iter().max() else { return Ok(()) };
+        if self.history.has(&shared.links[last].hash) {
+            return Ok(());
+        }
+
+        // The shared document's changes form a chain, of which this document has a prefix.
         let first = shared.links.partition_point(|link| self.history.has(&link.hash));
         for at in first..=last {
             self.history.add(shared.change(at).ok_or(Error::Damaged)?, Author::Node);
@@ -249,8 +265,8 @@ impl Editor {
         value: Option<&Value>,
     ) -> Result<(), Error> {
         self.stopped = value.map(|_| message.clone());
-        let (past, options) =
-            (self.history.answered.clone(), CommitOptions::default().with_message(message));
+        let past = self.history.answered.clone();
+        let options = CommitOptions::default().with_message(message);
         self.history.write(&past, options, |tx, size| {
             let mut update = Update::new(tx, size, self.strings);
             let edits = update.root_map(EDITS)?;
@@ -263,6 +279,7 @@ impl Editor {
         !self.is_sealed && self.history.unanswered.len() < UNANSWERED_MAX && !self.is_closed()
     }
 
+    /// Whether it has so much history that it should be replaced.
     pub(crate) fn is_full(&self) -> bool {
         self.excess_bytes() > 0 || self.history.actor_count() >= ACTORS_MAX
     }
@@ -314,7 +331,9 @@ impl Editor {
         past: &Ancestors,
         ids: BTreeSet<String>,
     ) -> Result<BTreeMap<String, Option<Value>>, Error> {
-        let (history, strings, mut policies) = (&self.history, self.strings, BTreeMap::new());
+        let history = &self.history;
+        let strings = self.strings;
+        let mut policies = BTreeMap::new();
         let heads = history.heads(past);
         self.meant.start_batch();
         for id in ids {
@@ -335,11 +354,23 @@ impl Editor {
                 });
                 policy.iter_mut().for_each(|policy| keep_empty_texts(history, &heads, &id, policy));
             }
-            self.stale.iter_mut().for_each(|stale| _ = stale.remove(&id));
+            if let Some(stale) = &mut self.stale {
+                stale.remove(&id);
+            }
             policies.insert(id, policy);
         }
         Ok(policies)
     }
+}
+
+/// The value at a path such as `policies/P-1/terms/title`.
+fn value_at_path<'a>(
+    policies: &'a BTreeMap<String, Option<Value>>,
+    path: &Path,
+) -> Option<&'a Value> {
+    let id = path.get(1)?;
+    let policy = policies.get(&**id)?.as_ref()?;
+    path[2..].iter().try_fold(policy, |map, key| map.get(&**key))
 }
 
 /// Makes the root's other keys equal to the shared document's, and returns the map of policies.
@@ -373,7 +404,8 @@ fn lacks_terms(history: &History, heads: &[usize], id: &str) -> bool {
 
 /// An empty string publishes no field, but an app needs it for `updateText`.
 fn keep_empty_texts(history: &History, heads: &[usize], id: &str, policy: &mut Value) {
-    let (document, heads) = (&history.document, history.hashes(heads));
+    let document = &history.document;
+    let heads = history.hashes(heads);
     let Some(terms) = json::map_at(document, &[POLICIES, id, TERMS], Some(&heads)) else { return };
     for name in document.keys_at(&terms, &heads).filter(|name| !name.starts_with("fasti:")) {
         if policy[TERMS].get(&name).is_none()

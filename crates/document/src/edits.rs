@@ -60,14 +60,15 @@ pub(crate) struct Authors {
 impl Batch {
     /// Gives a field's outcomes to the last of the changes that touched it. Each earlier one gets the least successful.
     pub(crate) fn report(&mut self, changes: &[usize], field: &str, outcomes: Vec<EditOutcome>) {
-        let Some(((last, earlier), worst)) =
-            changes.split_last().zip(outcomes.iter().max_by_key(|stated| stated.outcome))
-        else {
-            return;
+        let Some((last, earlier)) = changes.split_last() else { return };
+        let Some(worst) = outcomes.iter().max_by_key(|part| part.outcome) else { return };
+        let folded = EditOutcome {
+            folded_into: Some(self.hashes[*last].to_string()),
+            ..EditOutcome::new(worst.policy.as_deref(), field, worst.outcome)
         };
-        let folded = EditOutcome::new(worst.policy.as_deref(), field, worst.outcome);
-        let folded = EditOutcome { folded_into: Some(self.hashes[*last].to_string()), ..folded };
-        earlier.iter().for_each(|at| self.answers[*at].outcomes.push(folded.clone()));
+        for at in earlier {
+            self.answers[*at].outcomes.push(folded.clone());
+        }
         self.answers[*last].outcomes.extend(outcomes);
     }
 
@@ -79,25 +80,34 @@ impl Batch {
 impl Authors {
     /// The fields in groups, such that no change touched two groups. The groups are in the order of their last changes.
     fn groups(&self) -> Vec<BTreeSet<String>> {
-        let mut groups = Vec::<(BTreeSet<usize>, BTreeSet<String>)>::new();
-        for (name, changes) in
-            self.by_field.iter().filter(|(name, _)| !DIRECTIVES.contains(&name.as_str()))
-        {
-            let mut group =
-                (BTreeSet::from_iter(changes.iter().copied()), BTreeSet::from([name.clone()]));
-            for (others, mut names) in
-                groups.extract_if(.., |(others, _)| changes.iter().any(|at| others.contains(at)))
-            {
-                if names.len() > group.1.len() {
-                    std::mem::swap(&mut names, &mut group.1);
-                }
-                group.0.extend(others);
-                group.1.extend(names);
-            }
-            groups.push(group);
+        struct Group {
+            changes: BTreeSet<usize>,
+            names: BTreeSet<String>,
         }
-        groups.sort_by_key(|(changes, _)| changes.last().copied());
-        groups.into_iter().map(|(_, names)| names).collect()
+
+        let mut groups = Vec::<Group>::new();
+        for (name, changes) in &self.by_field {
+            if DIRECTIVES.contains(&name.as_str()) {
+                continue;
+            }
+            let mut joined = Group {
+                changes: changes.iter().copied().collect(),
+                names: BTreeSet::from([name.clone()]),
+            };
+            let shares_a_change =
+                |group: &mut Group| changes.iter().any(|at| group.changes.contains(at));
+            for mut other in groups.extract_if(.., shares_a_change) {
+                // Move the smaller set into the larger one.
+                if other.names.len() > joined.names.len() {
+                    std::mem::swap(&mut other.names, &mut joined.names);
+                }
+                joined.changes.extend(other.changes);
+                joined.names.extend(other.names);
+            }
+            groups.push(joined);
+        }
+        groups.sort_by_key(|group| group.changes.last().copied());
+        groups.into_iter().map(|group| group.names).collect()
     }
 
     /// The changes that set a field. The write's last change answers for a field that none of them touched.
@@ -111,10 +121,11 @@ fn message(change: &Change) -> &str {
     change.message().unwrap_or_default()
 }
 
+/// Consecutive changes of one actor, which are written together.
 struct Run<'a> {
     first: &'a Change,
     last: &'a Change,
-    /// Theirs, in the history.
+    /// The positions of the first and the last change in the history.
     positions: [usize; 2],
     message: Arc<str>,
     /// The positions in the batch of the changes that touch each path.
@@ -159,8 +170,11 @@ impl<'a> Reader<'a> {
 
     /// `None` if every change is answered.
     pub(crate) fn read(mut self, operations: &mut Operations) -> Option<Batch> {
-        let (history, mut batch) = (self.history, Batch::default());
-        let (mut run, mut touches, mut count) = (None::<Run<'_>>, 0, 0);
+        let history = self.history;
+        let mut batch = Batch::default();
+        let mut run = None::<Run<'_>>;
+        let mut path_count = 0;
+        let mut operation_count = 0;
         let answered = history.edits.len() - history.unanswered.len();
         for (number, (at, change)) in (answered + 1..).zip(&history.unanswered) {
             operations.trim();
@@ -178,8 +192,11 @@ impl<'a> Reader<'a> {
                 message: message(change).into(),
                 paths: BTreeMap::new(),
             });
-            (run.last, run.positions[1]) = (change, *at);
-            (touches, count) = (touches + paths.len(), count + change.len());
+            run.last = change;
+            run.positions[1] = *at;
+            path_count += paths.len();
+            operation_count += change.len();
+
             if !paths.is_empty() && paths.iter().all(|path| &*path[0] == EDITS) {
                 batch.tidying.insert(batch.hashes.len());
             }
@@ -193,17 +210,20 @@ impl<'a> Reader<'a> {
                 number,
                 ..Answer::default()
             });
-            if count >= BATCH_OPERATIONS || touches >= BATCH_PATHS {
+            if operation_count >= BATCH_OPERATIONS || path_count >= BATCH_PATHS {
                 break;
             }
         }
-        run.iter().for_each(|run| self.interpret(run, &mut batch));
+        if let Some(run) = &run {
+            self.interpret(run, &mut batch);
+        }
         (!batch.hashes.is_empty()).then_some(batch)
     }
 
     /// Adds a run's writes and refusals to the batch.
     fn interpret(&mut self, run: &Run<'_>, batch: &mut Batch) {
-        let (history, document) = (self.history, &self.history.document);
+        let history = self.history;
+        let document = &history.document;
         let versions = Versions {
             document,
             before: run.first.deps(),
@@ -220,25 +240,22 @@ impl<'a> Reader<'a> {
                     authors.last = changes.iter().copied().fold(authors.last, usize::max);
                     match keys.get(3) {
                         Some(name) => {
-                            drop(authors.by_field.insert((*name).to_owned(), changes.clone()));
+                            authors.by_field.insert((*name).to_owned(), changes.clone());
                         }
                         None => authors.of_all = changes.first().copied(),
                     }
                 }
+                // Everything else is read-only.
                 _ => {
-                    let value = (keys != [POLICIES])
-                        .then(|| json::read(document, &keys, versions.after)?.ok())
-                        .flatten();
+                    let value = if keys == [POLICIES] {
+                        None
+                    } else {
+                        json::read(document, &keys, versions.after).and_then(Result::ok)
+                    };
                     self.bytes += value.as_ref().map_or(0, json::size);
-                    batch.refuse(
-                        changes,
-                        EditOutcome::refused(
-                            keys.get(1).copied(),
-                            &keys.join("/"),
-                            value,
-                            READ_ONLY,
-                        ),
-                    );
+                    let policy = keys.get(1).copied();
+                    let refusal = EditOutcome::refused(policy, &keys.join("/"), value, READ_ONLY);
+                    batch.refuse(changes, refusal);
                 }
             }
         }
@@ -247,6 +264,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Adds a run's write to one policy, or refuses the run if it deleted the policy's terms.
     fn interpret_policy(
         &mut self,
         run: &Run<'_>,
@@ -297,7 +315,9 @@ impl<'a> Reader<'a> {
 
     /// Replaces the values on the author's screen with the ones that they meant.
     fn find_intent(&mut self, run: &Run<'_>, edit: &mut Edit) {
-        let (history, strings, [first, last]) = (self.history, self.strings, run.positions);
+        let history = self.history;
+        let strings = self.strings;
+        let [first, last] = run.positions;
         let mut names = BTreeSet::from_iter(edit.base.keys().chain(edit.terms.keys()).cloned());
         names.retain(|name| !DIRECTIVES.contains(&name.as_str()) && !edit.not_json.contains(name));
         for name in &names {

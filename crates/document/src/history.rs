@@ -1,4 +1,7 @@
 //! An Automerge document with an index of its changes: who made each, and which ones it descends from.
+//!
+//! A change's *position* is its index in [`History::links`]. The *heads* of a set of changes are those that no other
+//! one descends from. A client's change is *answered* once a change of the node descends from it.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
@@ -22,11 +25,12 @@ const APPLY_OPERATIONS: usize = 20_000;
 /// The same in bytes. Automerge stores a batch's values in one block, and each edit within it keeps a further copy of its rest.
 const APPLY_BYTES: usize = 8 << 10;
 
+/// A document and its index.
 #[derive(Clone, Default)]
 pub(crate) struct History {
     pub(crate) document: Automerge,
     pub(crate) size: Size,
-    /// Each change follows its dependencies.
+    /// All changes, each after its dependencies.
     pub(crate) links: Vec<Link>,
     /// The positions of the clients' changes.
     pub(crate) edits: Vec<usize>,
@@ -34,6 +38,7 @@ pub(crate) struct History {
     pub(crate) unanswered: BTreeMap<usize, Change>,
     /// The node's changes and their ancestors.
     pub(crate) answered: Ancestors,
+    /// The highest operation counter of any change.
     pub(crate) max_op: u64,
     /// The chunks to append to the stored ones.
     pub(crate) unstored: Vec<Vec<u8>>,
@@ -84,9 +89,13 @@ impl History {
     /// Applies the added changes. Discard the history after an error.
     pub(crate) fn apply(&mut self) -> Result<(), Error> {
         let Some(last) = self.unapplied.last().map(Change::hash) else { return Ok(()) };
-        (self.unapplied_operations, self.unapplied_bytes) = (0, 0);
+        self.unapplied_operations = 0;
+        self.unapplied_bytes = 0;
         self.document.apply_changes(std::mem::take(&mut self.unapplied))?;
-        self.document.get_change_meta_by_hash(&last).map(drop).ok_or(Error::Damaged)
+        match self.document.get_change_meta_by_hash(&last) {
+            Some(_) => Ok(()),
+            None => Err(Error::Damaged),
+        }
     }
 
     /// Makes a change of the node that descends from `past` and from nothing else, unless `write` changes nothing.
@@ -180,12 +189,14 @@ impl History {
         own.get(own.partition_point(|at| self.links[*at].max_op < id.0)).copied()
     }
 
+    /// The heads of `past` among one kind of change. `last_in` finds the last change of that kind in a range.
     fn latest(
         &self,
         past: &Ancestors,
         last_in: impl Fn(Range<usize>) -> Option<usize>,
     ) -> Vec<usize> {
-        let (mut rest, mut heads) = (past.clone(), Vec::new());
+        let mut rest = past.clone();
+        let mut heads = Vec::new();
         loop {
             let Some(head) = rest.ranges().rev().find_map(&last_in) else { return heads };
             rest = rest.without(&self.links[head].ancestors);
@@ -193,6 +204,7 @@ impl History {
         }
     }
 
+    /// Indexes a change, counts its size, and queues it for [`Self::apply`].
     fn push(&mut self, change: Change, author: Author) {
         let mut bytes = change.raw_bytes().len();
         if author == Author::Client {
@@ -216,22 +228,36 @@ impl History {
         deps: &[ChangeHash],
         max_op: u64,
     ) {
-        let (at, parents) = (self.links.len(), self.positions(deps));
+        let at = self.links.len();
+        let parents = self.positions(deps);
         let own = std::iter::once(at..at + 1);
         let ancestors = Ancestors::from_ranges(self.ancestors(&parents).ranges().chain(own));
-        self.size.add_history(CHANGE_BYTES + (ancestors.ranges().count() - 1) * GAP_BYTES);
+        let gaps = ancestors.ranges().count() - 1;
+        self.size.add_history(CHANGE_BYTES + gaps * GAP_BYTES);
+
         if author == Author::Node {
             self.updates.push(at);
             self.answered = self.answered.union(&ancestors);
             self.unanswered.retain(|edit, _| !ancestors.contains(*edit));
         }
-        let number = self.actors.len();
-        let (actor, changes) = self.actors.entry(actor.clone()).or_insert((number, Vec::new()));
-        let (actor, previous, parents) = (*actor, changes.last().copied(), parents.into());
+
+        let next_number = self.actors.len();
+        let (number, changes) =
+            self.actors.entry(actor.clone()).or_insert((next_number, Vec::new()));
+        let previous = changes.last().copied();
         changes.push(at);
+
         self.max_op = self.max_op.max(max_op);
         self.positions.insert(hash, at);
-        self.links.push(Link { hash, author, actor, previous, parents, ancestors, max_op });
+        self.links.push(Link {
+            hash,
+            author,
+            actor: *number,
+            previous,
+            parents: parents.into(),
+            ancestors,
+            max_op,
+        });
     }
 }
 

@@ -6,6 +6,9 @@
 //! - After a change of the node, it is the shown value.
 //! - At concurrent heads, it is Fasti's merge from their common ancestors, in which the author wins.
 //! - After a client's change, it is the result of repeating that edit on the meant value before it.
+//!
+//! The *shown* value is the one that Automerge reads. Changes are named by their positions in the [`History`], and a
+//! version by its *heads*: the changes that no other one in it descends from.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -75,7 +78,7 @@ impl Cache {
     fn insert(&mut self, key: (String, String, Vec<usize>), meant: &Meant) {
         let size = |meant: &Meant| (1 << 10) + json::size(&meant.value);
         if self.bytes > CACHE_BYTES_MAX {
-            // The latest changes are the ones that the next edits descend from.
+            // Keep the later half: the next edits descend from the latest changes.
             let mut heads = Vec::from_iter(self.values.keys().map(|(.., heads)| heads[0]));
             heads.sort_unstable();
             self.values.retain(|(.., own), _| own[0] > heads[heads.len() / 2]);
@@ -92,20 +95,23 @@ impl Intent<'_> {
         self.meant(heads, author, 0)
     }
 
+    /// [`Self::at`], within `depth` nested merges.
     fn meant(&mut self, heads: &[usize], author: Option<usize>, depth: usize) -> Meant {
         let links = &self.history.links;
         let mut heads = self.history.heads(&self.history.ancestors(heads));
+        // The first head wins clashes: the author's, or else a client's.
         heads.sort_by_key(|at| {
             (Some(links[*at].actor) != author, links[*at].author != Author::Client)
         });
         if let Some(meant) = self.cache.values.get(&self.key(&heads)) {
             return meant.clone();
         }
+
+        let is_over_limit = depth > DEPTH_MAX || self.cache.work > WORK_BYTES_MAX;
+        if heads.is_empty() || is_over_limit {
+            return self.as_shown(&heads);
+        }
         let meant = match heads[..] {
-            [] => return self.as_shown(&heads),
-            _ if depth > DEPTH_MAX || self.cache.work > WORK_BYTES_MAX => {
-                return self.as_shown(&heads);
-            }
             [head] => match links[head].author {
                 Author::Node => self.as_shown(&heads),
                 Author::Low => self.meant(&links[head].parents, author, depth + 1),
@@ -117,35 +123,47 @@ impl Intent<'_> {
         meant
     }
 
+    /// The value at concurrent heads: a three-way merge of the first with the rest.
     fn merged(&mut self, heads: &[usize], author: Option<usize>, depth: usize) -> Meant {
-        let (history, (first, rest)) = (self.history, heads.split_at(1));
-        let (own, shown) = (self.meant(first, author, depth), self.shown(heads));
+        let history = self.history;
+        let (first, rest) = heads.split_at(1);
+        let own = self.meant(first, author, depth);
+        let shown = self.shown(heads);
+
         // The author has not seen a change of the node that their own assignment hides.
-        if rest.iter().all(|at| history.links[*at].author != Author::Client)
-            && shown == self.shown(first)
-        {
+        let rest_is_from_node = rest.iter().all(|at| history.links[*at].author != Author::Client);
+        if rest_is_from_node && shown == self.shown(first) {
             let other_devices =
                 history.client_heads(&history.ancestors(rest).without(&history.ancestors(first)));
             return self.meant(&[first, &other_devices].concat(), author, depth);
         }
+
         let common =
             history.heads(&history.ancestors(first).intersection(&history.ancestors(rest)));
-        let (base, other) = (self.meant(&common, author, depth), self.meant(rest, author, depth));
+        let base = self.meant(&common, author, depth);
+        let other = self.meant(rest, author, depth);
         let value = merge_field(self.name, &base.value, &own.value, &other.value);
+
         // Additions at one place may be in either order.
         let is_reordered = value != shown
             && json::size(&value) == json::size(&shown)
             && parts(&value) == parts(&shown);
         let value = Arc::new(if is_reordered { shown } else { value });
-        Meant {
-            value,
-            ..if own.value == base.value { Meant { caret: own.caret, ..other } } else { own }
+        if own.value == base.value {
+            Meant { value, caret: own.caret, ..other }
+        } else {
+            Meant { value, ..own }
         }
     }
 
-    /// Follows a chain of clients' changes in a loop, because an offline user's can be long.
+    /// The value after a client's change. It follows a chain of such changes in a loop, and not by recursion, because an
+    /// offline user's chain can be long.
     fn after(&mut self, last: usize, depth: usize) -> Meant {
-        let (links, mut chain, mut first) = (&self.history.links, vec![last], last);
+        let links = &self.history.links;
+
+        // Go back to a merge, a change of the node or a cached value.
+        let mut chain = vec![last];
+        let mut first = last;
         while let [parent] = links[first].parents[..]
             && links[parent].author == Author::Client
             && !self.cache.values.contains_key(&self.key(&[parent]))
@@ -154,11 +172,14 @@ impl Intent<'_> {
             first = parent;
         }
         self.cache.work += chain.len() * 64;
+
+        // Repeat each edit on the meant value, until the screen agrees with it.
         let mut meant = self.meant(&links[first].parents, Some(links[first].actor), depth);
         let mut shown = self.shown(&links[first].parents);
         for at in chain.into_iter().rev() {
-            if shown == *meant.value || self.cache.work > WORK_BYTES_MAX {
-                let guess = if shown == *meant.value { meant.guess } else { Some(last) };
+            let agrees = shown == *meant.value;
+            if agrees || self.cache.work > WORK_BYTES_MAX {
+                let guess = if agrees { meant.guess } else { Some(last) };
                 return Meant { value: Arc::new(self.shown(&[last])), caret: None, guess, ..meant };
             }
             let after = self.shown(&[at]);
@@ -166,8 +187,10 @@ impl Intent<'_> {
                 let caret = meant.caret.take().or_else(|| self.caret_before(at, depth));
                 let mut replay = Replay { strings: self.strings, caret, is_guess: false };
                 meant.value = Arc::new(replay.repeat(&shown, &after, &meant.value));
-                (meant.caret, meant.guess) =
-                    (replay.caret, if replay.is_guess { Some(at) } else { meant.guess });
+                meant.caret = replay.caret;
+                if replay.is_guess {
+                    meant.guess = Some(at);
+                }
                 self.cache.insert(self.key(&[at]), &meant);
             }
             shown = after;
@@ -191,6 +214,7 @@ impl Intent<'_> {
         Meant { origin: Arc::clone(&value), value, guess: None, caret: None }
     }
 
+    /// Automerge's value at some heads. Counts the read as work.
     fn shown(&mut self, heads: &[usize]) -> Value {
         let path = [POLICIES, self.policy, TERMS, self.name];
         let value = json::read(&self.history.document, &path, &self.history.hashes(heads));

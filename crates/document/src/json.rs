@@ -1,4 +1,6 @@
 //! Reads an Automerge document's values as JSON.
+//!
+//! A version of a document is named by its *heads*: the hashes of its latest changes.
 
 use automerge::{Automerge, ChangeHash, ObjId, ObjType, ROOT, ReadDoc, ScalarValue, Value};
 use serde::{Deserialize, Serialize};
@@ -46,7 +48,7 @@ pub(crate) fn map_at(
             Some(heads) => document.get_at(&map, key.as_ref(), heads),
             None => document.get(&map, key.as_ref()),
         };
-        let (value, id) = member.ok()??;
+        let (value, id) = member.ok().flatten()?;
         (value == Value::Object(ObjType::Map)).then_some(id)
     })
 }
@@ -68,7 +70,8 @@ pub(crate) fn member(
     key: &str,
     heads: &[ChangeHash],
 ) -> Option<Result<Json, NotJson>> {
-    Some(value_at(document, document.get_at(map, key, heads).ok()??, Some(heads)))
+    let member = document.get_at(map, key, heads).ok().flatten()?;
+    Some(value_at(document, member, Some(heads)))
 }
 
 /// A value with its content, at some heads or now.

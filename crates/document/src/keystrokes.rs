@@ -1,4 +1,10 @@
 //! Recognizes a keystroke in two versions of a text, and repeats it on a third.
+//!
+//! The two versions are the author's screen `before` and `after` the key. The screen can differ from the text that the
+//! author meant, `own`, because Automerge mixes concurrent edits and can hide keys that they typed.
+//!
+//! A caret's place is a *tail*: the number of characters after it. Typing and backspacing do not change it. From "Hal"
+//! to "Hall", the tail is 0 or 1, because either "l" can be the new one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +28,16 @@ pub(crate) struct Keystroke<'a> {
 #[derive(Clone)]
 pub(crate) struct Caret {
     pub(crate) text: Arc<[char]>,
+    /// The candidates for its place in the text.
     tails: Vec<usize>,
+}
+
+/// One way to repeat a keystroke.
+struct Candidate {
+    text: Vec<char>,
+    tail: usize,
+    /// How much the screen and the author's version differ after the caret.
+    changed_after: usize,
 }
 
 impl Caret {
@@ -34,8 +49,8 @@ impl Caret {
                 new.iter().enumerate().map(|(at, new)| (&before[at], new)).collect()
             }
             _ => {
-                let [old, new] = [before.as_str().unwrap_or_default(), after.as_str()?]
-                    .map(|text| Vec::from_iter(text.chars()));
+                let old = Vec::from_iter(before.as_str().unwrap_or_default().chars());
+                let new = Vec::from_iter(after.as_str()?.chars());
                 let tails = Keystroke::between(&old, &new).map(|key| key.tails);
                 let tails = tails.unwrap_or_else(|| vec![common_suffix(&old, &new)]);
                 return Some(Self { text: new.into(), tails });
@@ -51,9 +66,11 @@ impl Caret {
         let splices = diff::splices(&self.text, text);
         let moved = |tail: &usize| {
             let at = self.text.len() - tail;
+            // Keep the distance from the last splice before the caret. A caret inside a splice is lost.
             match splices.iter().rfind(|(removed, _)| removed.start < at) {
                 Some((removed, added)) => {
-                    Some(text.len() - added.end - at.checked_sub(removed.end)?)
+                    let past_splice = at.checked_sub(removed.end)?;
+                    Some(text.len() - added.end - past_splice)
                 }
                 None => Some(text.len() - at),
             }
@@ -67,53 +84,66 @@ impl<'a> Keystroke<'a> {
     pub(crate) fn between(before: &'a [char], after: &'a [char]) -> Option<Self> {
         let shortest = before.len().min(after.len()) - common_prefix(before, after);
         let tails = Vec::from_iter((shortest..=common_suffix(before, after)).take(PLACES_MAX));
-        let is_key = after.len() > before.len() || after.len() + 1 == before.len();
+        let is_insertion = after.len() > before.len();
+        let is_backspace = after.len() + 1 == before.len();
+        let is_key = is_insertion || is_backspace;
         (is_key && !tails.is_empty()).then_some(Self { before, after, tails })
     }
 
     /// Repeats it at the caret in `own`, the author's version. `None` unless it was typed at the same place on the screen.
     pub(crate) fn at_caret(&self, own: &[char], caret: &Caret) -> Option<Caret> {
-        let (least, mut results) = (distance(self.before, own)?, Vec::new());
+        let least = distance(self.before, own)?;
+        let mut candidates = Vec::new();
         for own_tail in caret.tails_in(own) {
             for shown_tail in &self.tails {
-                let shown = self.before.split_at(self.before.len() - shown_tail);
-                let (head, tail) = own.split_at(own.len() - own_tail);
+                let (shown_left, shown_right) =
+                    self.before.split_at(self.before.len() - shown_tail);
+                let (own_left, own_right) = own.split_at(own.len() - own_tail);
                 // The places correspond if a shortest diff passes through both.
-                let parts = distance(shown.0, head).zip(distance(shown.1, tail));
-                if let Some((_, changed_after)) = parts.filter(|(head, tail)| head + tail == least)
+                if let Some(changed_before) = distance(shown_left, own_left)
+                    && let Some(changed_after) = distance(shown_right, own_right)
+                    && changed_before + changed_after == least
                 {
-                    results.push((self.apply(*shown_tail, head, tail), own_tail, changed_after));
+                    let text = self.apply(*shown_tail, own_left, own_right);
+                    candidates.push(Candidate { text, tail: own_tail, changed_after });
                 }
             }
         }
-        // Hidden keys precede the caret.
-        let fewest = results.iter().map(|(.., changed_after)| *changed_after).min()?;
-        results.retain(|(.., changed_after)| *changed_after == fewest);
-        let (text, ..) = results.first()?;
-        let tails = BTreeSet::from_iter(results.iter().map(|(_, tail, _)| *tail));
-        let is_clear = results.iter().all(|(other, ..)| other == text);
-        is_clear.then(|| Caret { text: text[..].into(), tails: Vec::from_iter(tails) })
+
+        // Hidden keys precede the caret, so prefer the places with the fewest differences after it.
+        let fewest = candidates.iter().map(|candidate| candidate.changed_after).min()?;
+        candidates.retain(|candidate| candidate.changed_after == fewest);
+
+        let text = &candidates.first()?.text;
+        if candidates.iter().any(|other| other.text != *text) {
+            return None;
+        }
+        let tails = BTreeSet::from_iter(candidates.iter().map(|candidate| candidate.tail));
+        Some(Caret { text: text[..].into(), tails: Vec::from_iter(tails) })
     }
 
     /// Repeats it at the nearest place in `own`, after any characters that the screen lacked there.
     pub(crate) fn nearby(&self, own: &[char]) -> Vec<char> {
         let at = self.before.len() - self.tails[0];
         let splices = diff::splices(self.before, own);
-        let last = splices.iter().rfind(|(removed, _)| removed.start <= at);
-        let (head, tail) = own.split_at(
-            last.map_or(at, |(removed, added)| added.end + at.saturating_sub(removed.end)),
-        );
+        let own_at = match splices.iter().rfind(|(removed, _)| removed.start <= at) {
+            Some((removed, added)) => added.end + at.saturating_sub(removed.end),
+            None => at,
+        };
+        let (head, tail) = own.split_at(own_at);
         self.apply(self.tails[0], head, tail)
     }
 
     /// Whether it brings the hidden characters back, like the save of an input that keeps its own text.
     pub(crate) fn restores(&self, own: &[char]) -> bool {
-        let is_within = |text: &[char]| {
+        let contains_own = |text: &[char]| {
             distance(own, text).is_some_and(|added| own.len() + added == text.len())
         };
-        self.after.len() > self.before.len() + 1 && is_within(self.after) && !is_within(self.before)
+        let inserts_several = self.after.len() > self.before.len() + 1;
+        inserts_several && contains_own(self.after) && !contains_own(self.before)
     }
 
+    /// Presses the key between `head` and `tail`. A backspace gives a reversed range, and so `None`.
     fn apply(&self, shown_tail: usize, head: &[char], tail: &[char]) -> Vec<char> {
         match self.after.get(self.before.len() - shown_tail..self.after.len() - shown_tail) {
             Some(inserted) => [head, inserted, tail].concat(),

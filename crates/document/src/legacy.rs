@@ -18,7 +18,7 @@ use crate::update::Strings;
 
 const BRANCH_TAG: u8 = b'B';
 
-/// Makes a document of each branch, together with the shared changes. All keep the ID, so that clients' copies go on.
+/// Makes a document of each branch, together with the shared changes. All keep the ID, so clients' copies stay usable.
 /// Store the result. The old chunks count as the document with the number 0.
 ///
 /// # Errors
@@ -28,7 +28,8 @@ pub fn convert_branches(
     size: Size,
     old: Vec<Vec<u8>>,
 ) -> Result<(Catalog, Vec<Chunk>), Error> {
-    let (mut shared, mut changes) = (History::default(), Vec::new());
+    let mut shared = History::default();
+    let mut changes = Vec::new();
     let mut branches = BTreeMap::<String, Vec<Vec<u8>>>::new();
     for chunk in old {
         if let [BRANCH_TAG, rest @ ..] = &chunk[..] {
@@ -40,17 +41,23 @@ pub fn convert_branches(
         }
     }
     shared.apply()?;
+
     let entry = |number| Entry { id: id.to_owned(), number, ..Entry::default() };
-    let (has_edits, obsolete) = (!branches.is_empty(), vec![0]);
-    let mut catalog =
-        Catalog { shared: entry(1), editors: Vec::new(), last_number: 1, has_edits, obsolete };
-    let (saved, mut chunks) =
-        (shared.document.save(), Vec::from_iter(catalog.shared.append(changes, size)));
+    let mut catalog = Catalog {
+        shared: entry(1),
+        editors: Vec::new(),
+        last_number: 1,
+        has_edits: !branches.is_empty(),
+        obsolete: vec![0],
+    };
+    let saved = shared.document.save();
+    let mut chunks = Vec::from_iter(catalog.shared.append(changes, size));
+
     for (user, mut changes) in branches {
         catalog.last_number += 1;
         // Loading it shows whether it has unanswered changes.
-        let (mut entry, mut size) =
-            (Entry { is_waiting: true, ..entry(catalog.last_number) }, size);
+        let mut entry = Entry { is_waiting: true, ..entry(catalog.last_number) };
+        let mut size = size;
         size.add_history(changes.iter().map(Vec::len).sum());
         changes.insert(0, saved.clone());
         chunks.extend(entry.append(changes, size));

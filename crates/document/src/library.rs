@@ -1,4 +1,8 @@
 //! A node's documents. It creates, loads, unloads and replaces the editors' documents, within a bound on their memory.
+//!
+//! Read-only clients follow the one *shared* document. Each editing user has an [`Editor`]'s document for each kind of
+//! [`Strings`], which also holds their clients' changes and the node's answers to them. A document with too much history
+//! is *replaced*: the next one has a new ID, and clients start again from it.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -19,9 +23,10 @@ use crate::update::Strings;
 const MEMORY_MAX: usize = 1 << 30;
 /// A document is unloaded when no client has used it for this long. Connections use theirs more often.
 const IDLE_TIME: Duration = Duration::from_secs(60);
-/// A document that must be replaced is kept this long for its edits to be answered, and then this long for the answers
-/// to be sent.
-const FINISH_TIMES: [Duration; 2] = [Duration::from_secs(60), Duration::from_secs(1)];
+/// A document that must be replaced is kept this long for its edits to be answered.
+const TIME_TO_ANSWER: Duration = Duration::from_secs(60);
+/// Once they are answered, it is kept this long for the answers to be sent.
+const TIME_TO_SEND: Duration = Duration::from_secs(1);
 
 /// The shared document, and one for each [`Owner`].
 pub struct Library {
@@ -29,7 +34,7 @@ pub struct Library {
     pub shared: Shared,
     /// The limit on the memory for the editors' documents. One of them can always be loaded.
     pub memory_max: usize,
-    /// Without the editors.
+    /// Its list of editors is empty: `editors` has them.
     catalog: Catalog,
     editors: BTreeMap<Owner, Entry>,
     loaded: BTreeMap<Owner, Loaded>,
@@ -119,11 +124,8 @@ impl Library {
         policies: Vec<(String, Option<Value>)>,
     ) -> Result<(), Error> {
         for loaded in self.loaded.values_mut() {
-            loaded
-                .editor
-                .stale
-                .get_or_insert_default()
-                .extend(policies.iter().map(|(id, _)| id.clone()));
+            let stale = loaded.editor.stale.get_or_insert_default();
+            stale.extend(policies.iter().map(|(id, _)| id.clone()));
         }
         self.shared.update([today, time_zone], policies.into_iter())
     }
@@ -142,8 +144,14 @@ impl Library {
         if self.assign_id(owner, host)? != id {
             return Err(Error::Replaced);
         }
-        let mut loaded = self.loaded.remove(owner).map_or_else(|| self.open(owner, host), Ok)?;
-        let (editor, now) = (&mut loaded.editor, host.now());
+        let mut loaded = match self.loaded.remove(owner) {
+            Some(loaded) => loaded,
+            None => self.open(owner, host)?,
+        };
+
+        // After an error, `loaded` is dropped, and the next use reads the stored document again.
+        let editor = &mut loaded.editor;
+        let now = host.now();
         let source = Source {
             shared: &self.shared,
             takes_downloads: id == self.catalog.shared.id,
@@ -152,16 +160,22 @@ impl Library {
         };
         let progress = |history: &History| (history.edits.len(), history.unanswered.len());
         let before = progress(&editor.history);
-        let result = catch_unwind(AssertUnwindSafe(|| work(editor, &source)))
-            .map_err(|_| Error::Panic)??;
-        let Some(entry) = self.editors.get_mut(owner).filter(|_| !editor.is_broken) else {
-            return Ok(result);
+        let result = match catch_unwind(AssertUnwindSafe(|| work(editor, &source))) {
+            Ok(result) => result?,
+            Err(_) => return Err(Error::Panic),
         };
+        if editor.is_broken {
+            return Ok(result);
+        }
+
+        let Some(entry) = self.editors.get_mut(owner) else { return Ok(result) };
         editor.operations.trim();
         entry.is_waiting = !editor.history.unanswered.is_empty();
         self.unstored.extend(entry.append(editor.take_unstored(), editor.history.size));
         self.catalog.has_edits |= !editor.history.edits.is_empty();
-        loaded.edited = if progress(&editor.history) == before { loaded.edited } else { now };
+        if progress(&editor.history) != before {
+            loaded.edited = now;
+        }
         loaded.waiting_since = entry.is_waiting.then(|| loaded.waiting_since.unwrap_or(now));
         loaded.used = now;
         // A document that has outgrown the limit is refused when it is next used.
@@ -177,37 +191,41 @@ impl Library {
         let is_download = owner.strings == Strings::Scalar
             && id == self.shared_id()
             && self.id(owner) != Some(id);
-        self.loaded
-            .get_mut(owner)
-            .into_iter()
-            .for_each(|loaded| loaded.is_abandoned |= is_download);
+        if let Some(loaded) = self.loaded.get_mut(owner) {
+            loaded.is_abandoned |= is_download;
+        }
     }
 
     /// When each owner's unanswered changes should be written. `None` means at once.
     pub fn due(&self) -> BTreeMap<Owner, Option<Instant>> {
         let time = |owner: &Owner| {
-            let (loaded, [quiet, longest]) = (self.loaded.get(owner)?, owner.answer_times());
+            let loaded = self.loaded.get(owner)?;
+            let [quiet, longest] = owner.answer_times();
             Some((loaded.edited + quiet).min(loaded.waiting_since? + longest))
         };
         let waiting = self.editors.iter().filter(|(_, entry)| entry.is_waiting);
         waiting.map(|(owner, _)| (owner.clone(), time(owner))).collect()
     }
 
-    /// Replaces full documents, unloads idle ones and ends pauses. Returns whether clients need an update for a pause,
-    /// and the owners whose documents it has replaced.
+    /// Replaces full documents, unloads idle ones and ends pauses, in which a field that is being typed is left alone.
+    /// Returns whether a pause has ended, so that clients need an update, and the owners whose documents it has replaced.
     ///
     /// # Errors
     /// [`Error::Automerge`] or [`Error::Host`]. Discard the library.
     pub fn maintain(&mut self, host: &mut dyn Host) -> Result<(bool, Vec<Owner>), Error> {
-        let (now, mut has_resumed) = (host.now(), false);
+        let now = host.now();
         let expired = self.loaded.extract_if(.., |_, loaded| loaded.has_expired(now));
         let replaced = Vec::from_iter(expired.map(|(owner, _)| owner));
         replaced.iter().try_for_each(|owner| self.remove(owner, host))?;
         if self.shared.is_full() {
             self.renew_shared(host)?;
         }
+
         self.loaded.retain(|_, loaded| now < loaded.used + IDLE_TIME);
-        self.loaded.values_mut().for_each(|loaded| has_resumed |= loaded.editor.resume(now));
+        let mut has_resumed = false;
+        for loaded in self.loaded.values_mut() {
+            has_resumed |= loaded.editor.resume(now);
+        }
         Ok((has_resumed, replaced))
     }
 
@@ -228,8 +246,8 @@ impl Library {
     pub fn take_unstored(&mut self) -> (Catalog, Vec<Chunk>) {
         let changes = std::mem::take(&mut self.shared.history.unstored);
         self.unstored.extend(self.catalog.shared.append(changes, self.shared.size()));
-        let (editors, obsolete) =
-            (Vec::from_iter(self.editors.clone()), std::mem::take(&mut self.catalog.obsolete));
+        let editors = Vec::from_iter(self.editors.clone());
+        let obsolete = std::mem::take(&mut self.catalog.obsolete);
         (Catalog { editors, obsolete, ..self.catalog.clone() }, std::mem::take(&mut self.unstored))
     }
 
@@ -248,20 +266,24 @@ impl Library {
         self.loaded.is_empty() || self.memory() + bytes <= self.memory_max
     }
 
+    /// Loads an owner's document, or creates it as a copy of the shared one. Removes a damaged document.
     fn open(&mut self, owner: &Owner, host: &mut dyn Host) -> Result<Loaded, Error> {
         let stored = self.editors.get(owner).cloned();
-        let size =
-            stored.as_ref().map_or(0, |entry| entry.size.memory()).max(self.shared.size().memory());
+        let stored_size = stored.as_ref().map_or(0, |entry| entry.size.memory());
+        let size = stored_size.max(self.shared.size().memory());
         // The headroom is for the loaded documents to grow. Acknowledged changes are always written.
-        if !self.has_memory(size + self.memory_max / 4)
-            && !stored.as_ref().is_some_and(|entry| entry.is_waiting)
-        {
+        let headroom = self.memory_max / 4;
+        let is_waiting = stored.as_ref().is_some_and(|entry| entry.is_waiting);
+        if !self.has_memory(size + headroom) && !is_waiting {
             return Err(Error::Memory);
         }
         let editor = match stored {
             Some(entry) => match self.read(owner, &entry, host) {
                 Err(Error::Host(error)) => return Err(Error::Host(error)),
-                Err(_) => return self.remove(owner, host).and(Err(Error::Damaged)),
+                Err(_) => {
+                    self.remove(owner, host)?;
+                    return Err(Error::Damaged);
+                }
                 Ok(editor) => editor,
             },
             None => {
@@ -301,7 +323,8 @@ impl Library {
     fn renew_shared(&mut self, host: &mut dyn Host) -> Result<(), Error> {
         let entry = self.new_entry(host.new_id()?);
         self.shared = self.shared.renewed(entry.id.as_bytes())?;
-        self.catalog.obsolete.push(std::mem::replace(&mut self.catalog.shared, entry).number);
+        let old = std::mem::replace(&mut self.catalog.shared, entry);
+        self.catalog.obsolete.push(old.number);
         Ok(())
     }
 
@@ -315,7 +338,8 @@ impl Loaded {
     /// Whether it must be replaced, and its clients have had time to get their answers.
     fn has_expired(&self, now: Instant) -> bool {
         let is_answered = self.waiting_since.is_none() && !self.editor.has_backlog();
-        (self.is_abandoned || self.editor.is_full())
-            && now > self.edited + FINISH_TIMES[usize::from(is_answered)]
+        let delay = if is_answered { TIME_TO_SEND } else { TIME_TO_ANSWER };
+        let must_be_replaced = self.is_abandoned || self.editor.is_full();
+        must_be_replaced && now > self.edited + delay
     }
 }

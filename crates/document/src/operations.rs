@@ -1,4 +1,7 @@
 //! Finds operations by their IDs, and the keys of the document that they touch.
+//!
+//! An Automerge change is a list of *operations*, each of which edits one map, list or text. Its *path* is cut off at
+//! the unit that the node writes: a keystroke anywhere in a policy's title touches `policies/P-1/terms/title`.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -103,6 +106,7 @@ impl Operations {
         Some(Arc::clone(self.changes.entry(at).or_insert(Arc::new(change))))
     }
 
+    /// An operation, and the position of its change in the history.
     pub(crate) fn find(&mut self, history: &History, id: &OpId) -> Option<(usize, Found)> {
         let at = history.position_of_operation(id)?;
         Some((at, Found::in_change(&self.change(history, at)?, id)?))
@@ -137,6 +141,7 @@ impl Operations {
     }
 }
 
+/// Whether the keys of the map at this path are parts of paths too.
 fn has_fields(path: &Path) -> bool {
     let keys = Vec::from_iter(path.iter().map(|key| &**key));
     matches!(keys[..], [EDITS] | [POLICIES] | [POLICIES, _] | [POLICIES, _, TERMS])

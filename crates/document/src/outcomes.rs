@@ -92,10 +92,9 @@ pub struct FieldResult {
 
 impl EditOutcome {
     pub(crate) fn new(policy: Option<&str>, field: &str, outcome: OutcomeKind) -> Self {
-        let (policy, field) = (policy.map(String::from), field.to_owned());
         Self {
-            policy,
-            field,
+            policy: policy.map(String::from),
+            field: field.to_owned(),
             outcome,
             value: None,
             reason: None,

@@ -1,4 +1,10 @@
 //! The values in which a text document differs from the shared one: those being typed, and the user's pending ones.
+//!
+//! A *text document* is one user's Automerge copy of the policies, into which they type directly. The node normally
+//! resets each field to the *shared* document's adopted value. The overlay makes two exceptions:
+//!
+//! - A field that the user has just edited is *paused*: it keeps their value for a while.
+//! - A field whose edit awaits approval is *pending*: it shows their value until the decision.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -21,6 +27,7 @@ const UNFINISHED_POLICY: Duration = Duration::from_secs(3600);
 /// The first byte of a stored chunk with one policy's [`Pending`] in JSON. No Automerge chunk starts with it.
 pub(crate) const PENDING_TAG: u8 = b'P';
 
+/// One user's paused and pending fields. Only the pending ones are stored.
 #[derive(Default)]
 pub(crate) struct Overlay {
     /// The end of each field's pause, by policy.
@@ -38,14 +45,14 @@ impl Overlay {
         Ok(())
     }
 
+    /// A chunk for each policy whose pending fields have changed since the last call.
     pub(crate) fn take_unstored(&mut self) -> Vec<Vec<u8>> {
         let mut chunks = Vec::new();
         for (policy, stored) in std::mem::take(&mut self.changed) {
             let pending = self.pending.get(&policy).cloned().unwrap_or_default();
             if pending != stored {
-                chunks.push(
-                    [&[PENDING_TAG], json!([policy, pending]).to_string().as_bytes()].concat(),
-                );
+                let json = json!([policy, pending]).to_string();
+                chunks.push([&[PENDING_TAG], json.as_bytes()].concat());
             }
         }
         chunks
@@ -74,20 +81,20 @@ impl Overlay {
         let typed = self.typed.entry(edit.policy.clone()).or_default();
         // The terms are today's, so they never show an amendment.
         if edit.is_dated() {
-            return edit.changed_fields().for_each(|name| _ = typed.remove(name));
+            for name in edit.changed_fields() {
+                typed.remove(name);
+            }
+            return;
         }
+
         let names = edit.base.keys().chain(edit.terms.keys()).filter(|name| *name != FROM);
-        let is_refused = |outcome: &OutcomeKind| *outcome == OutcomeKind::NotApplied;
-        let pause = |name: &str| match outcomes.get(name).is_some_and(is_refused) {
-            _ if edit.is_new && outcomes.values().all(is_refused) => UNFINISHED_POLICY,
-            true if name == TITLE || DAYS.contains(&name) => UNFINISHED_FIELD,
-            _ => PAUSE,
-        };
-        typed.extend(names.map(|name| (name.clone(), now + pause(name))));
+        typed.extend(names.map(|name| (name.clone(), now + pause(edit, outcomes, name))));
         typed.retain(|name, _| !edit.not_json.contains(name));
+
         for (name, _) in outcomes.iter().filter(|(_, outcome)| **outcome == OutcomeKind::Pending) {
+            let base = if edit.is_new { None } else { edit.base.get(name) };
             let state = self.pending_mut(&edit.policy);
-            state.add(name, edit.base.get(name).filter(|_| !edit.is_new).unwrap_or(&Value::Null));
+            state.add(name, base.unwrap_or(&Value::Null));
             state.review = edit.terms.get(REVIEW).cloned();
         }
     }
@@ -97,7 +104,9 @@ impl Overlay {
         let mut policies = Vec::new();
         self.typed.retain(|policy, fields| {
             let ended = fields.extract_if(.., |_, end| *end <= now).count();
-            policies.extend((ended > 0).then(|| policy.clone()));
+            if ended > 0 {
+                policies.push(policy.clone());
+            }
             !fields.is_empty()
         });
         policies
@@ -112,7 +121,8 @@ impl Overlay {
         unwritten: &Unwritten,
         mut meant: impl FnMut(&str) -> Value,
     ) -> Option<Value> {
-        let (typed, mut own) = (self.typed.get(id).cloned().unwrap_or_default(), Vec::new());
+        let typed = self.typed.get(id).cloned().unwrap_or_default();
+        let mut own = Vec::new();
         if self.has_pending(id) {
             let pending = self.pending_mut(id);
             match working.filter(|working| policy.is_some() || working.is_draft) {
@@ -120,10 +130,9 @@ impl Overlay {
                     let entry = policy.clone().unwrap_or_else(|| pending.draft(id));
                     own = pending.values(&entry, &working.terms, |name| {
                         let shown = meant(name);
-                        (
-                            [shown.clone(), unwritten.written(id, name, shown)],
-                            typed.contains_key(name),
-                        )
+                        let written = unwritten.written(id, name, shown.clone());
+                        let is_paused = typed.contains_key(name);
+                        ([shown, written], is_paused)
                     });
                 }
                 None => *pending = Pending::default(),
@@ -135,6 +144,8 @@ impl Overlay {
                 own.extend(pending.review.clone().map(|review| (REVIEW.to_owned(), review)));
             }
         }
+
+        // A paused value comes last, so it overrides a pending one.
         own.extend(typed.keys().map(|name| (name.clone(), meant(name))));
         for (name, value) in own {
             if !value.is_null() {
@@ -148,9 +159,23 @@ impl Overlay {
         policy
     }
 
+    /// Also remembers the stored state, for [`Self::take_unstored`].
     fn pending_mut(&mut self, policy: &str) -> &mut Pending {
         let pending = self.pending.entry(policy.to_owned()).or_default();
         self.changed.entry(policy.to_owned()).or_insert_with(|| pending.clone());
         pending
+    }
+}
+
+/// How long a field is left alone after this edit.
+fn pause(edit: &Edit, outcomes: &BTreeMap<String, OutcomeKind>, name: &str) -> Duration {
+    let is_refused = |outcome: &OutcomeKind| *outcome == OutcomeKind::NotApplied;
+    let is_title_or_day = name == TITLE || DAYS.contains(&name);
+    if edit.is_new && outcomes.values().all(is_refused) {
+        UNFINISHED_POLICY
+    } else if is_title_or_day && outcomes.get(name).is_some_and(is_refused) {
+        UNFINISHED_FIELD
+    } else {
+        PAUSE
     }
 }

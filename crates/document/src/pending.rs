@@ -1,5 +1,9 @@
 //! A user's own pending values, which their text document shows until the decision.
 //!
+//! A value is *pending* while it awaits approval. The *adopted* value is the one without pending changes, and the
+//! *working copy* has all of them. The user's value stays pending while the working copy, but not the adopted value,
+//! includes it. An approval puts it into both, and a rejection into neither.
+//!
 //! The values themselves are in the document. The working copy is only compared with them, because it can also have
 //! other users' pending changes.
 
@@ -75,8 +79,9 @@ impl Pending {
     ) -> Vec<(String, Value)> {
         let mut values = Vec::new();
         self.fields.retain(|name, field| {
-            let (adopted, working, ([shown, written], is_kept)) =
-                (&policy[TERMS][name], &working[name], own(name));
+            let adopted = &policy[TERMS][name];
+            let working = &working[name];
+            let ([shown, written], is_kept) = own(name);
             let own = match field.refused.take() {
                 Some([refused, hidden]) if refused == shown && !field.is_new => hidden,
                 _ => written,
@@ -85,16 +90,16 @@ impl Pending {
             let value = merge_field(name, &field.base, &own, adopted);
             let digest = Some(Sha256::digest(working.to_string()).into());
             let is_included = includes(working, adopted, &value);
+            // The node may have stored a new value in another spelling.
             if std::mem::take(&mut field.is_new) {
-                field.respelled = digest.filter(|_| !is_included);
+                field.respelled = if is_included { None } else { digest };
             }
             let has_conflict =
                 policy["conflicts"].as_array().is_some_and(|all| all.contains(&json!(name)));
             let is_respelled =
                 field.respelled == digest || includes_offices(working, adopted, &value);
-            let is_pending = adopted != working
-                && *adopted != value
-                && (is_included || has_conflict || is_respelled);
+            let is_in_working_copy = is_included || has_conflict || is_respelled;
+            let is_pending = adopted != working && *adopted != value && is_in_working_copy;
             if is_pending && !is_kept {
                 field.base = adopted.clone();
                 values.push((name.clone(), value));

@@ -39,7 +39,9 @@ pub fn with_read_only_notice(
 fn notice(first: &Link, peer: &str, unix_time: Duration) -> Change {
     let actor = ActorId::from([&[ACTOR_PREFIX], &unix_time.as_nanos().to_be_bytes()[..]].concat());
     let start = first.max_op + 1;
-    let [edits, stopped] = [0, 1].map(|index| ObjectId::Id(OpId(start + index, actor.clone())));
+    // An object's ID is that of the operation that makes it.
+    let edits = ObjectId::Id(OpId(start, actor.clone()));
+    let stopped = ObjectId::Id(OpId(start + 1, actor.clone()));
     let put = |obj, key: &str, action| Op {
         action,
         obj,

@@ -1,4 +1,11 @@
 //! Repeats an edit on the value that its author meant, if their screen showed another.
+//!
+//! Automerge mixes concurrent edits of a text and hides concurrent assignments, so a screen can show a value that no
+//! user wrote. Three versions are involved: `shown` is the screen before the edit, `after` is the screen after it, and
+//! `meant` is what the screen should have shown.
+//!
+//! For example, the screen shows `[a]` and hides the item `b` that the author has added. If they then add `c`, `after`
+//! is `[a, c]`, and the result is `[a, b, c]`.
 
 use std::ops::Range;
 
@@ -44,6 +51,7 @@ impl Replay {
         }
     }
 
+    /// The fallback: a three-way merge in which the edit wins.
     fn merged(&mut self, shown: &Value, after: &Value, meant: &Value) -> Value {
         let (value, clashes) = merge(shown, after, meant);
         self.is_guess |= clashes;
@@ -57,9 +65,13 @@ impl Replay {
             let is_save = pushed.len() > 1 && meant.len() > shown.len() && after.starts_with(meant);
             return Some(if is_save { after.into() } else { [meant, pushed].concat().into() });
         }
-        let changed =
-            Vec::from_iter((0..shown.len()).filter(|at| Some(&shown[*at]) != after.get(*at)));
-        let ([at], true) = (&changed[..], shown.len() == after.len()) else { return None };
+
+        // Otherwise, exactly one item must have changed.
+        if shown.len() != after.len() {
+            return None;
+        }
+        let changed = Vec::from_iter((0..shown.len()).filter(|at| shown[*at] != after[*at]));
+        let [at] = &changed[..] else { return None };
         let own = diff::steps(shown, meant).into_iter().find_map(|step| match step {
             Step::Pair(old, own) if old == *at => Some(own),
             _ => None,
@@ -69,43 +81,58 @@ impl Replay {
         Some(items.into())
     }
 
+    /// Repeats a keystroke at the caret, or else merges by word. `None` if the caller should merge the values.
     fn in_text(&mut self, shown: &[char], after: &[char], meant: &[char]) -> Option<Vec<char>> {
         let keystroke = Keystroke::between(shown, after).filter(|key| !key.restores(meant));
-        self.caret = keystroke
-            .as_ref()
-            .zip(self.caret.take())
-            .and_then(|(key, caret)| key.at_caret(meant, &caret));
+        self.caret = match (&keystroke, self.caret.take()) {
+            (Some(key), Some(caret)) => key.at_caret(meant, &caret),
+            _ => None,
+        };
         if let Some(caret) = &self.caret {
             return Some(caret.text.to_vec());
         }
-        // An input that keeps its own text saves all of it.
-        if keystroke.is_none() && (after == meant || Keystroke::between(meant, after).is_some()) {
-            return Some(after.to_vec());
+
+        if keystroke.is_none() {
+            // An input that keeps its own text saves all of it.
+            if after == meant || Keystroke::between(meant, after).is_some() {
+                return Some(after.to_vec());
+            }
+            if self.strings == Strings::Scalar {
+                return None;
+            }
         }
-        if keystroke.is_none() && self.strings == Strings::Scalar {
-            return None;
-        }
+
         let (text, touches) = merge_words(shown, after, meant);
         self.is_guess |= touches;
-        Some(keystroke.filter(|_| touches).map_or(text, |key| key.nearby(meant)))
+        match keystroke {
+            Some(key) if touches => Some(key.nearby(meant)),
+            _ => Some(text),
+        }
     }
 }
 
 /// Merges two edits of `shown` by word, and tells whether they touch. There, the words are those of `after`.
 fn merge_words(shown: &[char], after: &[char], meant: &[char]) -> (Vec<char>, bool) {
-    let [own, mut other] = [after, meant].map(|text| {
-        let edit = |(removed, added): Hunk| (removed, &text[added]);
-        Vec::from_iter(diff::words(shown, text).into_iter().map(edit))
-    });
+    let own = word_edits(shown, after);
+    let mut other = word_edits(shown, meant);
     other.retain(|edit| !own.contains(edit));
     let touch = |a: &Range<usize>, b: &Range<usize>| a.start <= b.end && b.start <= a.end;
     let count = other.len();
     other.retain(|(theirs, _)| !own.iter().any(|(mine, _)| touch(mine, theirs)));
     let touches = other.len() < count;
-    let (mut edits, mut text) = ([own, other].concat(), shown.to_vec());
+
+    // Apply the edits from the end, so that the earlier ranges stay valid.
+    let mut edits = [own, other].concat();
+    let mut text = shown.to_vec();
     edits.sort_by_key(|(removed, _)| removed.start);
     for (removed, added) in edits.into_iter().rev() {
         text.splice(removed, added.iter().copied());
     }
     (text, touches)
+}
+
+/// Each range of `old` that differs, and the words of `new` that replace it.
+fn word_edits<'a>(old: &[char], new: &'a [char]) -> Vec<(Range<usize>, &'a [char])> {
+    let edit = |(removed, added): Hunk| (removed, &new[added]);
+    diff::words(old, new).into_iter().map(edit).collect()
 }

@@ -88,7 +88,8 @@ impl Shared {
 
     /// The last result of [`Self::save`], if it has these heads.
     pub(crate) fn saved_at(&self, heads: &[ChangeHash]) -> Option<&[u8]> {
-        self.saved.as_deref().filter(|_| self.document().get_heads() == heads)
+        let saved = self.saved.as_deref()?;
+        (self.document().get_heads() == heads).then_some(saved)
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -105,21 +106,27 @@ impl Shared {
         [today, time_zone]: [&str; 2],
         policies: impl Iterator<Item = (String, Option<Value>)>,
     ) -> Result<(), Error> {
-        let (history, mut policies) = (&mut self.history, policies.peekable());
+        let history = &mut self.history;
+        let mut policies = policies.peekable();
         let length = history.links.len();
+        // Each round makes one change of bounded size.
         loop {
             history.write(&history.answered.clone(), CommitOptions::default(), |tx, size| {
                 let mut update = Update::new(tx, size, Strings::Scalar);
                 update.set(&ROOT, TODAY, Some(&json!(today)))?;
                 update.set(&ROOT, TIME_ZONE, Some(&json!(time_zone)))?;
                 let map = update.root_map(POLICIES)?;
-                while let Some((id, policy)) = policies.next_if(|_| update.has_room()) {
+                while update.has_room()
+                    && let Some((id, policy)) = policies.next()
+                {
                     update.set(&map, &id, policy.as_ref())?;
                 }
                 Ok(())
             })?;
             if policies.peek().is_none() {
-                self.saved.take_if(|_| history.links.len() > length);
+                if history.links.len() > length {
+                    self.saved = None;
+                }
                 return Ok(());
             }
         }

@@ -2,6 +2,10 @@
 //!
 //! Automerge builds the messages, but never receives one, because it would apply the changes unchecked. The connection
 //! is reliable and the node learns all of a client's changes, so it knows what the client lacks without a Bloom filter.
+//!
+//! A change is *held* until it is *ready*, which means that all of its dependencies are there. It is then checked, and
+//! *admitted* to the user's document. A refused change *stops* the client: its connection becomes read-only, and a
+//! notice in the document's `edits.stopped` gives the reason.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -108,9 +112,11 @@ impl Connection {
                 unreadable = changes.iter().find_map(|bytes| self.hold(bytes).err());
             }
         }
+
         // Another client of the user may have removed the notice.
-        let unannounced = self.refusal.clone().filter(|_| editor.stopped.is_none());
-        if let Some(refusal) = self.admit(editor, source)?.err().or(unreadable).or(unannounced) {
+        let unannounced = if editor.stopped.is_none() { self.refusal.clone() } else { None };
+        let refused_now = self.admit(editor, source)?.err();
+        if let Some(refusal) = refused_now.or(unreadable).or(unannounced) {
             self.stop(editor, refusal)?;
         }
         if editor.is_broken {
@@ -136,7 +142,9 @@ impl Connection {
     ) -> Result<Result<usize, Refusal>, Error> {
         let known = self.named().chain(self.held.iter().map(|change| &change.hash));
         editor.adopt(source, &Vec::from_iter(known.copied()))?;
-        let (mut ready, mut refusal) = (self.take_ready(&editor.history).into_iter(), None);
+
+        let mut ready = self.take_ready(&editor.history).into_iter();
+        let mut refusal = None;
         editor.operations.decoded = 0;
         let applied = catch_unwind(AssertUnwindSafe(|| {
             while refusal.is_none()
@@ -147,15 +155,19 @@ impl Connection {
                 match check(&editor.history, &mut editor.operations, &scanned) {
                     Ok(change) => editor.history.add(change, Author::Client),
                     Err(reason) => {
-                        (refusal, editor.operations) = (Some(reason), Operations::default());
+                        refusal = Some(reason);
+                        // The cache may have objects of the refused change.
+                        editor.operations = Operations::default();
                     }
                 }
             }
             editor.history.apply()
         }));
         if !matches!(applied, Ok(Ok(()))) {
-            (refusal, editor.is_broken) = (Some(Refusal::Inapplicable), true);
+            refusal = Some(Refusal::Inapplicable);
+            editor.is_broken = true;
         }
+
         let waiting = ready.len();
         self.backlog = (waiting > 0).then(|| Arc::clone(&editor.backlog));
         self.held.extend(ready);
@@ -169,9 +181,10 @@ impl Connection {
     pub fn stop(&mut self, editor: &mut Editor, refusal: Refusal) -> Result<(), Error> {
         let value = json!({ "peer": self.peer, "reason": refusal.to_string() });
         let message = format!("{}{refusal}", self.stop_prefix());
-        self.their_heads
-            .extend(std::mem::take(&mut self.held).into_iter().flat_map(|change| change.deps));
-        (self.refusal, self.backlog) = (Some(refusal), None);
+        let discarded = std::mem::take(&mut self.held);
+        self.their_heads.extend(discarded.into_iter().flat_map(|change| change.deps));
+        self.refusal = Some(refusal);
+        self.backlog = None;
         // A broken document is loaded again, and gets the notice with the next exchange.
         if editor.is_broken { Ok(()) } else { editor.set_stopped(message, Some(&value)) }
     }
@@ -188,34 +201,42 @@ impl Connection {
         if message.heads.is_empty() || !message.need.is_empty() {
             self.sent.clear();
         }
-        match editor.stopped.as_ref().filter(|_| self.announced.is_none()) {
-            Some(_) if message.heads.is_empty() => editor.set_stopped(RESUMED.into(), None)?,
-            Some(notice) => {
-                self.refusal = notice
-                    .strip_prefix(&self.stop_prefix())
-                    .map(|reason| Refusal::Earlier(reason.into()));
+
+        // A client that starts with an empty copy removes the notice. One that the notice names stays stopped.
+        let is_first_exchange = self.announced.is_none();
+        if is_first_exchange && let Some(notice) = &editor.stopped {
+            if message.heads.is_empty() {
+                editor.set_stopped(RESUMED.into(), None)?;
+            } else {
+                let reason = notice.strip_prefix(&self.stop_prefix());
+                self.refusal = reason.map(|reason| Refusal::Earlier(reason.into()));
             }
-            None => {}
         }
+
         self.their_heads = message.heads;
         self.their_heads.extend(message.have.into_iter().flat_map(|have| have.last_sync));
         Ok(())
     }
 
+    /// The next message for the client. `None` if it would say nothing new.
     fn respond(&mut self, history: &History, source: &Source<'_>) -> Option<Message> {
-        let (heads, need) = (history.document.get_heads(), self.need(history));
+        let heads = history.document.get_heads();
+        let need = self.need(history);
         // Until a client's unknown changes arrive, nothing says which of the node's it has.
         let is_known = !self.sent.is_empty() || need.is_empty();
-        let is_repeated = self.announced.replace((heads.clone(), need.clone())) == self.announced;
-        if is_repeated && (self.sent == heads || !is_known) {
+        let has_changes_to_send = is_known && self.sent != heads;
+        let previous = self.announced.replace((heads.clone(), need.clone()));
+        if previous == self.announced && !has_changes_to_send {
             return None;
         }
+
+        // Describe the client's copy to Automerge, which then selects the changes that it lacks.
         let common = Vec::from_iter(
             self.named().chain(&self.sent).copied().filter(|hash| history.has(hash)),
         );
         let takes_document = self.takes_documents && common.is_empty();
         // Saving each new copy of the shared document again would take time, and fragment the heap between the copies.
-        let saved = source.shared.saved_at(&heads).filter(|_| takes_document && is_known);
+        let saved = if takes_document && is_known { source.shared.saved_at(&heads) } else { None };
         let mut message = history.document.generate_sync_message(&mut State {
             shared_heads: heads.clone(),
             their_heads: Some(common.clone()),
@@ -226,19 +247,24 @@ impl Connection {
             ..State::new()
         })?;
         if let Some(saved) = saved {
-            (message.changes, message.version) = (saved.to_vec().into(), MessageVersion::V2);
+            message.changes = saved.to_vec().into();
+            message.version = MessageVersion::V2;
         }
+
         if is_known {
             self.sent = heads;
         } else {
             // A client need not send the changes that it has from a download.
-            let shared = source.shared.history.links.iter().filter(|_| source.takes_downloads);
+            let shared =
+                if source.takes_downloads { &source.shared.history.links[..] } else { &[] };
             let all = Vec::from_iter(history.links.iter().chain(shared).map(|link| link.hash));
             message.have =
                 vec![Have { last_sync: Vec::new(), bloom: BloomFilter::from_hashes(all.iter()) }];
         }
         // Without a summary of the node's changes, a client sends none of its own.
-        message.have.retain(|_| self.refusal.is_none());
+        if self.refusal.is_some() {
+            message.have.clear();
+        }
         // Flags would let the client send a compressed document instead of its changes.
         Some(Message { need, flags: None, ..message })
     }
@@ -250,17 +276,19 @@ impl Connection {
 
     /// The changes that it has and the history lacks, without the held ones.
     fn need(&self, history: &History) -> Vec<ChangeHash> {
+        if self.refusal.is_some() {
+            return Vec::new();
+        }
         let held = HashSet::<&ChangeHash>::from_iter(self.held.iter().map(|change| &change.hash));
-        let missing = self
-            .named()
-            .filter(|hash| self.refusal.is_none() && !history.has(hash) && !held.contains(hash));
+        let missing = self.named().filter(|hash| !history.has(hash) && !held.contains(hash));
         BTreeSet::from_iter(missing.copied()).into_iter().take(NEED_MAX).collect()
     }
 
     /// Removes the held changes whose dependencies are all there, and returns each after its dependencies.
     fn take_ready(&mut self, history: &History) -> Vec<Scanned> {
-        let (mut ready, mut taken) = (Vec::new(), HashSet::new());
-        // Each change that waits, with its first missing dependency's index, by that dependency.
+        let mut ready = Vec::new();
+        let mut taken = HashSet::new();
+        // For each missing dependency, the changes that wait for it. Each has the index in its `deps` at which to resume.
         let mut blocked = HashMap::<ChangeHash, Vec<(Scanned, usize)>>::new();
         let mut next = Vec::from_iter(self.held.drain(..).rev().map(|change| (change, 0)));
         while let Some((change, first)) = next.pop() {

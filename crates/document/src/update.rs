@@ -41,6 +41,7 @@ pub(crate) struct Update<'a, 'd> {
 struct Old {
     value: Value<'static>,
     id: ObjId,
+    /// Whether the place also has concurrent values, which Automerge hides.
     has_rivals: bool,
 }
 
@@ -49,6 +50,7 @@ impl<'a, 'd> Update<'a, 'd> {
         Self { tx, initial_bytes: size.total, size, strings }
     }
 
+    /// Whether the change is small enough for another policy.
     pub(crate) fn has_room(&self) -> bool {
         self.tx.pending_ops() < CHANGE_OPERATIONS
             && self.size.total - self.initial_bytes < CHANGE_BYTES
@@ -73,6 +75,7 @@ impl<'a, 'd> Update<'a, 'd> {
         self.change(map, key.into(), old.as_ref(), new)
     }
 
+    /// Edits the value of a key or an item in place if it can, and otherwise replaces or removes it.
     fn change(
         &mut self,
         parent: &ObjId,
@@ -80,7 +83,7 @@ impl<'a, 'd> Update<'a, 'd> {
         old: Option<&Old>,
         new: Option<&Json>,
     ) -> Result<(), AutomergeError> {
-        let new = new.filter(|_| prop.as_str() != Some(PROTOTYPE));
+        let new = if prop.as_str() == Some(PROTOTYPE) { None } else { new };
         let is_done = match (old, new) {
             (Some(old), Some(new)) => !old.has_rivals && self.edit(old, new)?,
             (old, new) => old.is_none() && new.is_none(),
@@ -107,9 +110,8 @@ impl<'a, 'd> Update<'a, 'd> {
                 return self.edit_text(&old.id, new);
             }
             (old, _) => {
-                return Ok(old
-                    .as_scalar()
-                    .is_some_and(|old| self.strings.scalar(new).as_ref() == Some(old)));
+                let Some(old) = old.as_scalar() else { return Ok(false) };
+                return Ok(self.strings.scalar(new).as_ref() == Some(old));
             }
         }
         Ok(true)
@@ -137,6 +139,7 @@ impl<'a, 'd> Update<'a, 'd> {
             value: item.value.into_value(),
         }));
         let contents = Vec::from_iter(old.iter().map(|item| self.read(item).unwrap_or_default()));
+        // The number of items that are final, and so the current index of the next old one.
         let mut done: usize = 0;
         for step in diff::steps(&contents, new) {
             match step {
@@ -152,26 +155,28 @@ impl<'a, 'd> Update<'a, 'd> {
                     }
                 }
             }
-            done += usize::from(!matches!(step, Step::Delete(_)));
+            if !matches!(step, Step::Delete(_)) {
+                done += 1;
+            }
         }
         Ok(())
     }
 
+    /// Returns false if the text must be replaced instead.
     fn edit_text(&mut self, text: &ObjId, new: &str) -> Result<bool, AutomergeError> {
         let old = self.tx.text(text)?;
         if old == new {
             return Ok(true);
         }
-        let [old, wanted] = [&old, new].map(|text| Vec::from_iter(text.chars()));
+        let old = Vec::from_iter(old.chars());
+        let wanted = Vec::from_iter(new.chars());
         for (removed, added) in diff::splices(&old, &wanted).into_iter().rev() {
             self.size.history += removed.len();
             self.size.total += added.len();
             let added = String::from_iter(&wanted[added]);
-            if self
-                .tx
-                .splice_text(text, removed.start, removed.len().cast_signed(), &added)
-                .is_err()
-            {
+            let spliced =
+                self.tx.splice_text(text, removed.start, removed.len().cast_signed(), &added);
+            if spliced.is_err() {
                 return Ok(false);
             }
         }
@@ -183,6 +188,7 @@ impl<'a, 'd> Update<'a, 'd> {
         json::value_at(self.tx, (old.value.clone(), old.id.clone()), None).ok()
     }
 
+    /// A JSON value in the form from which Automerge creates a whole object at once.
     fn hydrated(&self, json: &Json) -> hydrate::Value {
         match json {
             Json::Object(object) => {

@@ -1,4 +1,8 @@
 //! Reads the values of one write from a document: those before it, those after it, and the others that its author had.
+//!
+//! A write comes from a *run*: consecutive changes of one client. The *terms* are a policy's editable fields. Among them
+//! can be two *directives*, `fasti:from` and `fasti:review`, which say how to write the others. An edit with
+//! `fasti:from` is *dated*: it amends the policy from that day.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -65,41 +69,33 @@ impl Edit {
     /// The writes to try if it is refused, so that one change's mistake does not refuse the changes that were folded with
     /// it. Empty if it cannot be divided.
     pub fn parts(&self) -> Vec<Self> {
-        let part = |(index, group): (usize, &BTreeSet<String>)| {
-            let names = || group.iter().map(String::as_str).chain(DIRECTIVES);
-            let select = |values: &Map<_, _>| {
-                names()
-                    .filter_map(|name| Some((name.to_owned(), values.get(name).cloned()?)))
-                    .collect()
-            };
-            Self {
-                key: format!("{} {index}", self.key),
-                policy: self.policy.clone(),
-                base: select(&self.base),
-                terms: select(&self.terms),
-                seen: self
-                    .seen
-                    .iter()
-                    .filter(|(path, _)| group.contains(&json::first_key(path)))
-                    .cloned()
-                    .collect(),
-                timeline: self.timeline.clone(),
-                today: self.today.clone(),
-                message: Arc::clone(&self.message),
-                groups: Vec::new(),
-                not_json: names()
-                    .filter(|name| self.not_json.contains(*name))
-                    .map(String::from)
-                    .collect(),
-                ..*self
-            }
+        if !(2..=PARTS_MAX).contains(&self.groups.len()) {
+            return Vec::new();
+        }
+        self.groups.iter().enumerate().map(|(index, group)| self.part(index, group)).collect()
+    }
+
+    /// The same write with only one group of fields, and the directives.
+    fn part(&self, index: usize, group: &BTreeSet<String>) -> Self {
+        let names = || group.iter().map(String::as_str).chain(DIRECTIVES);
+        let select = |values: &Map<_, _>| {
+            names().filter_map(|name| Some((name.to_owned(), values.get(name).cloned()?))).collect()
         };
-        self.groups
-            .iter()
-            .enumerate()
-            .filter(|_| (2..=PARTS_MAX).contains(&self.groups.len()))
-            .map(part)
-            .collect()
+        let seen = self.seen.iter().filter(|(path, _)| group.contains(&json::first_key(path)));
+        let not_json = names().filter(|name| self.not_json.contains(*name));
+        Self {
+            key: format!("{} {index}", self.key),
+            policy: self.policy.clone(),
+            base: select(&self.base),
+            terms: select(&self.terms),
+            seen: seen.cloned().collect(),
+            timeline: self.timeline.clone(),
+            today: self.today.clone(),
+            message: Arc::clone(&self.message),
+            groups: Vec::new(),
+            not_json: not_json.map(String::from).collect(),
+            ..*self
+        }
     }
 
     pub(crate) fn is_dated(&self) -> bool {
@@ -121,9 +117,13 @@ impl Edit {
 
     /// The user's value at a path, or null for a removal. `None` if it is not JSON.
     pub(crate) fn value(&self, path: &str) -> Option<Value> {
-        let (name, rest) = (json::first_key(path), path.find('/').map_or("", |at| &path[at..]));
+        let name = json::first_key(path);
+        if self.not_json.contains(&name) {
+            return None;
+        }
+        let rest = path.find('/').map_or("", |at| &path[at..]);
         let value = self.terms.get(&name).and_then(|value| value.pointer(rest));
-        (!self.not_json.contains(&name)).then(|| value.cloned().unwrap_or_default())
+        Some(value.cloned().unwrap_or_default())
     }
 
     /// The approximate memory for its values.
@@ -153,9 +153,10 @@ impl Unwritten {
         }
     }
 
+    /// Remembers a field's edit if it was not written, and otherwise forgets the field.
     pub(crate) fn note(&mut self, edit: &Edit, name: &str, is_written: bool) {
-        let [base, value] =
-            [&edit.base, &edit.terms].map(|all| all.get(name).cloned().unwrap_or_default());
+        let base = edit.base.get(name).cloned().unwrap_or_default();
+        let value = edit.terms.get(name).cloned().unwrap_or_default();
         let values = [value, self.written(&edit.policy, name, base)];
         let key = (edit.policy.clone(), name.to_owned());
         self.0.remove(&key);
@@ -237,12 +238,11 @@ impl Versions<'_> {
             answers.into_iter().flat_map(|answer| answer.outcomes).filter(|outcome| outcome.pending)
         {
             let known = values.entry(outcome.policy.unwrap_or_default()).or_default();
-            known.extend(
-                outcome
-                    .value
-                    .filter(|_| known.len() < PENDING_VALUES_MAX)
-                    .map(|value| (outcome.field, value)),
-            );
+            if known.len() < PENDING_VALUES_MAX
+                && let Some(value) = outcome.value
+            {
+                known.push((outcome.field, value));
+            }
         }
         (values, json::size(&all))
     }

@@ -35,7 +35,8 @@ pub(crate) struct Scanned {
 
 /// Checks the first change in `bytes`, and moves past it.
 pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
-    let (all, mut reader) = (*bytes, Reader(bytes));
+    let all = *bytes;
+    let mut reader = Reader(bytes);
     require(reader.take(4)? == MAGIC, Malformed("it has no header"))?;
     let checksum = reader.take(4)?;
     require(
@@ -46,13 +47,16 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     require(length <= CHANGE_BYTES_MAX, TooLarge(length))?;
     let mut body = Reader(reader.take(length)?);
     let chunk = &all[..all.len() - reader.0.len()];
+    // The hash covers everything after the magic bytes and the checksum.
     let hash = ChangeHash(Sha256::digest(&chunk[8..]).into());
     require(hash.0.starts_with(checksum), Malformed("its checksum is wrong"))?;
 
     let deps = body.list(|body| ChangeHash::try_from(body.take(32)?).map_err(|_| TRUNCATED))?;
     body.actor()?;
-    let (seq, start_op, _time, _message) =
-        (body.unsigned()?, body.unsigned()?, body.signed()?, body.blob()?);
+    let seq = body.unsigned()?;
+    let start_op = body.unsigned()?;
+    let _time = body.signed()?;
+    let _message = body.blob()?;
     require(seq.max(start_op) < NUMBER_MAX, Malformed("a counter is too large"))?;
     let actors = 1 + body.list(Reader::actor)?.len() as u64;
     for (spec, length) in body.list(|body| Ok((body.unsigned()?, body.unsigned()?)))? {
@@ -77,6 +81,7 @@ enum Column {
     Value,
 }
 
+/// Indexed by the lowest three bits of a column's specification.
 const COLUMN_TYPES: [Column; 8] = [
     Column::Group,
     Column::Actor,
@@ -92,8 +97,10 @@ fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<(
     let (mut rows, mut expanded, mut counter) = (0_u64, 0_u64, 0_i64);
     let expanded_max = if column == Column::Group { ROWS_MAX } else { EXPANDED_BYTES_MAX };
     while column != Column::Value && !reader.0.is_empty() {
-        // A run repeats one value, lists several once each, or has only nulls or booleans.
-        let (values, times) = match if column == Column::Boolean { 0 } else { reader.signed()? } {
+        // A run has `values` encoded values, each of which stands for `times` rows. By the sign of its header, it has
+        // only nulls, repeats one value, or lists several once each. A run of booleans has no header.
+        let header = if column == Column::Boolean { 0 } else { reader.signed()? };
+        let (values, times) = match header {
             0 => (0, reader.unsigned()?),
             count @ 1.. => (1, count.unsigned_abs()),
             count => (count.unsigned_abs(), 1),
