@@ -40,7 +40,7 @@ pub struct PolicyDocument {
     pub(crate) due: watch::Receiver<BTreeMap<Owner, Option<Instant>>>,
 }
 
-/// Returns its reply, which is sent once its changes are stored.
+/// A job's function. It returns its reply, which is sent once its changes are stored.
 type Work = Box<dyn FnOnce(Result<Context<'_>, CommandError>) -> Reply + Send>;
 type Reply = Box<dyn FnOnce(Result<(), CommandError>)>;
 
@@ -108,6 +108,7 @@ impl PolicyDocument {
         self.run(kind, move |job| job.content.library.with((&owner, &id), job.host, work)).await
     }
 
+    /// Runs work on the documents' thread. `kind` is a variant of [`Job`], such as `Job::Current`.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         kind: fn(Work) -> Job,

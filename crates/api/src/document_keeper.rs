@@ -72,8 +72,10 @@ impl DocumentKeeper {
             error: error.subscribe(),
             due: due.subscribe(),
         };
-        let (content, last_update) = (Err(not_loaded()), (Instant::now(), Duration::ZERO));
-        let (is_durable, last_change) = (store.is_some(), (Instant::now(), 0));
+        let content = Err(not_loaded());
+        let last_update = (Instant::now(), Duration::ZERO);
+        let last_change = (Instant::now(), 0);
+        let is_durable = store.is_some();
         let host = NodeHost {
             node: node.clone(),
             store: store.unwrap_or_else(|| Box::<MemoryStore>::default()),
@@ -137,7 +139,8 @@ impl DocumentKeeper {
         if is_asked || self.time_to_update().is_zero() && !self.postpones() {
             self.update();
         }
-        let (start, mut replies) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut replies = Vec::new();
         while let Some(Job::Current(work) | Job::Urgent(work) | Job::Immediate(work)) =
             queue.pop_front_if(|job| !matches!(job, Job::Stop) && start.elapsed() < GROUP_TIME)
         {
@@ -157,10 +160,16 @@ impl DocumentKeeper {
                 keeper.has_news |= content.store(&mut *keeper.host.store)?;
                 Ok(content)
             });
-            self.error.send_if_modified(|error| error.take_if(|_| self.content.is_ok()).is_some());
+            if self.content.is_ok() {
+                self.error.send_if_modified(|error| error.take().is_some());
+            }
         }
+
         let due = self.content.as_ref().map(|content| content.library.due()).unwrap_or_default();
-        self.due.send_if_modified(|old| std::mem::replace(old, due) != *old);
+        self.due.send_if_modified(|current| {
+            let previous = std::mem::replace(current, due);
+            previous != *current
+        });
         self.updates.send_if_modified(|()| std::mem::take(&mut self.has_news));
         self.content.as_ref().map(drop).map_err(Clone::clone)
     }
@@ -179,19 +188,24 @@ impl DocumentKeeper {
 
     /// Whether a due update can wait, because the node is busy with changes. Clients and erasures never wait.
     fn postpones(&mut self) -> bool {
-        let erasures = self.content.as_ref().map_or(0, |content| content.checkpoint.erasures);
-        let end = || -> Result<Option<u64>, CommandError> {
-            let end = Reader::office(&*self.host.snapshot()?).last_number()?;
-            Ok((end != self.last_change.1 && self.host.plan(&[])?.erasures == erasures)
-                .then_some(end))
-        };
         if self.updates.receiver_count() > 0 || self.last_update.0.elapsed() >= BUSY_INTERVAL {
             return false;
         }
         // The update reports any failure.
-        let Ok(Ok(Some(end))) = catch_unwind(AssertUnwindSafe(end)) else { return false };
+        let moved = catch_unwind(AssertUnwindSafe(|| self.moved_end()));
+        let Ok(Ok(Some(end))) = moved else { return false };
         self.last_change = (Instant::now(), end);
         true
+    }
+
+    /// The end of the change feed, if it has moved since it was last seen and there is no new erasure.
+    fn moved_end(&self) -> Result<Option<u64>, CommandError> {
+        let end = Reader::office(&*self.host.snapshot()?).last_number()?;
+        if end == self.last_change.1 {
+            return Ok(None);
+        }
+        let erasures = self.content.as_ref().map_or(0, |content| content.checkpoint.erasures);
+        Ok((self.host.plan(&[])?.erasures == erasures).then_some(end))
     }
 
     fn update(&mut self) {
@@ -217,6 +231,7 @@ impl DocumentKeeper {
         }
     }
 
+    /// Loads or rebuilds the documents if necessary, and writes the policies that have changed to the shared one.
     fn catch_up(&mut self, content: Option<Content>) -> Result<Content, CommandError> {
         let content = content.or_else(|| self.load());
         let plan = self.host.plan(&[])?;
@@ -224,14 +239,22 @@ impl DocumentKeeper {
             let disk = self.host.snapshot()?;
             (Reader::office(&*disk).numbering()?, Reader::office(&*disk).last_number()?)
         };
-        let mut usable = None;
-        if let Some(content) = content.filter(|content| {
-            let checkpoint = &content.checkpoint;
-            checkpoint.numbering == numbering && checkpoint.position <= end
-        }) {
-            usable = self.without_erased(content, &plan)?;
-        }
-        let mut content = usable.map_or_else(|| self.start_document(numbering), Ok)?;
+
+        // After a restore, the stored position means nothing in the change feed.
+        let usable = match content {
+            Some(content)
+                if content.checkpoint.numbering == numbering
+                    && content.checkpoint.position <= end =>
+            {
+                self.without_erased(content, &plan)?
+            }
+            _ => None,
+        };
+        let mut content = match usable {
+            Some(content) => content,
+            None => self.start_document(numbering)?,
+        };
+
         // A new day changes standings without an entry in the feed.
         let read_for = format!(
             "{} {} {} {CONTENT_VERSION}",
@@ -241,18 +264,20 @@ impl DocumentKeeper {
         );
         let disk = self.host.snapshot()?;
         let is_complete = content.checkpoint.read_for == read_for;
-        let ids = match is_complete {
-            true => Reader::office(&*disk).policy_ids_changed(content.checkpoint.position)?,
-            false => {
-                &Reader::office(&*disk).policy_ids()?
-                    | &BTreeSet::from_iter(content.library.shared.policy_ids())
-            }
+        let ids = if is_complete {
+            Reader::office(&*disk).policy_ids_changed(content.checkpoint.position)?
+        } else {
+            // The document's own IDs include the policies that must be removed from it.
+            let mut all = Reader::office(&*disk).policy_ids()?;
+            all.extend(content.library.shared.policy_ids());
+            all
         };
         if content.policy_ids.is_none() {
             content.policy_ids = Some(Reader::office(&*disk).policy_ids()?);
         }
         drop(disk);
         content.policy_ids.get_or_insert_default().extend(ids.iter().cloned());
+
         if ids.is_empty() && !is_complete {
             content.apply(&plan, Vec::new())?;
         }
@@ -263,7 +288,9 @@ impl DocumentKeeper {
             // A decision can change a user's pending values and nothing else.
             self.has_news = true;
         }
-        (content.checkpoint.position, content.checkpoint.read_for) = (end, read_for);
+        content.checkpoint.position = end;
+        content.checkpoint.read_for = read_for;
+
         let (has_resumed, replaced) =
             content.library.maintain(&mut self.host).map_err(unavailable)?;
         self.has_news |= has_resumed;
@@ -291,19 +318,20 @@ impl DocumentKeeper {
         };
         let erases_person =
             checkpoint.person_erasures != plan.person_erasures && content.library.has_edits();
-        (checkpoint.erasures, checkpoint.person_erasures) = (plan.erasures, plan.person_erasures);
-        Ok((!erases_policy && !erases_person).then_some(content))
+        checkpoint.erasures = plan.erasures;
+        checkpoint.person_erasures = plan.person_erasures;
+        if erases_policy || erases_person { Ok(None) } else { Ok(Some(content)) }
     }
 
     fn load(&mut self) -> Option<Content> {
         let checkpoint = Checkpoint::load(&mut *self.host.store).transpose()?;
-        checkpoint
-            .and_then(|checkpoint| Content::load(checkpoint, &mut self.host))
-            .map(Some)
-            .unwrap_or_else(|error| {
+        match checkpoint.and_then(|checkpoint| Content::load(checkpoint, &mut self.host)) {
+            Ok(content) => Some(content),
+            Err(error) => {
                 tracing::warn!(%error, "cannot load the Automerge document; rebuilding it");
                 None
-            })
+            }
+        }
     }
 
     /// Destroys the stored document. Returns an empty one, once snapshots no longer show erased events.

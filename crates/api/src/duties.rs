@@ -1,4 +1,8 @@
 //! The list of things that a user must act on. The API, the web UI, the CLI and mail all read it.
+//!
+//! A *duty* is one such thing: a sign-off that is due, rejected work to revise, a failing integration to repair, a
+//! proposal to approve, or a conflict to resolve. The *assignee* is the user or office whose list it is. `own_keys` are
+//! this office's signing keys, by which its own users' edits are recognized.
 
 mod item;
 mod policies;
@@ -81,11 +85,13 @@ impl Assignee {
     /// Whether the assignee answers for edits by these local authors. Operators answer for programs, for departed users,
     /// and for users who lack the role that the duty needs.
     fn answers_for(&self, authors: &[Option<String>], needed: UserRole) -> bool {
+        let is_whole_office = self.authors.is_empty();
         let names = || authors.iter().flatten();
+        if is_whole_office || names().any(|name| self.authors.contains(name)) {
+            return true;
+        }
         let can_act = |name: &String| self.roles.get(name).is_some_and(|role| *role >= needed);
-        self.authors.is_empty()
-            || names().any(|name| self.authors.contains(name))
-            || self.viewer.user_role() == UserRole::Operator && !names().any(can_act)
+        self.viewer.user_role() == UserRole::Operator && !names().any(can_act)
     }
 }
 
@@ -115,9 +121,11 @@ impl Duties {
         let role = assignee.viewer.user_role();
         let own_keys = client.ask(OwnKeys).await?;
         let own = client.ask(DescribeMembers).await?.into_iter().find(|member| member.this);
-        let Some(own) = own.filter(|_| role >= UserRole::Staff) else {
+        let Some(own) = own else { return Ok(page.finish()) };
+        if role < UserRole::Staff {
             return Ok(page.finish());
-        };
+        }
+
         let edits_policies = role >= UserRole::Editor && own.roles != [Role::Auditor];
         let approves = role >= UserRole::Approver && own.roles.contains(&Role::Approver);
         if edits_policies && page.resume(REVISIONS).is_some() {
@@ -128,44 +136,12 @@ impl Duties {
             add_notices(handle, &policies, assignee, &own_keys, &mut page).await?;
         }
         if role == UserRole::Operator {
-            for subscription in client.ask(Subscriptions {}).await? {
-                let cannot_read = handle.services().targets.read_problem(subscription.id).is_some();
-                if let Some(duty) = Duty::repair(&subscription, cannot_read) {
-                    page.add(REPAIRS, &subscription.name, duty);
-                }
-            }
-            for duty in Expiring::all(handle).await?.iter().map(Duty::replace_token) {
-                page.add(REPAIRS, &duty.subject.clone(), duty);
-            }
+            add_repairs(handle, &client, &mut page).await?;
         }
         if approves {
             add_proposals(&client, &mut page).await?;
         }
-        let mut next = page.resume(CONFLICTS);
-        while let Some(after) = next.filter(|_| page.has_room()) {
-            let query = ConflictsQuery { to_decide: Some(true), after };
-            let conflicts = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
-            for conflict in conflicts.items {
-                let is_duty = match conflict.kind {
-                    // Any editor can discard a pending change, but it waits for an approver.
-                    ConflictKind::Approval => {
-                        approves
-                            && conflict
-                                .choices
-                                .iter()
-                                .any(|choice| choice.may && choice.keep == "approve")
-                    }
-                    ConflictKind::Dispute => approves,
-                    _ if approves && awaits_approval(&client, &conflict).await? => true,
-                    _ => is_assigned(&client, assignee, &own_keys, &conflict).await?,
-                };
-                if is_duty {
-                    let id = conflict.id.clone();
-                    page.add(CONFLICTS, &id, Duty::of_conflict(conflict));
-                }
-            }
-            next = conflicts.next;
-        }
+        add_conflicts(&client, assignee, &own_keys, approves, &mut page).await?;
         Ok(page.finish())
     }
 
@@ -181,15 +157,17 @@ impl Duties {
 }
 
 fn add_sign_offs(index: &PolicyIndex, assignee: &Assignee, page: &mut Collector<'_>) {
-    if assignee.signs_off {
-        let mut all = Vec::from_iter(index.policies.values().flat_map(|policy| &policy.sign_offs));
-        all.sort_by_key(|&duty| (&duty.due, &duty.id));
-        for duty in all {
-            if page.has_room() {
-                let due = duty.due.as_deref().unwrap_or_default();
-                page.add(SIGN_OFFS, &format!("{due}{}", duty.id), duty.clone());
-            }
+    if !assignee.signs_off {
+        return;
+    }
+    let mut all = Vec::from_iter(index.policies.values().flat_map(|policy| &policy.sign_offs));
+    all.sort_by_key(|&duty| (&duty.due, &duty.id));
+    for duty in all {
+        if !page.has_room() {
+            break;
         }
+        let due = duty.due.as_deref().unwrap_or_default();
+        page.add(SIGN_OFFS, &format!("{due}{}", duty.id), duty.clone());
     }
 }
 
@@ -208,6 +186,7 @@ fn with_own_work(
     own.map(|(id, policy)| (id.clone(), Arc::clone(policy))).collect()
 }
 
+/// Adds a duty to revise for each piece of the assignee's work that was rejected, ended or overruled.
 async fn add_notices(
     handle: &Handle,
     policies: &BTreeMap<String, Arc<Indexed>>,
@@ -216,6 +195,7 @@ async fn add_notices(
     page: &mut Collector<'_>,
 ) -> Result<(), CommandError> {
     let office = Client::new(handle, Viewer::Office);
+    // `None` for another office's author, and `Some(None)` for a local one without a user name.
     let local_name = |by: &SignatureView| own_keys.contains(&by.office).then(|| by.person.clone());
     let mut add_revision = |duty: Duty, authors: &[SignatureView]| {
         let authors = Vec::from_iter(authors.iter().filter_map(local_name));
@@ -248,6 +228,60 @@ async fn add_notices(
     Ok(())
 }
 
+/// Adds the failing subscriptions and the expiring API tokens.
+async fn add_repairs(
+    handle: &Handle,
+    client: &Client,
+    page: &mut Collector<'_>,
+) -> Result<(), CommandError> {
+    for subscription in client.ask(Subscriptions {}).await? {
+        let cannot_read = handle.services().targets.read_problem(subscription.id).is_some();
+        if let Some(duty) = Duty::repair(&subscription, cannot_read) {
+            page.add(REPAIRS, &subscription.name, duty);
+        }
+    }
+    for duty in Expiring::all(handle).await?.iter().map(Duty::replace_token) {
+        page.add(REPAIRS, &duty.subject.clone(), duty);
+    }
+    Ok(())
+}
+
+/// Adds the conflicts and pending changes that the assignee should decide. `approves` says whether they are an approver.
+async fn add_conflicts(
+    client: &Client,
+    assignee: &Assignee,
+    own_keys: &BTreeSet<OfficeId>,
+    approves: bool,
+    page: &mut Collector<'_>,
+) -> Result<(), CommandError> {
+    let mut next = page.resume(CONFLICTS);
+    while page.has_room()
+        && let Some(after) = next
+    {
+        let query = ConflictsQuery { to_decide: Some(true), after };
+        let conflicts = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
+        for conflict in conflicts.items {
+            let is_duty = match conflict.kind {
+                // Any editor can discard a pending change, but it waits for an approver.
+                ConflictKind::Approval => approves && may_approve(&conflict),
+                ConflictKind::Dispute => approves,
+                _ if approves && awaits_approval(client, &conflict).await? => true,
+                _ => is_assigned(client, assignee, own_keys, &conflict).await?,
+            };
+            if is_duty {
+                let id = conflict.id.clone();
+                page.add(CONFLICTS, &id, Duty::of_conflict(conflict));
+            }
+        }
+        next = conflicts.next;
+    }
+    Ok(())
+}
+
+fn may_approve(conflict: &ConflictView) -> bool {
+    conflict.choices.iter().any(|choice| choice.may && choice.keep == "approve")
+}
+
 /// Whether a side of the conflict is a request to the approvers, even one that the working copy does not show.
 async fn awaits_approval(client: &Client, conflict: &ConflictView) -> Result<bool, CommandError> {
     if !matches!(conflict.kind, ConflictKind::Field | ConflictKind::Time | ConflictKind::Cancelled)
@@ -260,7 +294,9 @@ async fn awaits_approval(client: &Client, conflict: &ConflictView) -> Result<boo
 
 async fn add_proposals(client: &Client, page: &mut Collector<'_>) -> Result<(), CommandError> {
     let mut next = page.resume(PROPOSALS);
-    while let Some(after) = next.filter(|_| page.has_room()) {
+    while page.has_room()
+        && let Some(after) = next
+    {
         let range = PolicyRange { after, limit: POLICIES_AT_ONCE, proposed: true, approved: false };
         let proposals = client.policies(range).await?;
         // Pending changes and disputes are listed with the conflicts.
@@ -289,6 +325,8 @@ async fn is_assigned(
     let local =
         conflict.values.iter().skip(skipped).filter(|value| own_keys.contains(&value.office));
     let mut authors: Vec<_> = local.map(|value| value.person.clone()).collect();
+
+    // For a moved event, this office's first editor of it answers too.
     if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, UserRole::Staff) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
@@ -297,12 +335,13 @@ async fn is_assigned(
             history.await?.items.into_iter().find(|edit| own_keys.contains(&edit.by.office));
         authors.extend(creation.map(|edit| edit.by.person));
     }
+
     // A former editor who is now staff can resolve only the conflicts of their own events.
     let mut needed = UserRole::Editor;
     let is_staff = |name: &&String| assignee.roles.get(*name) == Some(&UserRole::Staff);
     for name in authors.iter().flatten().filter(is_staff) {
-        let author = Viewer::Staff(name.clone());
-        let (author, uid) = (Client::new(client, author), conflict.uid.clone());
+        let author = Client::new(client, Viewer::Staff(name.clone()));
+        let uid = conflict.uid.clone();
         if author.read(move |reader| reader.owns_event(&uid).map_err(CommandError::from)).await? {
             needed = UserRole::Staff;
         }
@@ -314,6 +353,7 @@ async fn is_assigned(
 struct Collector<'a> {
     after: &'a str,
     limit: usize,
+    /// Each duty with its cursor. An item beyond the limit shows that there is a next page.
     items: Vec<(String, Duty)>,
 }
 

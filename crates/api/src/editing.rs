@@ -1,4 +1,8 @@
 //! Writes the edits that clients have made in the Automerge document, and has the document answer them.
+//!
+//! Each editing user has a document of their own, which belongs to an [`Owner`]. Its unanswered changes are read as a
+//! batch of [`Edit`]s. Each edit is written to the log like any other request, and the document then *answers* the
+//! changes with the outcomes. The WebSocket's clients and [`apply_automerge`] both go through [`answer_next`].
 
 use std::collections::BTreeSet;
 
@@ -75,17 +79,8 @@ pub async fn apply_automerge(
     url: &str,
     changes: &[u8],
 ) -> Result<AppliedChanges, CommandError> {
-    let invalid =
-        |path: &str, problem: String| CommandError::Invalid { path: path.into(), problem };
-    let failed = |error| match error {
-        Error::Replaced => invalid(
-            "url",
-            "this is not the node's current document; get that, and repeat the edits that it lacks"
-                .into(),
-        ),
-        error => unavailable(error),
-    };
-    let (document, client) = (node.document()?, Client::new(node, Viewer::Office));
+    let document = node.document()?;
+    let client = Client::new(node, Viewer::Office);
     let own = (&EMBEDDER, url.strip_prefix("automerge:").unwrap_or_default());
     if changes.len() > MESSAGE_BYTES_MAX {
         return Err(CommandError::TooLarge { size: changes.len(), max: MESSAGE_BYTES_MAX });
@@ -93,6 +88,9 @@ pub async fn apply_automerge(
     let mut connection = Connection::new("");
     let hashes =
         connection.hold(changes).map_err(|refusal| invalid("changes", refusal.to_string()))?;
+
+    // The document takes a limited number of changes at once, and keeps a limited number of answers.
+    // So each round admits some changes, writes them, and collects their answers.
     let mut answers: Vec<Answer> = Vec::new();
     loop {
         let admit = document.edit(Job::Current, own, move |editor, source| {
@@ -100,7 +98,9 @@ pub async fn apply_automerge(
         });
         let (admitted, is_closed, rest) = admit.await?.map_err(failed)?;
         connection = rest;
+
         while answer_next(node, &EMBEDDER, Some(&client), &mut BTreeSet::new()).await? {}
+
         let is_new = |hash: &&ChangeHash| {
             answers.binary_search_by_key(&&hash.to_string(), |answer| &answer.change).is_err()
         };
@@ -109,12 +109,13 @@ pub async fn apply_automerge(
             document.edit(Job::Immediate, own, move |editor, _| Ok(editor.answers(&unanswered)));
         answers.extend(read.await?.map_err(failed)?);
         answers.sort_by(|a, b| a.change.cmp(&b.change));
-        match admitted.map_err(|refusal| invalid("changes", refusal.to_string()))? {
-            0 => break,
-            _ if is_closed => {
-                return Err(unavailable("it has too much history, and is being replaced"));
-            }
-            _ => {}
+
+        let waiting = admitted.map_err(|refusal| invalid("changes", refusal.to_string()))?;
+        if waiting == 0 {
+            break;
+        }
+        if is_closed {
+            return Err(unavailable("it has too much history, and is being replaced"));
         }
     }
     if connection.holds_changes() {
@@ -123,11 +124,28 @@ pub async fn apply_automerge(
             "they depend on changes that this node lacks; include those".into(),
         ));
     }
+
     answers.sort_by_key(|answer| answer.number);
     let missing = document.edit(Job::Immediate, own, move |editor, source| {
         Ok(editor.current(source)?.save_after(&hashes))
     });
     Ok(AppliedChanges { answers, changes: missing.await?.map_err(failed)?.into() })
+}
+
+fn invalid(path: &str, problem: String) -> CommandError {
+    CommandError::Invalid { path: path.into(), problem }
+}
+
+/// The error of [`apply_automerge`] for a failure of its document.
+fn failed(error: Error) -> CommandError {
+    match error {
+        Error::Replaced => invalid(
+            "url",
+            "this is not the node's current document; get that, and repeat the edits that it lacks"
+                .into(),
+        ),
+        error => unavailable(error),
+    }
 }
 
 /// Writes and answers a user's next changes, and returns whether there were any. Without a `client`, they are refused.
@@ -140,21 +158,22 @@ pub(crate) async fn answer_next(
     client: Option<&Client>,
     written: &mut BTreeSet<String>,
 ) -> Result<bool, CommandError> {
-    let (document, key) = (node.document()?, owner.clone());
+    let document = node.document()?;
+    let key = owner.clone();
     // The update replaces a document from before an erasure, whose edits must not be written.
     let read = move |job: &mut Context<'_>| {
         let Content { checkpoint, library, .. } = job.content;
         let Some(id) = library.id(&key).map(String::from) else { return Ok(None) };
         let batch = library.with((&key, &id), job.host, |editor, _| Ok(editor.unanswered()))?;
-        Ok::<_, Error>(
-            batch.map(|batch| (id, checkpoint.erasures + checkpoint.person_erasures, batch)),
-        )
+        let erasures = checkpoint.erasures + checkpoint.person_erasures;
+        Ok::<_, Error>(batch.map(|batch| (id, erasures, batch)))
     };
     let Some((id, erasures, mut batch)) =
         document.run(Job::Urgent, read).await?.map_err(unavailable)?
     else {
         return Ok(false);
     };
+
     // The document's ID keeps the keys apart from those of HTTP clients, and the name from another user's.
     let mut writer = Writer {
         node,
@@ -167,10 +186,10 @@ pub(crate) async fn answer_next(
     while let Some(edit) = batch.next_edit() {
         batch.record(writer.write_or_divide(&edit).await?);
     }
-    match document
-        .edit(Job::Current, (owner, &id), |editor, source| editor.answer(source, batch))
-        .await?
-    {
+
+    let answer =
+        document.edit(Job::Current, (owner, &id), |editor, source| editor.answer(source, batch));
+    match answer.await? {
         Ok(()) | Err(Error::Replaced) => Ok(true),
         Err(error) => Err(unavailable(error)),
     }
@@ -183,11 +202,14 @@ struct Writer<'a> {
     /// The start of its idempotency keys.
     prefix: String,
     strings: Strings,
+    /// The number of erasures that the document reflects.
     erasures: u64,
+    /// The IDs of the policies that it has written.
     written: &'a mut BTreeSet<String>,
 }
 
 impl Writer<'_> {
+    /// Writes an edit. If it is refused and consists of independent parts, tries each part on its own.
     async fn write_or_divide(&mut self, edit: &Edit) -> Result<WriteResult, CommandError> {
         let result = self.write(edit).await?;
         let parts =
@@ -224,20 +246,31 @@ impl Writer<'_> {
             let replay = Once { key, request: Reason::default().attach(EditTerms::default()) };
             result = send(&Client::new(self.node, Viewer::Office), replay).await?.or(result);
         }
-        Ok(result.map_or_else(WriteResult::Refused, |Outcome { answer, outcomes, .. }| {
-            self.written.extend((!answer.replayed).then(|| edit.policy.clone()));
-            let fields = outcomes.into_iter().map(field_result).collect();
-            let warnings = answer.warnings.into_iter().chain(warning).collect();
-            WriteResult::Written { fields, is_pending: answer.pending, warnings }
-        }))
+
+        let Outcome { answer, outcomes, .. } = match result {
+            Ok(outcome) => outcome,
+            Err(reason) => return Ok(WriteResult::Refused(reason)),
+        };
+        if !answer.replayed {
+            self.written.insert(edit.policy.clone());
+        }
+        let fields = outcomes.into_iter().map(field_result).collect();
+        let warnings = answer.warnings.into_iter().chain(warning).collect();
+        Ok(WriteResult::Written { fields, is_pending: answer.pending, warnings })
     }
 
     fn request(&self, edit: &Edit) -> EditTerms {
         let Edit { policy, base, terms, seen, timeline, today, is_new, time, .. } = edit.clone();
         let mut request = EditTerms::default();
-        (request.policy, request.base, request.terms) = (policy, base, terms);
-        (request.seen, request.timeline, request.is_new) = (seen, timeline, is_new);
-        (request.day, request.time) = (today.and_then(|day| day.parse().ok()), time);
+        request.policy = policy;
+        request.base = base;
+        request.terms = terms;
+        request.seen = seen;
+        request.timeline = timeline;
+        request.is_new = is_new;
+        request.day = today.and_then(|day| day.parse().ok());
+        request.time = time;
+
         if self.strings == Strings::Text {
             // Without a time, an edit is never dropped as older. It wins a clash, and lists the conflict.
             let age = request.time.take().map(|time| jiff::Timestamp::now().as_second() - time);

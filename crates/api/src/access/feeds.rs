@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use crate::Handle;
 use crate::http::problem::Problem;
 
-/// Far above what an office needs; all of them are written at once.
+/// Far above what an office needs. Each change stores the whole list.
 pub(crate) const FEEDS_MAX: usize = 1000;
 /// The limit on one user's named Automerge URLs.
 pub(crate) const NAMED_URLS_MAX: usize = 16;
@@ -26,7 +26,7 @@ pub(crate) const AUTOMERGE: &str = "/automerge";
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Feed {
     pub(crate) calendar: String,
-    /// SHA-256 of the secret, which is random: nothing slower is needed.
+    /// SHA-256 of the secret. The secret is random, so a slow hash is not needed.
     pub(crate) hash: String,
     /// Milliseconds since 1970.
     pub(crate) added: i64,
@@ -79,7 +79,7 @@ impl Feed {
     }
 }
 
-/// All feeds, by their ids.
+/// All feeds, by ID.
 #[derive(Clone, Default)]
 pub(crate) struct Feeds {
     feeds: Arc<Mutex<BTreeMap<String, Feed>>>,
@@ -87,7 +87,7 @@ pub(crate) struct Feeds {
 }
 
 impl Feeds {
-    /// Those that the node keeps.
+    /// Reads the stored feeds.
     pub(crate) fn load(handle: &Handle) -> io::Result<Self> {
         let feeds = match handle.services().access.load_feeds()? {
             Some(bytes) => serde_json::from_slice(&bytes)?,
@@ -104,7 +104,7 @@ impl Feeds {
         self.feeds.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Changes and keeps them. Blocks on the disk.
+    /// Changes the feeds and stores them. After an error, they are unchanged. Blocks on the disk.
     pub(crate) fn change<T>(
         &self,
         handle: &Handle,
@@ -112,23 +112,23 @@ impl Feeds {
     ) -> Result<T, Problem> {
         let mut feeds = self.feeds.lock().unwrap_or_else(PoisonError::into_inner);
         let mut changed = feeds.clone();
-        let done = change(&mut changed)?;
-        let kept = serde_json::to_vec(&changed).map_err(io::Error::from);
-        kept.and_then(|bytes| handle.services().access.save_feeds(&bytes)).map_err(|error| {
+        let result = change(&mut changed)?;
+        let bytes = serde_json::to_vec(&changed).map_err(io::Error::from);
+        bytes.and_then(|bytes| handle.services().access.save_feeds(&bytes)).map_err(|error| {
             let detail = format!("the change could not be stored: {error}; try again");
             Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
         })?;
         *feeds = changed;
         self.changed.send_replace(());
-        Ok(done)
+        Ok(result)
     }
 
     /// The feed that a URL opens.
     pub(crate) fn find(&self, calendar: &str, secret: &str) -> Option<Feed> {
         let hash = hash(secret);
         let feeds = self.feeds.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_calendar = feeds.values().filter(|it| it.calendar == calendar);
-        // All of them, so that how long it takes tells nothing.
+        let of_calendar = feeds.values().filter(|feed| feed.calendar == calendar);
+        // Compare with every feed, even after a match, so that the time reveals nothing.
         let opened = of_calendar.filter(|feed| feed.hash.as_bytes().ct_eq(hash.as_bytes()).into());
         opened.fold(None, |_, feed| Some(feed.clone()))
     }

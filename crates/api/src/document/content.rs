@@ -47,8 +47,16 @@ pub(crate) struct Content {
     pub(crate) library: Library,
     /// The policies that the documents may name, in their histories too. `None` until the first update.
     pub(crate) policy_ids: Option<BTreeSet<String>>,
-    /// The stored checkpoint's position, and its numbers of erasures.
-    stored: (u64, [u64; 2]),
+    /// The progress of the checkpoint that was last stored.
+    stored: Progress,
+}
+
+/// The parts of a [`Checkpoint`] that can advance without a change of any document.
+#[derive(Clone, Copy)]
+struct Progress {
+    position: u64,
+    erasures: u64,
+    person_erasures: u64,
 }
 
 impl Checkpoint {
@@ -70,21 +78,30 @@ impl Checkpoint {
         Ok(Some(checkpoint))
     }
 
+    fn progress(&self) -> Progress {
+        Progress {
+            position: self.position,
+            erasures: self.erasures,
+            person_erasures: self.person_erasures,
+        }
+    }
+
+    /// Stores itself with a new catalog and new chunks, and then removes the replaced documents.
     fn write(
         &mut self,
         store: &mut dyn DocumentStore,
         (catalog, chunks): (Catalog, Vec<Chunk>),
     ) -> Result<(), CommandError> {
         let first = self.changes;
-        (self.catalog, self.changes) = (catalog, first + chunks.len());
-        store
-            .append(&serde_json::to_vec(self).map_err(unavailable)?, first, &chunks)
-            .map_err(unavailable)?;
-        self.catalog
-            .obsolete
-            .drain(..)
-            .try_for_each(|number| store.remove_document(number))
-            .map_err(unavailable)
+        self.catalog = catalog;
+        self.changes += chunks.len();
+        let bytes = serde_json::to_vec(self).map_err(unavailable)?;
+        store.append(&bytes, first, &chunks).map_err(unavailable)?;
+
+        for number in self.catalog.obsolete.drain(..) {
+            store.remove_document(number).map_err(unavailable)?;
+        }
+        Ok(())
     }
 }
 
@@ -106,7 +123,7 @@ impl Content {
     }
 
     fn of(checkpoint: Checkpoint, library: Library) -> Self {
-        let stored = (checkpoint.position, [checkpoint.erasures, checkpoint.person_erasures]);
+        let stored = checkpoint.progress();
         Self { checkpoint, library, policy_ids: None, stored }
     }
 
@@ -128,15 +145,14 @@ impl Content {
 
     /// Makes all changes durable, and returns whether there were any. Discard the content after an error.
     pub(crate) fn store(&mut self, store: &mut dyn DocumentStore) -> Result<bool, CommandError> {
-        let Checkpoint { position, erasures, person_erasures, .. } = self.checkpoint;
-        let (has_changed, erasures) =
-            (self.library.differs_from(&self.checkpoint.catalog), [erasures, person_erasures]);
-        if has_changed
-            || position >= self.stored.0 + UNSTORED_CHANGES_MAX
-            || erasures != self.stored.1
-        {
+        let now = self.checkpoint.progress();
+        let has_changed = self.library.differs_from(&self.checkpoint.catalog);
+        let is_far_ahead = now.position >= self.stored.position + UNSTORED_CHANGES_MAX;
+        let has_new_erasures = now.erasures != self.stored.erasures
+            || now.person_erasures != self.stored.person_erasures;
+        if has_changed || is_far_ahead || has_new_erasures {
             self.checkpoint.write(store, self.library.take_unstored())?;
-            self.stored = (position, erasures);
+            self.stored = now;
         }
         Ok(has_changed)
     }

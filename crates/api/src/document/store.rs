@@ -46,8 +46,12 @@ pub trait DocumentStore: Send + 'static {
     /// If the storage is damaged or cannot be read.
     fn load_document(&mut self, document: u64, visit: &mut dyn FnMut(&[u8])) -> io::Result<()> {
         let tag = tag(document);
-        self.load(&mut |chunk| chunk.strip_prefix(&tag[..]).into_iter().for_each(&mut *visit))
-            .map(drop)
+        self.load(&mut |chunk| {
+            if let Some(untagged) = chunk.strip_prefix(&tag[..]) {
+                visit(untagged);
+            }
+        })?;
+        Ok(())
     }
 
     /// Frees the chunks of a replaced document. The default keeps them until [`Self::destroy`].

@@ -167,7 +167,8 @@ impl Duty {
     }
 
     fn revise(policy: &str, title: &str, by: &SignatureView, action: &str) -> Self {
-        let (id, by) = (by.entry.to_string(), signer(&by.name, by.person.as_deref()));
+        let id = by.entry.to_string();
+        let by = signer(&by.name, by.person.as_deref());
         let summary = format!("{by} {action}");
         Self { by: Some(by), ..Self::new(DutyKind::Revise, id, policy, title, summary) }
     }
@@ -179,7 +180,8 @@ impl Duty {
         today: &str,
     ) -> Option<Self> {
         let DutyView { request, due, .. } = view;
-        let (last_day, today) = (due.parse::<Date>().ok()?, today.parse::<Date>().ok()?);
+        let last_day = due.parse::<Date>().ok()?;
+        let today = today.parse::<Date>().ok()?;
         let days_left = last_day.duration_since(today).as_hours() / 24;
         let terms = match request.as_str() {
             "original" => String::new(),
@@ -216,7 +218,8 @@ impl Duty {
 
     /// The expiry begins another duty, so that it is mailed too.
     pub(super) fn replace_token(token: &Expiring) -> Self {
-        let (subject, expires) = (format!("token:{}", token.name), token.expires.as_millisecond());
+        let subject = format!("token:{}", token.name);
+        let expires = token.expires.as_millisecond();
         let (state, consequence) = match token.has_expired {
             true => ("expired", "Its requests are refused. Replace or remove it."),
             false => ("expiring", "Replace it before then."),

@@ -90,33 +90,47 @@ impl PolicyIndex {
         Ok(())
     }
 
+    /// Notes the policies that have changed since the last call. On a new day, that is all of them.
     async fn mark_stale(&mut self, client: &Client) -> Result<(), CommandError> {
         let day = client.ask(PolicySettings {}).await?.today;
         let known = (day == self.day).then_some(self.change);
         let reading = client.read(move |reader| {
-            let affected =
-                known.map(|known| reader.policy_ids_affected(known)).transpose()?.flatten();
+            let affected = match known {
+                Some(known) => reader.policy_ids_affected(known)?,
+                None => None,
+            };
             let is_all = affected.is_none();
-            let ids = affected.map_or_else(|| reader.policy_ids(), Ok)?;
+            let ids = match affected {
+                Some(ids) => ids,
+                None => reader.policy_ids()?,
+            };
             Ok::<_, CommandError>((reader.last_number()?, ids, is_all))
         });
         let (change, ids, is_all) = reading.await?;
+
         if is_all {
             self.policies.clear();
         }
         self.stale.extend(ids);
-        (self.day, self.change) = (day, change);
+        self.day = day;
+        self.change = change;
         Ok(())
     }
 }
 
+/// The duty for a sign-off request, unless it is answered or too far ahead.
 fn sign_off(id: &str, title: &str, view: &DutyView, today: &str) -> Option<Duty> {
-    let is_owed = matches!(view.state, DutyState::Open | DutyState::Overdue);
+    if !matches!(view.state, DutyState::Open | DutyState::Overdue) {
+        return None;
+    }
+    let duty = Duty::sign_off(id, title, view, today)?;
+    // Any request but the original one is named by its amendment's day.
     let has_begun = view.request == "original" || view.request.as_str() <= today;
-    Duty::sign_off(id, title, view, today)
-        .filter(|duty| is_owed && (has_begun || duty.days_left <= Some(AHEAD_DAYS)))
+    let is_due_soon = duty.days_left <= Some(AHEAD_DAYS);
+    (has_begun || is_due_soon).then_some(duty)
 }
 
+/// A duty for each recent rejection, with the authors who have not submitted new work since.
 async fn revisions(
     client: &Client,
     id: &str,
@@ -133,7 +147,9 @@ async fn revisions(
         .read_planned(ReadScope::One(format!("{POLICY_PREFIX}{id}")), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
-    let (history, mut all) = (history.await?.items, Vec::new());
+    let history = history.await?.items;
+    let mut all = Vec::new();
+
     let is_same_user =
         |a: &SignatureView, b: &SignatureView| a.office == b.office && a.person == b.person;
     if let Some((by, reason)) = rejection
@@ -142,7 +158,8 @@ async fn revisions(
         let (earlier, later) = history.split_at(at + 1);
         let has_resubmitted = |author: &SignatureView| {
             later.iter().any(|edit| {
-                is_same_user(&edit.by, author) && (outline.changed || edit.decision.is_some())
+                let is_submission = outline.changed || edit.decision.is_some();
+                is_submission && is_same_user(&edit.by, author)
             })
         };
         let mut authors = outline.rejected_authors.clone();
@@ -175,6 +192,8 @@ fn rejected_work(history: &[WrittenView]) -> Vec<&WrittenView> {
                 && other.by.person == edit.by.person
         })
     };
+
+    // Go back to the decision before that work.
     let mut work = Vec::new();
     for edit in earlier {
         match edit.decision {

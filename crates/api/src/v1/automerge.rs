@@ -126,13 +126,15 @@ pub(crate) async fn remove_url(
     let done = audit::did(format!("removed Automerge URL {id}"));
     let account = app.people.account(&caller.name);
     let may_remove = move |feed: &Feed| {
-        feed.is_automerge() && (caller.role == UserRole::Operator || feed.belongs_to(&account))
+        let is_allowed = caller.role == UserRole::Operator || feed.belongs_to(&account);
+        feed.is_automerge() && is_allowed
     };
     let removed = tokio::task::spawn_blocking(move || {
         app.feeds
             .change(&app.node, |feeds| feeds.remove(&id).filter(may_remove).ok_or_else(unknown_url))
     });
-    removed.await.map_err(|_| Problem::unexpected())??;
+    let result = removed.await.map_err(|_| Problem::unexpected())?;
+    result?;
     Ok((done, NoContent))
 }
 
@@ -166,8 +168,9 @@ pub(crate) async fn connect(
 
 /// Completes with the reason when the URL is revoked, its user loses access, or the server stops.
 async fn access_ended(app: &AppState, secret: &str) -> &'static str {
-    let (mut urls, mut users, mut stopping) =
-        (app.feeds.changes(), app.people.removals(), app.stopping.clone());
+    let mut urls = app.feeds.changes();
+    let mut users = app.people.removals();
+    let mut stopping = app.stopping.clone();
     while let Some(Feed { user, .. }) = feeds::find(app, AUTOMERGE, secret) {
         tokio::select! {
             _ = urls.changed() => {}

@@ -56,7 +56,8 @@ pub(crate) async fn list(
             return Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail));
         }
     };
-    let (after, limit) = (range.after.unwrap_or_default(), range.limit.unwrap_or(PAGE_DEFAULT));
+    let after = range.after.unwrap_or_default();
+    let limit = range.limit.unwrap_or(PAGE_DEFAULT);
     let page = app.duties.page(&app.node, &assignee, &after, limit).await?;
     let conflicts = Vec::from_iter(page.items.iter().filter_map(|duty| duty.conflict.as_ref()));
     let details = Details::of(&app.handle, conflicts).await?;

@@ -26,7 +26,7 @@ use crate::listing::{self, Listing};
 use crate::state::{AppState, ServerState};
 use crate::v1::login::ClientAddress;
 
-/// How often an app should look again (RFC 7986, section 5.7).
+/// How often an app should refresh the feed (RFC 7986, section 5.7).
 const REFRESH: &str = "PT15M";
 
 #[derive(Deserialize, JsonSchema)]
@@ -137,6 +137,7 @@ pub(super) struct Stored {
     pub(super) replaced: Vec<String>,
 }
 
+/// Creates a secret URL, and revokes those that it replaces.
 pub(super) async fn store(
     app: &AppState,
     calendar: String,
@@ -152,27 +153,32 @@ pub(super) async fn store(
     let creator = app.handle.viewer.name().to_owned();
     let account = app.people.account(&creator);
     let feed = Feed { calendar, hash: hash(&secret), added, user, creator, kind, name };
-    let (feeds, handle, key) = (app.feeds.clone(), app.handle.clone(), id.clone());
-    let kept = tokio::task::spawn_blocking(move || {
+
+    let feeds = app.feeds.clone();
+    let handle = app.handle.clone();
+    let key = id.clone();
+    let storing = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| {
-            let replaced = feeds.extract_if(.., |_, old| feed.replaces(old, &account));
-            let replaced = Vec::from_iter(replaced.map(|(id, _)| id));
-            let named = feeds.values().filter(|old| old.name.is_some() && old.belongs_to(&account));
-            if feed.name.is_some() && named.count() >= NAMED_URLS_MAX {
-                return Err(Problem::unprocessable(format!(
-                    "a user can have at most {NAMED_URLS_MAX} named URLs; revoke one, or use its name again"
-                )));
-            }
-            if feed.user.is_none() && feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
-                return Err(Problem::unprocessable(format!(
-                    "a node can have at most {FEEDS_MAX} feeds; remove one first"
-                )));
-            }
-            feeds.insert(key, feed);
-            Ok(replaced)
-        })
+    let replaced = feeds.extract_if(.., |_, old| feed.replaces(old, &account));
+    let replaced = Vec::from_iter(replaced.map(|(id, _)| id));
+    let named = feeds.values().filter(|old| old.name.is_some() && old.belongs_to(&account));
+    if feed.name.is_some() && named.count() >= NAMED_URLS_MAX {
+    return Err(Problem::unprocessable(format!(
+    "a user can have at most {NAMED_URLS_MAX} named URLs; revoke one, or use its name again"
+    )));
+    }
+    let without_user = feeds.values().filter(|old| old.user.is_none());
+    if feed.user.is_none() && without_user.count() >= FEEDS_MAX {
+    return Err(Problem::unprocessable(format!(
+    "a node can have at most {FEEDS_MAX} feeds; remove one first"
+    )));
+    }
+    feeds.insert(key, feed);
+    Ok(replaced)
+    })
     });
-    let replaced = kept.await.map_err(|_| Problem::unexpected())??;
+    let result = storing.await.map_err(|_| Problem::unexpected())?;
+    let replaced = result?;
     Ok(Stored { id, secret, replaced })
 }
 
@@ -194,7 +200,8 @@ pub(crate) async fn remove(
     Id(id): Id,
 ) -> Result<(Extension<Did>, Json<RemovedFeed>), Problem> {
     let done = audit::did(format!("removed feed {id}"));
-    let (feeds, handle) = (app.feeds.clone(), app.handle.clone());
+    let feeds = app.feeds.clone();
+    let handle = app.handle.clone();
     let removed = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| match feeds.remove(&id) {
             Some(feed) => Ok(RemovedFeed { id, calendar: feed.calendar }),
@@ -204,7 +211,8 @@ pub(crate) async fn remove(
             }
         })
     });
-    Ok((done, Json(removed.await.map_err(|_| Problem::unexpected())??)))
+    let result = removed.await.map_err(|_| Problem::unexpected())?;
+    Ok((done, Json(result?)))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -238,7 +246,7 @@ pub(crate) async fn read(
     let calendar = file.strip_suffix(".ics").unwrap_or(&file).to_owned();
     let secret = query.token.unwrap_or_default();
     let Some(feed) = find(&app, &calendar, &secret).filter(|feed| !feed.is_automerge()) else {
-        // Guesses wait as those of tokens do; and nobody learns which calendars there are.
+        // Wrong secrets are throttled like wrong tokens. The response does not reveal which calendars exist.
         return Err(auth::wrong(&app, source, || {
             let detail = "feed not found; create one with fasti feed add CALENDAR";
             Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail)
@@ -253,15 +261,15 @@ pub(crate) async fn read(
     }
     let properties =
         vec![("X-WR-CALNAME", name.clone()), ("NAME", name), ("REFRESH-INTERVAL", REFRESH.into())];
-    // Nobody knows who has the address.
+    // Anyone may have the URL.
     let read = |reader: Reader<'_>, uid: &str| reader.item_told(uid);
     let file = listing::file(&client, calendars, true, properties, read).await?;
-    // It has a secret in its address: no cache but the reader's.
+    // The URL contains a secret, so only the reader's own cache may store the response.
     let private = [(header::CACHE_CONTROL, "private, no-cache")];
     Ok((typed_etag(&etag)?, FeedResponse::Current((private, ICalendar(file)))))
 }
 
-/// A feed's name, its events, and a tag that changes with all that it says.
+/// A feed's name, the IDs of its calendars, and an ETag that changes whenever its content does.
 fn state(reader: Reader<'_>, feed: Feed) -> Result<(String, Vec<String>, String), Problem> {
     let (name, calendars): (_, Vec<_>) = match &feed.user {
         Some(_) => ("My events".to_owned(), reader.calendars()?.into_keys().collect()),
@@ -270,7 +278,7 @@ fn state(reader: Reader<'_>, feed: Feed) -> Result<(String, Vec<String>, String)
             (calendar_title(&feed.calendar, &about).to_owned(), vec![feed.calendar])
         }
     };
-    // Another version may write the same events otherwise.
+    // Another release may write the same events differently.
     let mut hash = Sha256::new_with_prefix(env!("CARGO_PKG_VERSION"));
     hash.update(&name);
     let mut listing = Listing::new(calendars.clone(), String::new());

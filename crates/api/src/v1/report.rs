@@ -44,7 +44,7 @@ use crate::http::response::{Binary, Csv, Directive, Html, PlainText, Rendered, r
 use crate::state::AppState;
 use crate::v1::backup;
 
-/// Most entries that a report may be as of: as many as an acknowledgement names, several times.
+/// The limit on the entries in `as_of`: several times as many as an acknowledgment names.
 const ENTRIES_MAX: usize = 1000;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -86,11 +86,10 @@ impl ReportParameters {
                 "the schedule needs the format text or csv; the HTML report opens with it",
             ));
         }
-        let days = match (
-            day("on", self.on.clone())?,
-            day("from", self.from.clone())?,
-            day("to", self.to.clone())?,
-        ) {
+        let on = day("on", self.on.clone())?;
+        let from = day("from", self.from.clone())?;
+        let to = day("to", self.to.clone())?;
+        let days = match (on, from, to) {
             (None, None, None) => return Ok(None),
             _ if !self.schedule => {
                 return Err(Problem::malformed("on, from and to need schedule=true"));
@@ -185,6 +184,7 @@ pub(crate) async fn report(
         return Ok((Some(audit::did("exported a report")), schedule));
     }
 
+    // Only one report on all policies is in memory at a time.
     let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
     let has_schedule = matches!(asked.format, Some(Format::Html));
@@ -267,7 +267,9 @@ pub(crate) fn as_of(text: &str) -> Result<AsOf, Problem> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(AsOf::Time(at.as_millisecond() + unstated_milliseconds(text)));
     }
-    if let Some(day) = text.parse::<Date>().ok().filter(|_| text.len() == 10) {
+    if text.len() == "YYYY-MM-DD".len()
+        && let Ok(day) = text.parse::<Date>()
+    {
         let end = day.to_datetime(Time::constant(23, 59, 59, 999_999_999));
         if let Ok(at) = TimeZone::UTC.to_timestamp(end) {
             return Ok(AsOf::Time(at.as_millisecond()));
@@ -305,15 +307,13 @@ pub(super) fn viewpoint(on: Option<String>, office: Option<String>) -> Result<Vi
 }
 
 fn day(parameter: &str, text: Option<String>) -> Result<Option<Date>, Problem> {
-    let parse = |text: String| {
-        let day = text.parse().ok().filter(|_| text.len() == "YYYY-MM-DD".len());
-        day.ok_or_else(|| {
-            Problem::malformed(format!(
-                "{parameter} is {text:?}, but must be a day such as 2024-04-01"
-            ))
-        })
-    };
-    text.map(parse).transpose()
+    let Some(text) = text else { return Ok(None) };
+    match text.parse() {
+        Ok(day) if text.len() == "YYYY-MM-DD".len() => Ok(Some(day)),
+        _ => Err(Problem::malformed(format!(
+            "{parameter} is {text:?}, but must be a day such as 2024-04-01"
+        ))),
+    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
 //! The task that answers editors' changes, as their users and with a record in the audit log.
+//!
+//! An *editor* is a user whose Automerge client can edit policies. To *answer* their changes is to write them to the log,
+//! and to put the outcomes into that user's document. The documents' thread says when each user is *due*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -21,11 +24,15 @@ const USERS_AT_ONCE: usize = 32;
 /// Answers each user when they are due, including those who waited before the node started. Runs until it is dropped.
 pub(crate) async fn answer_edits(app: ServerState) {
     let Ok(mut due) = app.node.document().map(|document| document.due.clone()) else { return };
-    let (mut running, mut busy, mut failing) =
-        (FuturesUnordered::new(), BTreeSet::new(), BTreeSet::new());
-    // No user comes again before the others who are due.
+    let mut running = FuturesUnordered::new();
+    // The users in `running`.
+    let mut busy = BTreeSet::new();
+    // The users whose last attempt failed. Only the first failure in a row is logged.
+    let mut failing = BTreeSet::new();
+    // The earliest time for each user's next turn, so that no user comes again before the others who are due.
     let mut next_turns = BTreeMap::<Owner, Instant>::new();
     loop {
+        // Select the user who is due first. `None` means at once, and sorts first.
         let mut waiting = due.borrow_and_update().clone();
         next_turns.retain(|user, _| waiting.contains_key(user));
         waiting.retain(|user, _| !busy.contains(user) && busy.len() < USERS_AT_ONCE);
@@ -37,6 +44,7 @@ pub(crate) async fn answer_edits(app: ServerState) {
             tokio::time::sleep_until(time.unwrap_or_else(Instant::now).into()).await;
             user
         };
+
         tokio::select! {
             biased;
             Some((result, user)) = running.next() => {
@@ -73,7 +81,9 @@ pub(crate) async fn answer(app: &ServerState, owner: &Owner) -> Result<(), Comma
     let client = caller.clone().map(|caller| Client::new(&app.node, caller.into()));
     let mut written = BTreeSet::new();
     let result = editing::answer_next(&app.node, owner, client.as_ref(), &mut written).await;
-    if let Some(caller) = caller.filter(|_| !written.is_empty()) {
+    if let Some(caller) = caller
+        && !written.is_empty()
+    {
         let did = format!(
             "sent Automerge edits for the policies {}",
             audit::uids(&Vec::from_iter(written))

@@ -10,12 +10,8 @@ use crate::state::{AppState, ServerState};
 /// Logs a client that has edited through a read-only URL, unless that URL is reported already.
 pub(super) fn note_stray_edits(app: &ServerState, feed: &Feed, source: Source) {
     if app.automerge_clients.note_stray_edits(&feed.hash, source) {
-        let url = app
-            .feeds
-            .list()
-            .into_iter()
-            .find(|(_, other)| other.hash == feed.hash)
-            .map(|(id, _)| id);
+        let mut feeds = app.feeds.list().into_iter();
+        let url = feeds.find(|(_, other)| other.hash == feed.hash).map(|(id, _)| id);
         tracing::warn!(url, user = feed.user, from = %source, "a client has edited the Automerge document through a read-only URL; its edits are ignored");
     }
 }

@@ -1,4 +1,7 @@
 //! One client's sync with one document, apart from the WebSocket that carries it.
+//!
+//! A read-only URL opens the *shared* document. An editing URL opens its user's own document, which has an [`Owner`].
+//! Each step runs on the documents' thread, so the client's sync state moves into the job and comes back with its result.
 
 use std::time::UNIX_EPOCH;
 
@@ -135,8 +138,9 @@ impl Peer {
                 let Some(mut connection) = connection else { return Ok(None) };
                 Ok(Some((connection.exchange(editor, source, message)?, connection)))
             });
-        let Some((response, connection)) = step.await?? else { return Ok(None) };
-        if let Some(reason) = connection.refusal().filter(|_| !was_stopped) {
+        let result = step.await?;
+        let Some((response, connection)) = result? else { return Ok(None) };
+        if !was_stopped && let Some(reason) = connection.refusal() {
             tracing::warn!(%reason, user = feed.user, from = %source, "refused an Automerge client's changes");
         }
         if self.editor.insert(connection).is_overloaded() {
@@ -150,16 +154,19 @@ impl Peer {
         &mut self,
         message: Option<Message>,
     ) -> Result<Option<Message>, SyncError> {
-        let (Access { app, feed, source }, id) = (&self.access, self.id.clone());
+        let Access { app, feed, source } = &self.access;
+        let id = self.id.clone();
         let state =
             self.reader.take().or_else(|| message.as_ref().map(|_| sync::State::new_read_only()));
-        let (name, has_notice) = (self.name.clone(), self.has_notice);
+        let name = self.name.clone();
+        let has_notice = self.has_notice;
         let step = app.node.document()?.run(Job::Immediate, move |job| {
             let library = &mut job.content.library;
             if library.shared_id() != id {
                 return Err(SyncError::Replaced);
             }
             let Some(mut state) = state else { return Ok(None) };
+            // A head that the shared document lacks is an edit of the client's own.
             let is_stray = |hash| library.shared.document().get_change_meta_by_hash(hash).is_none();
             let has_stray_edits = message.iter().flat_map(|message| &message.heads).any(is_stray);
             let mut response =
@@ -170,7 +177,8 @@ impl Peer {
             }
             Ok(Some((response, state, has_stray_edits)))
         });
-        let Some((response, state, has_stray_edits)) = step.await?? else { return Ok(None) };
+        let result = step.await?;
+        let Some((response, state, has_stray_edits)) = result? else { return Ok(None) };
         if has_stray_edits {
             self.has_notice = true;
             super::health::note_stray_edits(app, feed, *source);

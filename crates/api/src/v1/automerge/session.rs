@@ -213,7 +213,8 @@ impl Socket {
     async fn send(&mut self, message: Outgoing<'_>) -> Result<(), End> {
         let bytes = cbor4ii::serde::to_vec(Vec::new(), &message).map_err(|_| UNAVAILABLE)?;
         drop(message);
-        let (mut rest, mut kind) = (Bytes::from(bytes), Data::Binary);
+        let mut rest = Bytes::from(bytes);
+        let mut kind = Data::Binary;
         let frames = async {
             while !rest.is_empty() {
                 let part = rest.split_to(rest.len().min(FRAME_BYTES_MAX));

@@ -41,8 +41,13 @@ pub(super) async fn list(
         });
         return Ok(Rendered::streamed(body.await?));
     };
-    let (mut policies, mut next) = (Vec::new(), Some(after));
-    while let Some(after) = next.filter(|_| policies.len() <= limit) {
+
+    // One policy beyond the limit shows that there is a next page.
+    let mut policies = Vec::new();
+    let mut next = Some(after);
+    while policies.len() <= limit
+        && let Some(after) = next
+    {
         let filter = Arc::clone(&filter);
         let batch = app
             .handle
@@ -83,8 +88,8 @@ impl Filter {
         let is_stopped = [Standing::Suspended, Standing::Superseded, Standing::Cancelled]
             .iter()
             .any(|standing| standings.contains(standing));
-        standings.contains(&Standing::InForce)
-            || self.scheduled.contains(&item.policy.uid) && !is_stopped
+        let is_scheduled = self.scheduled.contains(&item.policy.uid) && !is_stopped;
+        standings.contains(&Standing::InForce) || is_scheduled
     }
 
     /// Local date-times sort as text.

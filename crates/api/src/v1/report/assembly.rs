@@ -46,7 +46,9 @@ pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedRep
     };
     let mut whole = read(None, None).await?;
     let report = &mut whole.report;
-    let (mut batch, mut holders, mut rows) = (std::mem::take(&mut report.policies), 0, 0);
+    let mut batch = std::mem::take(&mut report.policies);
+    let mut holders = 0;
+    let mut rows = 0;
     loop {
         for policy in batch {
             holders += policy.holders.len();
@@ -61,7 +63,8 @@ pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedRep
         }
         let Some(after) = report.next.take() else { return Ok(whole) };
         let part = read(Some(after), Some(report.heads.clone())).await?;
-        (batch, report.next) = (part.report.policies, part.report.next);
+        batch = part.report.policies;
+        report.next = part.report.next;
         whole.compliance.extend(part.compliance);
     }
 }
@@ -89,7 +92,8 @@ pub(super) fn scope(
     limit: Option<usize>,
     after: Option<String>,
 ) -> ReadScope {
-    let (after, limit) = (after.unwrap_or_default(), limit.unwrap_or(usize::MAX));
+    let after = after.unwrap_or_default();
+    let limit = limit.unwrap_or(usize::MAX);
     let range = ReadScope::Range(PolicyRange { after, limit, ..PolicyRange::default() });
     policy.map_or(range, ReadScope::One)
 }

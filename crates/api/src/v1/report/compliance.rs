@@ -1,4 +1,8 @@
 //! Phrases for a policy's standing, timeline and sign-off duties, which the text, CSV and HTML reports share.
+//!
+//! A [`Compliance`] has a policy's facts on the report's day. Its *standing* says whether it binds an office, and its
+//! *timeline* lists its periods. A *duty* is a request that an office sign off, which records that it has implemented
+//! the policy.
 
 use fasti_core::command::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, ReasonView, SignOffRecord,
@@ -53,8 +57,8 @@ pub(super) fn key_replacements(compliance: &Compliance, naming: Naming) -> Vec<S
 
 pub(super) fn without_four_eyes(compliance: &Compliance, naming: Naming) -> Vec<String> {
     let describe = |UncheckedApproval { by, disabled_by, .. }: &UncheckedApproval| {
-        let [approval, setting] =
-            [by, disabled_by].map(|by| format!("by {} at {}", naming(by), dated(by)));
+        let approval = format!("by {} at {}", naming(by), dated(by));
+        let setting = format!("by {} at {}", naming(disabled_by), dated(disabled_by));
         format!("OFF for the approval {approval}: turned off {setting}")
     };
     compliance.without_four_eyes.iter().map(describe).collect()
@@ -100,29 +104,36 @@ pub(super) fn sign_offs(
     office: &OfficeDuties,
     naming: Naming,
 ) -> Vec<String> {
-    let note = |note: &String| format!("with the note {note:?}");
-    let describe = |record: &SignOffRecord| {
-        let version = record
-            .version
-            .as_ref()
-            .map(|version| format!("version {}", section.version_name(version, &record.by)));
-        let parts = [
-            Some(format!("signed {}", version.as_deref().unwrap_or("an unlisted version"))),
-            (!record.requests.is_empty())
-                .then(|| format!("for request {}", record.requests.join(", "))),
-            Some(format!("by {} at {}", naming(&record.by), dated(&record.by))),
-            record.note.as_ref().map(note),
-            record
-                .retracted
-                .as_ref()
-                .map(|by| format!("and RETRACTED by {} at {}", naming(by), dated(by))),
-            record.retraction_note.as_ref().map(note),
-            (record.by.office != office.office)
-                .then(|| format!("(signed with its earlier key {})", record.by.office)),
-        ];
-        parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
-    };
-    office.sign_offs.iter().map(describe).collect()
+    office.sign_offs.iter().map(|record| sign_off(section, office, record, naming)).collect()
+}
+
+fn sign_off(
+    section: Section<'_>,
+    office: &OfficeDuties,
+    record: &SignOffRecord,
+    naming: Naming,
+) -> String {
+    let mut parts = vec![match &record.version {
+        Some(version) => format!("signed version {}", section.version_name(version, &record.by)),
+        None => "signed an unlisted version".to_owned(),
+    }];
+    if !record.requests.is_empty() {
+        parts.push(format!("for request {}", record.requests.join(", ")));
+    }
+    parts.push(format!("by {} at {}", naming(&record.by), dated(&record.by)));
+    if let Some(note) = &record.note {
+        parts.push(format!("with the note {note:?}"));
+    }
+    if let Some(by) = &record.retracted {
+        parts.push(format!("and RETRACTED by {} at {}", naming(by), dated(by)));
+    }
+    if let Some(note) = &record.retraction_note {
+        parts.push(format!("with the note {note:?}"));
+    }
+    if record.by.office != office.office {
+        parts.push(format!("(signed with its earlier key {})", record.by.office));
+    }
+    parts.join(" ")
 }
 
 /// The offices that have a duty or a sign-off, or whose standing differs from the policy's.

@@ -1,4 +1,8 @@
 //! Renders the report as CSV for spreadsheets.
+//!
+//! A *holder* is an office that should have the policy's current state. An office's *evidence* for a version is its
+//! signed statements that it received the version, that its systems confirmed it, and that it signed off. A version's
+//! *position* is its index in the policy's `versions`, from the oldest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +33,14 @@ const HEADER: &str = "policy,state,changed,version,title,start,end,approved_by,a
 const EVIDENCE_COLUMNS: usize = 15;
 
 /// A version's evidence at one office, the keys that signed it, and its effects.
-type EvidenceCells = ([String; EVIDENCE_COLUMNS], [String; 4], String);
+#[derive(Default)]
+struct EvidenceCells {
+    /// From `evidence_version` to `cut_off`.
+    statements: [String; EVIDENCE_COLUMNS],
+    /// From `evidence_key` to `signed_off_key`.
+    keys: [String; 4],
+    effects: String,
+}
 
 /// RFC 4180: a row for each policy and holder. Rows for other versions follow, with `holds` empty.
 pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> String {
@@ -51,85 +62,142 @@ struct VersionCells {
     basis: String,
 }
 
+/// Writes one policy's rows. It has the cells that several of them share.
+struct PolicyRows<'a> {
+    section: Section<'a>,
+    /// The position of the latest version.
+    latest: usize,
+    versions: Vec<VersionCells>,
+    /// From `standing` to `office_timeline`, by office.
+    duties: BTreeMap<OfficeId, [String; 5]>,
+    key_replacements: String,
+    without_four_eyes: String,
+    reasons: String,
+    /// `revoked_by` and `revoked_at`.
+    revoked: [String; 2],
+    stage: String,
+    change_pending: String,
+}
+
 fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance, latest: usize) {
-    let (policy, revocation) = (section.policy, section.revocation());
-    let audience = || compliance.offices.iter().chain(&compliance.former_offices);
-    let duties = BTreeMap::from_iter(
-        audience().map(|office| (office.office, duty_cells(section, compliance, office))),
-    );
-    let versions = Vec::from_iter(
-        (0..policy.versions.len()).map(|position| version_cells(section, compliance, position)),
-    );
-    let [new_keys, unchecked, reasons] = [
-        key_replacements(compliance, office_first),
-        without_four_eyes(compliance, office_first),
-        reasons(compliance, office_first),
-    ]
-    .map(|phrases| phrases.join("; "));
-    let revoked = revocation.map(|by| [office_first(by), utc(by.time)]).unwrap_or_default();
-    let stage = word(compliance.stage);
-    let change_pending = compliance.change_pending.to_string();
-    let no_duties = Default::default();
-    let mut row = |position: usize,
-                   office: Option<(&String, OfficeId)>,
-                   holder: Option<&HolderView>,
-                   found: Option<&OfficeEvidence>| {
-        let VersionCells { terms, details, basis } = &versions[position];
-        let (evidence, keys, effects) =
-            found.map(|found| evidence(section, position, found)).unwrap_or_default();
-        // Standings and duties follow from the latest version.
-        let duties = office.and_then(|(_, key)| duties.get(&key)).filter(|_| position == latest);
-        let office = office.map(|(name, key)| [name.clone(), key.to_string()]).unwrap_or_default();
-        let holding = holder.map(holder_cells).unwrap_or_default();
-        let describes = match holder.and(revocation) {
-            Some(_) => "revocation",
-            None if position == latest => "latest_version",
-            None => "earlier_version",
-        };
-        let cells = terms.iter().chain(&office).chain(&holding).chain(&evidence).chain(details);
-        let cells = cells.chain(duties.unwrap_or(&no_duties)).chain(&keys);
-        let cells = cells.chain([&new_keys, &unchecked, &effects, &reasons, basis]);
-        out.push_str(&csv::row(cells.map(String::as_str).chain([
-            describes,
-            &revoked[0],
-            &revoked[1],
-            &stage,
-            &change_pending,
-        ])));
-    };
+    let policy = section.policy;
+    let rows = PolicyRows::new(section, compliance, latest);
+    let latest_version = &policy.versions[latest];
+    let latest_evidence =
+        BTreeMap::from_iter(latest_version.offices.iter().map(|office| (office.office, office)));
+
     // The holders' rows also carry the evidence for the latest version, unless they describe its revocation.
-    let (version, holders) = (
-        &policy.versions[latest],
-        BTreeSet::from_iter(policy.holders.iter().map(|holder| holder.office)),
-    );
-    let evidence =
-        BTreeMap::from_iter(version.offices.iter().map(|office| (office.office, office)));
-    let is_held = version.current || compliance.basis.is_some() && revocation.is_none();
+    let is_unrevoked = compliance.basis.is_some() && section.revocation().is_none();
+    let holders_have_latest = latest_version.current || is_unrevoked;
     for holder in &policy.holders {
-        let found = evidence.get(&holder.office).copied().filter(|_| is_held);
-        row(latest, Some((&holder.name, holder.office)), Some(holder), found);
+        let found =
+            if holders_have_latest { latest_evidence.get(&holder.office).copied() } else { None };
+        out.push_str(&rows.row(latest, Some((&holder.name, holder.office)), Some(holder), found));
     }
-    if holders.is_empty() {
-        row(latest, None, None, None);
+    if policy.holders.is_empty() {
+        out.push_str(&rows.row(latest, None, None, None));
     }
+
+    // The remaining evidence, from the newest version.
+    let holders = BTreeSet::from_iter(policy.holders.iter().map(|holder| holder.office));
     for (position, version) in policy.versions.iter().enumerate().rev() {
-        for office in version
-            .offices
-            .iter()
-            .filter(|office| !(is_held && position == latest && holders.contains(&office.office)))
-        {
-            row(position, Some((&office.name, office.office)), None, Some(office));
+        for office in &version.offices {
+            let is_listed =
+                holders_have_latest && position == latest && holders.contains(&office.office);
+            if !is_listed {
+                out.push_str(&rows.row(
+                    position,
+                    Some((&office.name, office.office)),
+                    None,
+                    Some(office),
+                ));
+            }
         }
     }
+
     // An office that has left the audience keeps its sign-offs.
-    for office in audience().filter(|office| !evidence.contains_key(&office.office)) {
-        row(latest, Some((&office.name, office.office)), None, None);
+    for office in compliance.offices.iter().chain(&compliance.former_offices) {
+        if !latest_evidence.contains_key(&office.office) {
+            out.push_str(&rows.row(latest, Some((&office.name, office.office)), None, None));
+        }
+    }
+}
+
+impl<'a> PolicyRows<'a> {
+    fn new(section: Section<'a>, compliance: &Compliance, latest: usize) -> Self {
+        let positions = 0..section.policy.versions.len();
+        let audience = compliance.offices.iter().chain(&compliance.former_offices);
+        let revoked = section.revocation().map(|by| [office_first(by), utc(by.time)]);
+        Self {
+            section,
+            latest,
+            versions: positions
+                .map(|position| version_cells(section, compliance, position))
+                .collect(),
+            duties: audience
+                .map(|office| (office.office, duty_cells(section, compliance, office)))
+                .collect(),
+            key_replacements: key_replacements(compliance, office_first).join("; "),
+            without_four_eyes: without_four_eyes(compliance, office_first).join("; "),
+            reasons: reasons(compliance, office_first).join("; "),
+            revoked: revoked.unwrap_or_default(),
+            stage: word(compliance.stage),
+            change_pending: compliance.change_pending.to_string(),
+        }
+    }
+
+    /// The row for one version at one office, given by its name and key. A `None` leaves its columns empty.
+    fn row(
+        &self,
+        position: usize,
+        office: Option<(&String, OfficeId)>,
+        holder: Option<&HolderView>,
+        found: Option<&OfficeEvidence>,
+    ) -> String {
+        let version = &self.versions[position];
+        let is_latest = position == self.latest;
+        let evidence =
+            found.map(|found| evidence(self.section, position, found)).unwrap_or_default();
+        // Standings and duties follow from the latest version.
+        let no_duties = Default::default();
+        let duties = match office {
+            Some((_, key)) if is_latest => self.duties.get(&key).unwrap_or(&no_duties),
+            _ => &no_duties,
+        };
+        let office = office.map(|(name, key)| [name.clone(), key.to_string()]).unwrap_or_default();
+        let holding = holder.map(holder_cells).unwrap_or_default();
+        let describes = match holder.and(self.section.revocation()) {
+            Some(_) => "revocation",
+            None if is_latest => "latest_version",
+            None => "earlier_version",
+        };
+
+        // In the order of `HEADER`.
+        let cells = (version.terms.iter())
+            .chain(&office)
+            .chain(&holding)
+            .chain(&evidence.statements)
+            .chain(&version.details)
+            .chain(duties)
+            .chain(&evidence.keys)
+            .chain([
+                &self.key_replacements,
+                &self.without_four_eyes,
+                &evidence.effects,
+                &self.reasons,
+                &version.basis,
+            ]);
+        let [revoked_by, revoked_at] = &self.revoked;
+        let last = [describes, revoked_by, revoked_at, &self.stage, &self.change_pending];
+        csv::row(cells.map(String::as_str).chain(last))
     }
 }
 
 fn version_cells(section: Section<'_>, compliance: &Compliance, position: usize) -> VersionCells {
-    let (policy, content) = (section.policy, &compliance.version_terms[position]);
-    let (version, is_latest) = (&policy.versions[position], compliance.latest == Some(position));
+    let policy = section.policy;
+    let content = &compliance.version_terms[position];
+    let version = &policy.versions[position];
+    let is_latest = compliance.latest == Some(position);
     let by = version.approved.then_some(&version.by);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let terms = [
@@ -184,7 +252,8 @@ fn duty_cells(section: Section<'_>, compliance: &Compliance, office: &OfficeDuti
 }
 
 fn evidence(section: Section<'_>, position: usize, office: &OfficeEvidence) -> EvidenceCells {
-    let (version, compliance) = (&section.policy.versions[position], section.compliance);
+    let version = &section.policy.versions[position];
+    let compliance = section.compliance;
     let all = [&office.received, &office.confirmed, &office.signed_off].map(Option::as_ref);
     let [received_at, confirmed_at, signed_off_at] =
         all.map(|found| found.map(|found| utc(found.time)).unwrap_or_default());
@@ -198,7 +267,7 @@ fn evidence(section: Section<'_>, position: usize, office: &OfficeEvidence) -> E
         let key = evidence_key(compliance, office.office, found.and_then(|found| found.entry));
         key.map(|key| key.to_string()).unwrap_or_default()
     });
-    let cells = [
+    let statements = [
         version.version.clone(),
         version.approved.to_string(),
         version.current.to_string(),
@@ -216,5 +285,5 @@ fn evidence(section: Section<'_>, position: usize, office: &OfficeEvidence) -> E
         cut_off.map(|(name, _)| name).collect::<Vec<_>>().join(" "),
     ];
     let keys = [version.by.office.to_string(), received_key, confirmed_key, signed_off_key];
-    (cells, keys, section.effects_at(position).join(" | "))
+    EvidenceCells { statements, keys, effects: section.effects_at(position).join(" | ") }
 }

@@ -1,4 +1,7 @@
 //! Phrases for a policy's versions and each office's evidence, shared by the text and HTML reports.
+//!
+//! An office's *evidence* for a version is its signed statements that it received the version, that its systems confirmed
+//! it, and that it signed off. A statement is *cut off* if the office's removal voided it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +13,7 @@ use fasti_core::policy::{DutyState, Standing};
 use super::progress::has_signed_off;
 use super::wording::{Section, dated, evidence_key, short_key, signer, utc};
 
+/// The number of the version at this position, and who adopted or wrote it.
 pub(super) fn heading(section: Section<'_>, position: usize) -> String {
     let version = &section.policy.versions[position];
     let basis = section.compliance.and_then(|compliance| compliance.basis);
@@ -34,6 +38,7 @@ pub(super) fn heading(section: Section<'_>, position: usize) -> String {
     )
 }
 
+/// Such as "3 of 4 received, 2 confirmed by systems, 1 signed off".
 pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) -> String {
     let VersionTotals { offices, received, confirmed, signed_off, overdue } =
         totals(version, compliance);
@@ -43,13 +48,15 @@ pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) 
     if requests.len() > 1 && version.current {
         return format!("{receipts}; {}", requests.join("; "));
     }
-    let due = version.implement_by.as_ref().filter(|_| requests.len() <= 1);
-    let due = due.map(|day| format!("; due {day}, {overdue} overdue"));
+    let due = match &version.implement_by {
+        Some(day) if requests.len() <= 1 => format!("; due {day}, {overdue} overdue"),
+        _ => String::new(),
+    };
     let earlier = match compliance.map_or(0, |compliance| earlier_sign_offs(version, compliance)) {
         0 => String::new(),
         count => format!(" and {count} on an earlier version that still counts"),
     };
-    format!("{receipts}, {signed_off} signed off{earlier}{}", due.unwrap_or_default())
+    format!("{receipts}, {signed_off} signed off{earlier}{due}")
 }
 
 /// Adds the offices that have closed since, except in a bundle from release 0.5 or earlier.
@@ -76,6 +83,7 @@ fn earlier_sign_offs(version: &VersionReport, compliance: &Compliance) -> usize 
 
 /// The progress of each sign-off request, with the original one first.
 fn request_totals(compliance: &Compliance) -> Vec<String> {
+    // For each request, the numbers of signed and of overdue offices. The key's flag sorts the original one first.
     let mut totals: BTreeMap<(bool, &str), (usize, usize)> = BTreeMap::new();
     let offices = compliance.offices.iter().chain(&compliance.former_offices);
     for duty in offices.flat_map(|office| &office.duties) {

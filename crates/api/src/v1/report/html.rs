@@ -14,7 +14,7 @@ use super::wording::{
     missing, pending, proposals, rejections, sections, signer, utc,
 };
 
-/// What the page may load: nothing.
+/// The page's content security policy: it may load nothing.
 pub(super) const CSP: &str = "default-src 'none'; style-src 'unsafe-inline'";
 
 const STYLE: &str = "body{font:11pt/1.4 system-ui,sans-serif;margin:2rem auto;padding:0 1rem;max-width:60rem;overflow-wrap:anywhere;color:#111;background:#fff}\
@@ -24,7 +24,7 @@ const STYLE: &str = "body{font:11pt/1.4 system-ui,sans-serif;margin:2rem auto;pa
     .state{font-weight:400;color:#444}p{margin:.25rem 0}section{break-inside:avoid}td{min-width:6em}\
     .schedule{font-size:.75em}.schedule td{min-width:0;border-top:1px solid #ccc}@media(min-width:62rem){.schedule td{min-width:6em}}@page{margin:18mm}@media print{body{margin:0;padding:0}}";
 
-/// A page without scripts and without anything from elsewhere, to be printed.
+/// A self-contained page without scripts.
 pub(super) fn html(
     whole @ DatedReport { report, compliance, .. }: &DatedReport,
     selection: &schedule::Selection,
@@ -49,7 +49,8 @@ pub(super) fn html(
         let _ = writeln!(out, "<p>{NO_POLICY}</p>");
     }
     if !report.erased.is_empty() {
-        let all = report.erased.iter().map(|it| format!("<li>{}</li>", escaped(&erased(it))));
+        let all =
+            report.erased.iter().map(|erasure| format!("<li>{}</li>", escaped(&erased(erasure))));
         let _ = writeln!(out, "<h2>Erased events</h2>\n<ul>{}</ul>", all.collect::<String>());
     }
     if !report.heads.is_empty() {
@@ -90,7 +91,8 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         escaped(content(section, "title")),
         section.stage()
     );
-    let (start, end) = (day(section, "start"), day(section, "end"));
+    let start = day(section, "start");
+    let end = day(section, "end");
     if !start.is_empty() {
         let end = if end.is_empty() { String::new() } else { format!(" to {}", escaped(end)) };
         let _ = writeln!(out, "<p>{}{end}</p>", escaped(start));
@@ -99,6 +101,25 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         let (initial, rest) = label.split_at(1);
         let _ = writeln!(out, "<p>{}{rest}: {}</p>", initial.to_uppercase(), escaped(&phrase));
     }
+
+    html_decisions(out, section);
+    if let Some(compliance) = compliance {
+        html_duties(out, section, compliance);
+    }
+    html_holders(out, section);
+    for position in (0..policy.versions.len()).rev() {
+        html_version(out, section, position);
+    }
+    if let Some(note) = omitted(policy.omitted_versions) {
+        let _ = writeln!(out, "<p>{note}</p>");
+    }
+    out.push_str("</section>\n");
+}
+
+/// The approvals, the successor, the open and rejected proposals, and the authors.
+fn html_decisions(out: &mut String, section: Section<'_>) {
+    let Section { policy, compliance } = section;
+    let view = &policy.policy;
     for version in &view.approved {
         for by in &version.by {
             let _ = writeln!(
@@ -106,7 +127,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
                 "<p>Approved by {} at {}{}, version {}<br><code>key {}</code><br><code>entry {}</code></p>",
                 escaped(&signer(by)),
                 dated(by),
-                by.not_before.map(|it| format!(", not before {}", utc(it))).unwrap_or_default(),
+                by.not_before.map(|time| format!(", not before {}", utc(time))).unwrap_or_default(),
                 section.version_name(&version.version, by),
                 by.office,
                 by.entry
@@ -132,12 +153,15 @@ fn html_policy(out: &mut String, section: Section<'_>) {
     for written in &policy.written {
         let Some(fields) = field_names(written.fields.iter().map(String::as_str)) else { continue };
         let fields = escaped(&fields);
-        let (name, at) = (escaped(&signer(&written.by)), dated(&written.by));
+        let name = escaped(&signer(&written.by));
+        let at = dated(&written.by);
         let _ = writeln!(out, "<p>Written by {name} at {at}: {fields}</p>");
     }
-    if let Some(compliance) = compliance {
-        html_duties(out, section, compliance);
-    }
+}
+
+/// The number of offices that have the policy. It also lists them, unless the current version's table does.
+fn html_holders(out: &mut String, section: Section<'_>) {
+    let policy = section.policy;
     let held = policy.holders.len() - missing(policy).count();
     if policy.versions.iter().any(|version| version.current) {
         let _ = writeln!(out, "<p>Received by {held} of {} offices</p>", policy.holders.len());
@@ -162,11 +186,6 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         }
         out.push_str("</tbody></table>");
     }
-    (0..policy.versions.len()).rev().for_each(|position| html_version(out, section, position));
-    if let Some(note) = omitted(policy.omitted_versions) {
-        let _ = writeln!(out, "<p>{note}</p>");
-    }
-    out.push_str("</section>\n");
 }
 
 fn html_duties(out: &mut String, section: Section<'_>, compliance: &Compliance) {
@@ -179,10 +198,9 @@ fn html_duties(out: &mut String, section: Section<'_>, compliance: &Compliance) 
     );
     let words = compliance.standing_words();
     for office in notable_offices(compliance) {
-        let [timeline, duties, sign_offs] =
-            [own_timeline(office, words), duties(office), sign_offs(section, office, signer)].map(
-                |lines| lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>"),
-            );
+        let timeline = escaped_lines(&own_timeline(office, words));
+        let duties = escaped_lines(&duties(office));
+        let sign_offs = escaped_lines(&sign_offs(section, office, signer));
         let name = escaped(&office_label(compliance, office));
         let standing = words.of(office.standing);
         let _ = writeln!(
@@ -194,7 +212,8 @@ fn html_duties(out: &mut String, section: Section<'_>, compliance: &Compliance) 
 }
 
 fn html_version(out: &mut String, section: Section<'_>, position: usize) {
-    let (version, compliance) = (&section.policy.versions[position], section.compliance);
+    let version = &section.policy.versions[position];
+    let compliance = section.compliance;
     let effects = section.effects_at(position).into_iter();
     let effects =
         String::from_iter(effects.map(|line| format!("<br><small>{}</small>", escaped(&line))));
@@ -205,28 +224,43 @@ fn html_version(out: &mut String, section: Section<'_>, position: usize) {
         escaped(&heading(section, position)),
         escaped(&summary(version, compliance))
     );
-    let cell =
-        |office: &OfficeEvidence, evidence: Option<&EvidenceView>, warning: Option<&str>| match (
-            evidence, warning,
-        ) {
-            (Some(evidence), _) => {
-                let entry = evidence.entry.map(|hash| format!("<br><code>entry {hash}</code>"));
-                escaped(&describe(evidence, office, compliance)) + &entry.unwrap_or_default()
-            }
-            (None, Some(warning)) => format!("<span class=\"missing\">{warning}</span>"),
-            (None, None) => String::new(),
-        };
     for office in &version.offices {
         let _ = writeln!(
             out,
             "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>",
             escaped(&office_name(office)),
-            cell(office, office.received.as_ref(), Some("not confirmed")),
-            cell(office, office.confirmed.as_ref(), None),
-            cell(office, office.signed_off.as_ref(), office.overdue.then_some("overdue"))
+            evidence_cell(compliance, office, office.received.as_ref(), Some("not confirmed")),
+            evidence_cell(compliance, office, office.confirmed.as_ref(), None),
+            evidence_cell(
+                compliance,
+                office,
+                office.signed_off.as_ref(),
+                office.overdue.then_some("overdue")
+            )
         );
     }
     out.push_str("</tbody></table>");
+}
+
+/// An office's statement, or else the warning for its absence.
+fn evidence_cell(
+    compliance: Option<&Compliance>,
+    office: &OfficeEvidence,
+    evidence: Option<&EvidenceView>,
+    warning: Option<&str>,
+) -> String {
+    match (evidence, warning) {
+        (Some(evidence), _) => {
+            let entry = evidence.entry.map(|hash| format!("<br><code>entry {hash}</code>"));
+            escaped(&describe(evidence, office, compliance)) + &entry.unwrap_or_default()
+        }
+        (None, Some(warning)) => format!("<span class=\"missing\">{warning}</span>"),
+        (None, None) => String::new(),
+    }
+}
+
+fn escaped_lines(lines: &[String]) -> String {
+    lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>")
 }
 
 fn escaped(text: &str) -> String {

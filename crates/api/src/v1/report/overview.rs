@@ -1,4 +1,7 @@
 //! A compact, paged summary of the report: one row for each policy, with each office's progress.
+//!
+//! A page is read in batches. The first batch fixes the *heads*, the latest log entries that the report covers. Later
+//! batches and the cursor reuse them, so that all pages describe the same state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +9,7 @@ use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
 use fasti_calendar::Zone;
 use fasti_core::command::{
-    AsOf, DraftSummary, OfficeDuties, PolicyRange, PolicyStage, PolicyState, ReadScope,
+    AsOf, DraftSummary, Object, OfficeDuties, PolicyRange, PolicyStage, PolicyState, ReadScope,
     ReportDetail,
 };
 use fasti_core::domain::{Policy, Status};
@@ -155,28 +158,41 @@ pub(crate) async fn overview(
     if words.len() > WORDS_BYTES_MAX {
         return Err(Problem::malformed(format!("words must be at most {WORDS_BYTES_MAX} bytes")));
     }
+
     let cursor = query.after.as_deref().map(decode_cursor).transpose()?;
     let (mut heads, mut after) = cursor.map(|(heads, uid)| (Some(heads), uid)).unwrap_or_default();
     let mut page = Overview::default();
     loop {
         let range = PolicyRange { after, limit: limit - page.count(), ..PolicyRange::default() };
-        let (as_of, viewpoint, words) = (as_of.clone(), viewpoint.clone(), words.to_lowercase());
+        let as_of = as_of.clone();
+        let viewpoint = viewpoint.clone();
+        let words = words.to_lowercase();
+        // The page moves into the reading thread, and comes back with the batch added.
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
-            let (heads, detail) = (heads.as_deref(), ReportDetail::Overview);
-            let batch = plan.dated_report_for(disk, as_of, heads, detail, &viewpoint)?;
-            sections(&batch.report, &batch.compliance)
-                .for_each(|section| page.push(section, &words));
-            let drafts = batch.drafts.into_iter();
-            page.drafts.extend(
-                drafts
-                    .filter(|draft| has_words(&words, [&draft.policy, &draft.title, &draft.text])),
-            );
+            let batch = plan.dated_report_for(
+                disk,
+                as_of,
+                heads.as_deref(),
+                ReportDetail::Overview,
+                &viewpoint,
+            )?;
+            for section in sections(&batch.report, &batch.compliance) {
+                page.push(section, &words);
+            }
+            for draft in batch.drafts {
+                if has_words(&words, [&draft.policy, &draft.title, &draft.text]) {
+                    page.drafts.push(draft);
+                }
+            }
             Ok((page, batch.report.heads, batch.report.next))
         });
-        let (report_heads, next);
-        (page, report_heads, next) = reading.await?;
+        let (extended_page, report_heads, next) = reading.await?;
+        page = extended_page;
         match next {
-            Some(uid) if page.count() < limit => (heads, after) = (Some(report_heads), uid),
+            Some(uid) if page.count() < limit => {
+                heads = Some(report_heads);
+                after = uid;
+            }
             next => {
                 page.next = next.map(|uid| encode_cursor(&report_heads, &uid));
                 return Ok(Json(page));
@@ -190,6 +206,7 @@ impl Overview {
         self.policies.len() + self.drafts.len()
     }
 
+    /// Adds a policy's row if it has the search words.
     fn push(&mut self, section: Section<'_>, words: &str) {
         let Section { policy: report, compliance: Some(compliance) } = section else { return };
         if !has_words(
@@ -208,17 +225,9 @@ impl Overview {
             members.iter().filter(|(_, office)| has(office)).map(|(index, _)| *index).collect()
         };
         let zone = Zone::iana(&compliance.time_zone).unwrap_or_else(Zone::utc);
-        let signed_on = |office: &OfficeDuties| {
-            let last = office.sign_offs.iter().rfind(|record| record.retracted.is_none())?;
-            Some(zone.to_local(Timestamp::from_millisecond(last.by.time).ok()?).date().to_string())
-        };
-        let (view, event) = (&report.policy, reported(section));
+        let view = &report.policy;
+        let event = reported(section);
         let terms = Policy::of(event);
-        let day = |pick: fn(&Policy) -> Option<Date>| Some(pick(terms.as_ref()?)?.to_string());
-        let deadlines = event.get("fasti:policy").and_then(|terms| terms["deadlines"].as_object());
-        let deadline = |(name, day): (&String, &Value)| {
-            Some((name.clone(), day.as_str()?.parse::<Date>().ok()?.to_string()))
-        };
         self.policies.push(OverviewPolicy {
             policy: view.policy.clone(),
             title: compliance.title.clone(),
@@ -229,10 +238,10 @@ impl Overview {
             changed: view.changed,
             disputed: view.disputed,
             canceled: Status::of(event) == Status::Canceled,
-            start: day(Policy::start),
-            end: day(Policy::end),
+            start: terms.as_ref().and_then(Policy::start).map(|day| day.to_string()),
+            end: terms.as_ref().and_then(Policy::end).map(|day| day.to_string()),
             implement_by: compliance.next_due.clone(),
-            deadlines: deadlines.into_iter().flatten().filter_map(deadline).collect(),
+            deadlines: deadlines(event),
             adopted_later: hindsight::later_adoption(section, compliance)
                 .map(|day| day.to_string()),
             amendments: compliance.amendments.clone(),
@@ -249,13 +258,14 @@ impl Overview {
             late: select(&|office| has_duty(office, DutyState::Late)),
             missed: select(&|office| has_duty(office, DutyState::Missed)),
             standings: members.iter().map(|(_, office)| office.standing).collect(),
-            signed_on: members.iter().map(|(_, office)| signed_on(office)).collect(),
+            signed_on: members.iter().map(|(_, office)| signed_on(office, &zone)).collect(),
             due_on: members.iter().map(|(_, office)| office.next_due.clone()).collect(),
             flags: compliance.flags.len(),
             conflicts: compliance.conflicts.len(),
         });
     }
 
+    /// An office's index in the page's `offices`. Adds it if necessary.
     fn index_of(&mut self, duties: &OfficeDuties) -> usize {
         let OfficeDuties { office, name, auditor, .. } = duties;
         self.offices.iter().position(|known| known.office == *office).unwrap_or_else(|| {
@@ -267,6 +277,23 @@ impl Overview {
             self.offices.len() - 1
         })
     }
+}
+
+/// The day of an office's last sign-off that was not retracted.
+fn signed_on(office: &OfficeDuties, zone: &Zone) -> Option<String> {
+    let last = office.sign_offs.iter().rfind(|record| record.retracted.is_none())?;
+    let time = Timestamp::from_millisecond(last.by.time).ok()?;
+    Some(zone.to_local(time).date().to_string())
+}
+
+/// A policy's valid deadlines, by name.
+fn deadlines(event: &Object) -> BTreeMap<String, String> {
+    let all = event.get("fasti:policy").and_then(|terms| terms["deadlines"].as_object());
+    let parse = |(name, day): (&String, &Value)| {
+        let day: Date = day.as_str()?.parse().ok()?;
+        Some((name.clone(), day.to_string()))
+    };
+    all.into_iter().flatten().filter_map(parse).collect()
 }
 
 /// Whether the fields have all words, either as typed or in [`plain`] form. `words` is in lowercase.

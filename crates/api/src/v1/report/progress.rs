@@ -47,6 +47,7 @@ pub(super) fn has_signed_off(office: &OfficeDuties) -> bool {
     !owes(office) && office.sign_offs.iter().any(|record| record.retracted.is_none())
 }
 
+/// Whether an office has a sign-off request that it has not answered.
 pub(super) fn owes(office: &OfficeDuties) -> bool {
     [DutyState::Overdue, DutyState::Missed, DutyState::Open]
         .into_iter()

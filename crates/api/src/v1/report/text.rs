@@ -14,7 +14,7 @@ use super::wording::{
     missing, pending, proposals, rejections, sections, signer, utc,
 };
 
-/// As wide as the narrowest terminal that people use.
+/// The width of the narrowest common terminal.
 const COLUMNS: usize = 80;
 
 /// The label of a continuation line.
@@ -37,100 +37,112 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
     let _ = writeln!(out, "Policies of network\n  {}", report.network);
     wrap(&mut out, "", &format!("as of {}", as_of_words(report)));
     wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
-    for section @ Section { policy, compliance } in sections(report, compliance) {
-        let view = &policy.policy;
-        let title =
-            format!("{}  {}  ({})", view.policy, content(section, "title"), section.stage());
+    for section in sections(report, compliance) {
         out.push('\n');
-        wrap(&mut out, "", &title);
-        let (start, end) = (day(section, "start"), day(section, "end"));
-        if !start.is_empty() {
-            let end = if end.is_empty() { String::new() } else { format!(" to {end}") };
-            wrap(&mut out, "  when      ", &format!("{start}{end}"));
-        }
-        for (label, phrase) in facts(section) {
-            wrap(&mut out, &format!("  {label:10}"), &phrase);
-        }
-        for version in &view.approved {
-            for by in &version.by {
-                let line = format!(
-                    "version {} by {} at {}",
-                    section.version_name(&version.version, by),
-                    signer(by),
-                    dated(by)
-                );
-                wrap(&mut out, "  approved  ", &line);
-                if let Some(moment) = by.not_before {
-                    let _ = writeln!(out, "            not before {}", utc(moment));
-                }
-                let _ = writeln!(out, "  key       {}", by.office);
-                let _ = writeln!(out, "  entry     {}", by.entry);
-            }
-        }
-        if let Some(by) = &view.superseded_by {
-            let caveat = successor_caveat(compliance);
-            if section.has_stage() {
-                wrap(&mut out, "  successor ", &format!("superseded by {by}{caveat}"));
-            } else {
-                wrap(&mut out, "  replaced  ", &format!("by {by}{caveat}"));
-            }
-        }
-        for by in proposals(policy) {
-            wrap(&mut out, "  proposed  ", &format!("by {} at {}", signer(by), dated(by)));
-        }
-        for change in changes(section) {
-            wrap(&mut out, "  changed   ", &change);
-        }
-        for author in pending(policy, signer) {
-            wrap(&mut out, "  pending   ", &format!("change {author}"));
-        }
-        for rejection in rejections(section, signer) {
-            wrap(&mut out, "  rejected  ", &rejection);
-        }
-        for written in &policy.written {
-            let Some(fields) = field_names(written.fields.iter().map(String::as_str)) else {
-                continue;
-            };
-            let by = &written.by;
-            let line = format!("by {} at {}: {fields}", signer(by), dated(by));
-            wrap(&mut out, "  written   ", &line);
-        }
-        if let Some(compliance) = compliance {
-            let words = compliance.standing_words();
-            for office in notable_offices(compliance) {
-                wrap(
-                    &mut out,
-                    "  office    ",
-                    &format!("{}: {}", office_label(compliance, office), words.of(office.standing)),
-                );
-                for line in [
-                    own_timeline(office, words),
-                    duties(office),
-                    sign_offs(section, office, signer),
-                ]
-                .concat()
-                {
-                    wrap(&mut out, INDENT, &line);
-                }
-            }
-        }
+        terms(&mut out, section);
+        decisions(&mut out, section);
+        offices(&mut out, section);
         holders(&mut out, section);
         versions(&mut out, section);
     }
     if report.policies.is_empty() {
         let _ = writeln!(out, "\n{NO_POLICY}");
     }
+
     if !report.erased.is_empty() {
         out.push_str("\nerased events\n");
     }
-    report.erased.iter().for_each(|it| wrap(&mut out, "  ", &erased(it)));
+    for erasure in &report.erased {
+        wrap(&mut out, "  ", &erased(erasure));
+    }
+
     if !report.heads.is_empty() {
         out.push_str("\nas of these log entries\n");
     }
-    report.heads.iter().for_each(|head| wrap(&mut out, "  ", &head.to_string()));
+    for head in &report.heads {
+        wrap(&mut out, "  ", &head.to_string());
+    }
     clean(&out)
 }
 
+/// The policy's title, days, standing and terms.
+fn terms(out: &mut String, section: Section<'_>) {
+    let id = &section.policy.policy.policy;
+    wrap(out, "", &format!("{id}  {}  ({})", content(section, "title"), section.stage()));
+    let start = day(section, "start");
+    let end = day(section, "end");
+    if !start.is_empty() {
+        let end = if end.is_empty() { String::new() } else { format!(" to {end}") };
+        wrap(out, "  when      ", &format!("{start}{end}"));
+    }
+    for (label, phrase) in facts(section) {
+        wrap(out, &format!("  {label:10}"), &phrase);
+    }
+}
+
+/// The approvals, the successor, the open and rejected proposals, and the authors.
+fn decisions(out: &mut String, section @ Section { policy, compliance }: Section<'_>) {
+    let view = &policy.policy;
+    for version in &view.approved {
+        for by in &version.by {
+            let name = section.version_name(&version.version, by);
+            let line = format!("version {name} by {} at {}", signer(by), dated(by));
+            wrap(out, "  approved  ", &line);
+            if let Some(moment) = by.not_before {
+                let _ = writeln!(out, "            not before {}", utc(moment));
+            }
+            let _ = writeln!(out, "  key       {}", by.office);
+            let _ = writeln!(out, "  entry     {}", by.entry);
+        }
+    }
+    if let Some(by) = &view.superseded_by {
+        let caveat = successor_caveat(compliance);
+        if section.has_stage() {
+            wrap(out, "  successor ", &format!("superseded by {by}{caveat}"));
+        } else {
+            wrap(out, "  replaced  ", &format!("by {by}{caveat}"));
+        }
+    }
+
+    for by in proposals(policy) {
+        wrap(out, "  proposed  ", &format!("by {} at {}", signer(by), dated(by)));
+    }
+    for change in changes(section) {
+        wrap(out, "  changed   ", &change);
+    }
+    for author in pending(policy, signer) {
+        wrap(out, "  pending   ", &format!("change {author}"));
+    }
+    for rejection in rejections(section, signer) {
+        wrap(out, "  rejected  ", &rejection);
+    }
+
+    for written in &policy.written {
+        let Some(fields) = field_names(written.fields.iter().map(String::as_str)) else {
+            continue;
+        };
+        let by = &written.by;
+        let line = format!("by {} at {}: {fields}", signer(by), dated(by));
+        wrap(out, "  written   ", &line);
+    }
+}
+
+/// The standing, duties and sign-offs of each office that has any of its own.
+fn offices(out: &mut String, section: Section<'_>) {
+    let Some(compliance) = section.compliance else { return };
+    let words = compliance.standing_words();
+    for office in notable_offices(compliance) {
+        let name = office_label(compliance, office);
+        wrap(out, "  office    ", &format!("{name}: {}", words.of(office.standing)));
+        let lines =
+            [own_timeline(office, words), duties(office), sign_offs(section, office, signer)];
+        for line in lines.concat() {
+            wrap(out, INDENT, &line);
+        }
+    }
+}
+
+/// The offices that have received the policy, or its revocation.
 fn holders(out: &mut String, section @ Section { policy, .. }: Section<'_>) {
     if policy.holders.is_empty() {
         return;
@@ -195,7 +207,7 @@ fn versions(out: &mut String, section @ Section { policy, compliance }: Section<
     }
 }
 
-/// Writes a line behind its label, in as many as it takes in 80 columns.
+/// Writes text after its label, wrapped at [`COLUMNS`].
 fn wrap(out: &mut String, label: &str, text: &str) {
     // No line of the report starts in the column of a continuation, which may have users' text.
     let hanging = if ["", "office", "version"].contains(&label.trim()) { 4 } else { 0 };

@@ -5,7 +5,7 @@ use fasti_core::domain::describe_term;
 use jiff::Span;
 use serde_json::Value;
 
-/// The start and duration of an event, unless the policy's first and last day say it all.
+/// The start and duration of an event. `None` for an all-day policy, whose first and last day are listed anyway.
 pub(super) fn event_time(content: &Object) -> Option<String> {
     let text = |name| content.get(name).and_then(Value::as_str);
     let is_all_day = content.get("showWithoutTime") == Some(&Value::Bool(true));
@@ -29,7 +29,9 @@ pub(super) fn recurrence(content: &Object) -> Vec<String> {
             .filter(|(_, patch)| (patch["excluded"] == true) == is_excluded)
             .filter_map(|(start, _)| start.split('T').next())
             .collect();
-        phrases.extend((!days.is_empty()).then(|| format!("{label} {}", days.join(", "))));
+        if !days.is_empty() {
+            phrases.push(format!("{label} {}", days.join(", ")));
+        }
     }
     phrases
 }
@@ -71,6 +73,7 @@ fn length(duration: &str) -> String {
         .map_or_else(|_| format!("for {duration}"), |span| format!("for {span:#}"))
 }
 
+/// A value without JSON's punctuation. A rule's weekday becomes `2MO` for the second Monday.
 fn plain(value: &Value) -> String {
     match (value, value["day"].as_str()) {
         (Value::String(text), _) => text.clone(),

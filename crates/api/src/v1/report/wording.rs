@@ -1,4 +1,7 @@
 //! Phrases and values that the text, CSV and HTML reports share.
+//!
+//! They also render *bundles*: reports that a release exported with their signed entries. An older bundle lacks newer
+//! facts, and its text must stay as it was.
 
 use std::collections::BTreeSet;
 
@@ -86,16 +89,16 @@ pub(super) fn utc(millis: i64) -> String {
         .map_or_else(|_| "?".into(), |at| at.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
 }
 
-/// Nobody can say what it was.
-pub(super) fn erased(it: &ErasedView) -> String {
-    let events = if it.events == 1 { "event" } else { "events" };
-    format!("{} {events} by {} at {}", it.events, signer(&it.by), dated(&it.by))
+/// An erasure's size and author. Its content is gone.
+pub(super) fn erased(erasure: &ErasedView) -> String {
+    let events = if erasure.events == 1 { "event" } else { "events" };
+    format!("{} {events} by {} at {}", erasure.events, signer(&erasure.by), dated(&erasure.by))
 }
 
-/// Where there is nothing to report.
+/// The text of an empty report.
 pub(super) const NO_POLICY: &str = "No policy had been published or proposed.";
 
-/// As people say it.
+/// Describes the entries that a report covers.
 pub(super) fn as_of_words(report: &ReportView) -> String {
     match &report.as_of {
         AsOf::Now => format!("all entries that {} had at {}", report.name, utc(report.made)),
@@ -127,11 +130,10 @@ pub(super) fn content<'a>(section: Section<'a>, name: &str) -> &'a str {
     content.get(name).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The days of a policy: as its publisher said them.
+/// A policy's `start` or `end` day, as its publisher wrote it.
 pub(super) fn day<'a>(section: Section<'a>, name: &str) -> &'a str {
-    let content = reported(section);
-    let said = content.get("fasti:policy").and_then(|it| it.get(name)).and_then(Value::as_str);
-    said.unwrap_or_default()
+    let terms = reported(section).get("fasti:policy");
+    terms.and_then(|terms| terms.get(name)).and_then(Value::as_str).unwrap_or_default()
 }
 
 /// The terms on the report's day. An older bundle has only the approved content or the working copy.
@@ -162,10 +164,10 @@ pub(super) fn rejections<'a>(section: Section<'a>, naming: Naming) -> Vec<String
     compliance.refusals.iter().filter_map(describe).collect()
 }
 
-/// What a field is to people; none for those that say how an event is written and not what it says.
+/// A field's label for readers. `None` for a field that only describes how the event is stored.
 fn field_name(path: &str) -> Option<String> {
     let name = path.strip_prefix("fasti:policy/payload/").or(path.strip_prefix("fasti:policy/"));
-    let is_form = matches!(
+    let is_internal = matches!(
         path,
         "@type"
             | "showWithoutTime"
@@ -185,19 +187,22 @@ fn field_name(path: &str) -> Option<String> {
         Some("participants") => "Attendees",
         _ => name.unwrap_or(path),
     };
-    (!is_form).then(|| path_label(path).unwrap_or_else(|| other.to_owned()))
+    (!is_internal).then(|| path_label(path).unwrap_or_else(|| other.to_owned()))
 }
 
-/// `None` if all of them only say how the event is written. An edit that removed terms leaves such fields.
+/// The labels of some fields. `None` if all are internal, as after an edit that removed terms.
 pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> Option<String> {
     let names: BTreeSet<String> = paths.filter_map(field_name).collect();
     (!names.is_empty()).then(|| Vec::from_iter(names).join(", "))
 }
 
-/// What else the event says now than what was approved, field by field.
+/// The differences between the approved version and the working copy, by field.
 pub(super) fn changes(Section { policy, compliance }: Section<'_>) -> Vec<String> {
     let view = &policy.policy;
-    let Some(approved) = view.approved.first().filter(|_| view.changed) else { return Vec::new() };
+    if !view.changed {
+        return Vec::new();
+    }
+    let Some(approved) = view.approved.first() else { return Vec::new() };
     let describe = |(label, old, new)| format!("{label}: {old} was approved, and it is now {new}");
     let Some(compliance) = compliance else {
         return differences(&approved.content, &view.content).into_iter().map(describe).collect();
@@ -252,13 +257,14 @@ pub(super) fn evidence_key(
     Some(compliance?.evidence_keys.get(&entry?).copied().unwrap_or(office))
 }
 
-/// Those whose proposals wait for a decision.
+/// The authors of the proposals that await a decision.
 pub(super) fn proposals(policy: &PolicyReport) -> impl Iterator<Item = &SignatureView> {
     policy.policy.proposed.iter().flat_map(|version| &version.by)
 }
 
+/// The offices that are not known to have the policy.
 pub(super) fn missing(policy: &PolicyReport) -> impl Iterator<Item = &HolderView> {
-    policy.holders.iter().filter(|it| it.since.is_none())
+    policy.holders.iter().filter(|holder| holder.since.is_none())
 }
 
 /// Without control characters: names and titles come from other offices.
