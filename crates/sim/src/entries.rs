@@ -1,4 +1,4 @@
-//! Sets of entries, by the numbers that the shelf has for them: a bit for each.
+//! A bit set of log entries. Each entry is identified by its number in the world's `EntryIndex`.
 
 /// A set of entries.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -23,7 +23,7 @@ impl Entries {
         self.word(number as usize / 64) & (1 << (number % 64)) != 0
     }
 
-    /// Takes all of the other's.
+    /// Adds all entries of the other set.
     pub(crate) fn add(&mut self, other: &Self) {
         if self.0.len() < other.0.len() {
             self.0.resize(other.0.len(), 0);
@@ -37,22 +37,22 @@ impl Entries {
         self.0.get(at).copied().unwrap_or(0)
     }
 
-    /// Whether all of the other's are in this one.
+    /// Whether it contains every entry of the other set.
     pub(crate) fn has_all(&self, other: &Self) -> bool {
         other.0.iter().enumerate().all(|(at, word)| word & !self.word(at) == 0)
     }
 
-    /// Whether one of the other's is in this one.
+    /// Whether the two sets have an entry in common.
     pub(crate) fn has_any(&self, other: &Self) -> bool {
         other.0.iter().enumerate().any(|(at, word)| word & self.word(at) != 0)
     }
 
-    /// What is in both.
+    /// The intersection.
     pub(crate) fn and(&self, other: &Self) -> Self {
         Self(self.0.iter().enumerate().map(|(at, word)| word & other.word(at)).collect())
     }
 
-    /// What is in this one alone.
+    /// The difference.
     pub(crate) fn without(&self, other: &Self) -> Self {
         Self(self.0.iter().enumerate().map(|(at, word)| word & !other.word(at)).collect())
     }

@@ -1,5 +1,7 @@
-//! What happens in the world: people edit, book and decide, liars lie, and things go wrong. Sends each happening, and each
-//! answer of an office, to the module that it is for, and shows the oracles what offices do.
+//! The simulation's main loop. It passes each scheduled event (a [`Happening`]), and each response of an office, to the
+//! module that handles it, and reports the offices' behavior to the oracles, which check the invariants.
+//!
+//! An office is identified by its index in `World::offices`, usually named `at`.
 
 pub(crate) mod bookers;
 pub(crate) mod clients;
@@ -26,14 +28,14 @@ use crate::oracles::views::Part;
 use crate::oracles::{Broken, Invariant, Oracles, settled};
 use crate::world::{Happening, MILLISECOND, SECOND, World};
 
-/// A world, who acts in it, and who watches.
+/// A running simulation: the world, the simulated users, and the oracles.
 pub(crate) struct Life {
     pub(crate) world: World,
     pub(crate) oracles: Oracles,
     requests: Requests,
     clients: Clients,
     bookers: Bookers,
-    /// Removals that were asked for.
+    /// The number of removals that were requested.
     removals: u64,
 }
 
@@ -49,16 +51,16 @@ impl Life {
         }
     }
 
-    /// Lets everything happen up to (and at) this moment.
+    /// Runs all events up to and including this time.
     pub(crate) fn run_until(&mut self, end: u64) -> Result<(), Broken> {
-        while let Some(what) = self.world.next(end) {
-            self.happen(what)?;
+        while let Some(happening) = self.world.next(end) {
+            self.happen(happening)?;
         }
         Ok(())
     }
 
-    fn happen(&mut self, what: Happening) -> Result<(), Broken> {
-        match what {
+    fn happen(&mut self, happening: Happening) -> Result<(), Broken> {
+        match happening {
             Happening::Arrive { from, to, epoch, frame } => self.arrive(from, to, epoch, &frame),
             Happening::Established { at, peer, epoch } => self.established(at, peer, epoch),
             Happening::Silence { at, peer, epoch } => self.silence(at, peer, epoch),
@@ -78,8 +80,8 @@ impl Life {
                 self.world.arrives(*reach, was_emptied);
                 Ok(())
             }
-            Happening::Heard { at, process, tried } => self.heard_back(at, process, *tried),
-            Happening::Crash => self.crash_someone(),
+            Happening::Heard { at, process, tried } => self.receive_outcome(at, process, *tried),
+            Happening::Crash => self.crash_random_office(),
             Happening::Divide { planned } => {
                 self.divide(planned);
                 Ok(())
@@ -101,7 +103,7 @@ impl Life {
                 self.world.drip(from, to, fetch);
                 Ok(())
             }
-            Happening::Remove => self.remove_someone(),
+            Happening::Remove => self.remove_random_office(),
             Happening::EditMember => self.edit_member(),
             Happening::Rotate => self.rotate(),
             Happening::ReplaceKey => self.replace_key(),
@@ -111,7 +113,7 @@ impl Life {
         }
     }
 
-    /// An answer has come out.
+    /// Handles an office's response, according to the request that it answers.
     fn replied(&mut self, at: usize, request: RequestId, reply: Reply) -> Result<(), Broken> {
         let Some(asked) = self.requests.take(request) else { return Ok(()) };
         let text = || format!("{asked:?}: {}", brief(&reply));
@@ -126,8 +128,10 @@ impl Life {
             }
             (Asked::ReadBack { written }, reply) => self.read_back(at, written, reply)?,
             (Asked::Conflicts, Ok(Answer::Conflicts(conflicts))) => {
-                // Displaced bookings are decided by booking something else.
-                let fields = conflicts.into_iter().filter(|it| !it.path.starts_with("bookings/"));
+                // A displaced booking is resolved by another booking, and not by a decision.
+                let fields = conflicts
+                    .into_iter()
+                    .filter(|conflict| !conflict.path.starts_with("bookings/"));
                 self.clients.conflicts = fields.collect();
             }
             (Asked::Invite { newcomer }, Ok(_)) => {
@@ -137,8 +141,8 @@ impl Life {
             (Asked::Invite { .. }, Err(_)) => self.world.after(SECOND, Happening::Invite),
             (Asked::Erase, Ok(Answer::Erased(view))) => {
                 self.world.stats.erased += 1;
-                let said = (view.by.entry, view.by.office);
-                self.oracles.answered_for(&self.world, at, std::iter::once(said))?;
+                let entry = (view.by.entry, view.by.office);
+                self.oracles.answered_for(&self.world, at, std::iter::once(entry))?;
             }
             (Asked::Erase, Err(_)) => {}
             (Asked::Erasures, Ok(Answer::Erasures(all))) => {
@@ -147,7 +151,7 @@ impl Life {
             (Asked::Activate, Ok(_)) => self.world.stats.activations += 1,
             (Asked::EditMember, Ok(_)) => self.world.stats.member_edits += 1,
             (Asked::Remove, Ok(_)) => self.world.stats.removals += 1,
-            // People ask for what was true when they looked.
+            // The request was based on a list of members that may be outdated.
             (
                 Asked::Remove | Asked::Activate | Asked::EditMember | Asked::ReplaceKey { .. },
                 Err(_),
@@ -188,16 +192,18 @@ impl Life {
                 | Asked::Bookings { .. }
                 | Asked::Decision),
                 reply,
-            ) => self.told_of_bookings(at, asked, reply)?,
-            (Asked::SignOff | Asked::Report, reply) => self.told_compliance(at, reply)?,
+            ) => self.handle_booking_reply(at, asked, reply)?,
+            (Asked::SignOff | Asked::Report, reply) => self.handle_compliance_reply(at, reply)?,
             (Asked::Reach, Ok(Answer::Reach(reach))) => {
                 settled::check_reach(&self.world, at, &reach)?;
-                self.oracles.told_reach(&self.world, at, reach);
+                self.oracles.note_reach(&self.world, at, reach);
             }
-            (Asked::Operation(what), reply) => self.told_operator(at, what, reply)?,
-            (Asked::Calendar(part), Ok(answer)) => self.oracles.told_calendar(at, part, answer),
+            (Asked::Operation(operation), reply) => {
+                self.handle_operator_reply(at, operation, reply)?
+            }
+            (Asked::Calendar(part), Ok(answer)) => self.oracles.note_calendar(at, part, answer),
             (Asked::Acknowledged, Ok(Answer::Status(status))) => {
-                self.oracles.told_acknowledged(&self.world, at, &status)?;
+                self.oracles.note_acknowledged(&self.world, at, &status)?;
             }
             (_, Err(error)) => self.oracles.refused(&self.world, at, &error)?,
             (asked, Ok(answer)) => {

@@ -1,4 +1,4 @@
-//! `fasti-sim`: runs seeds, replays one, measures.
+//! `fasti-sim`: runs many seeds, replays one, or measures a scenario.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -11,8 +11,7 @@ use clap::{Parser, Subcommand};
 use fasti_sim::{Mutation, Options, Outcome, Scenario, ScenarioError, Stats, Sweep, run, sweep};
 use serde_json::json;
 
-/// A thousand offices are millions of small allocations: with the C library's allocator they take a
-/// third of the time.
+/// A thousand offices make millions of small allocations, which take a third of the time with the C library's allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -102,7 +101,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")
 }
 
-/// The scenario files of a folder, sorted.
+/// The scenario files in [`folder`], sorted.
 fn all() -> Vec<PathBuf> {
     let files = std::fs::read_dir(folder()).into_iter().flatten().flatten();
     let mut files: Vec<_> = files
@@ -121,6 +120,47 @@ fn wall() -> Instant {
     Instant::now()
 }
 
+/// The sums of some [`Stats`] over all runs.
+#[derive(Default)]
+struct Totals {
+    booked: u64,
+    settled: u64,
+    kept: u64,
+    excused: u64,
+    displaced: u64,
+    deliveries: u64,
+    confirmed: u64,
+    dead: u64,
+    replayed: u64,
+    taken_over: u64,
+}
+
+impl Totals {
+    fn add(&mut self, stats: &Stats) {
+        self.booked += stats.booked;
+        self.settled += stats.settled;
+        self.kept += stats.kept;
+        self.excused += stats.excused;
+        self.displaced += stats.displaced;
+        self.deliveries += stats.deliveries;
+        self.confirmed += stats.confirmed;
+        self.dead += stats.dead;
+        self.replayed += stats.replayed;
+        self.taken_over += stats.taken_over;
+    }
+
+    fn print(&self) {
+        let Self { booked, settled, kept, excused, displaced, .. } = self;
+        println!(
+            "{booked} bookings; {settled} claims settled and looked for {kept} times; {excused} excused, of which {displaced} displaced"
+        );
+        let Self { deliveries, confirmed, dead, replayed, taken_over, .. } = self;
+        println!(
+            "{deliveries} deliveries tried, {confirmed} confirmed; {dead} failed permanently, {replayed} replayed; {taken_over} external edits imported"
+        );
+    }
+}
+
 fn run_many(
     seeds: u64,
     from: u64,
@@ -137,17 +177,11 @@ fn run_many(
     let start = wall();
     let end = minutes.map(|minutes| start + Duration::from_secs_f64(minutes * 60.0));
     let runs = AtomicU64::new(0);
-    let totals = Mutex::new([0; 10]);
+
+    let totals = Mutex::new(Totals::default());
     let done = |_: &Path, _: u64, outcome: &Outcome| {
-        let Stats { booked, settled, kept, excused, displaced, .. } = outcome.stats;
-        let Stats { deliveries, confirmed, dead, replayed, taken_over, .. } = outcome.stats;
-        let of_bookings = [booked, settled, kept, excused, displaced];
-        let counts =
-            of_bookings.into_iter().chain([deliveries, confirmed, dead, replayed, taken_over]);
         let mut totals = totals.lock().unwrap_or_else(PoisonError::into_inner);
-        for (total, count) in totals.iter_mut().zip(counts) {
-            *total += count;
-        }
+        totals.add(&outcome.stats);
         let count = runs.fetch_add(1, Ordering::Relaxed) + 1;
         if outcome.result.is_ok() && count.is_multiple_of(20) {
             print!("\r{count} seeds, {:.0} a minute", per_minute(count, start));
@@ -158,24 +192,7 @@ fn run_many(
     let failures = sweep(&plan, options, || end.is_some_and(|end| wall() >= end), done);
     let count = runs.into_inner();
     println!("\r{count} seeds, {:.0} a minute", per_minute(count, start));
-    let [
-        booked,
-        settled,
-        kept,
-        excused,
-        displaced,
-        deliveries,
-        confirmed,
-        dead,
-        replayed,
-        taken_over,
-    ] = totals.into_inner().unwrap_or_default();
-    println!(
-        "{booked} bookings; {settled} claims settled and looked for {kept} times; {excused} excused, of which {displaced} displaced"
-    );
-    println!(
-        "{deliveries} deliveries tried, {confirmed} confirmed; {dead} failed permanently, {replayed} replayed; {taken_over} external edits imported"
-    );
+    totals.into_inner().unwrap_or_default().print();
     for (path, failure) in &failures {
         println!("{failure}\nreplay: {}", failure.replay(path, mutation));
     }

@@ -1,4 +1,4 @@
-//! How fast changes get around, and how many copies of each an office receives.
+//! Measures how fast changes propagate, and how many copies of each an office receives.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use fasti_core::notice::Topic;
 use fasti_core::{EntryHash, OfficeId};
 use serde::Serialize;
 
-/// Counts while a run goes on.
+/// Collects the measurements during a run.
 #[derive(Default)]
 pub(crate) struct Meter {
     numbers: BTreeMap<EntryHash, u32>,
@@ -21,7 +21,7 @@ pub(crate) struct Meter {
     notices: BTreeMap<(OfficeId, OfficeId, Topic), u64>,
 }
 
-/// What was measured. Times in milliseconds of simulated time.
+/// The measurements of a run. Times are in simulated milliseconds.
 #[derive(Clone, Debug, Serialize)]
 pub struct Figures {
     /// Changes published.
@@ -30,13 +30,13 @@ pub struct Figures {
     pub reached: usize,
     /// From the publisher's request until the change is applied and durable elsewhere: median.
     pub p50_ms: f64,
-    /// 99 of 100.
+    /// The 99th percentile.
     pub p99_ms: f64,
     /// The slowest.
     pub max_ms: f64,
     /// Pushed copies of a change that an office received, on average over those that received any.
     pub copies_mean: f64,
-    /// At most.
+    /// The most copies that one office received of one change.
     pub copies_max: u8,
 }
 
@@ -49,7 +49,7 @@ impl Meter {
         }
     }
 
-    /// An entry's writer was asked for it at this moment.
+    /// Records when the request that wrote an entry was made.
     pub(crate) fn published(&mut self, hash: EntryHash, asked: u64) {
         if let Some(number) = self.numbers.get(&hash) {
             let since = &mut self.since[*number as usize];
@@ -89,7 +89,7 @@ impl Meter {
         bytes
     }
 
-    /// What came of it.
+    /// Summarizes the measurements.
     pub(crate) fn figures(mut self) -> Figures {
         self.delays.sort_unstable();
         let reached = self.delays.len();

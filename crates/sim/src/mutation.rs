@@ -1,5 +1,5 @@
-//! Bugs made on purpose. Each is one that a change of the program could bring; the suite must find
-//! each within a few seeds, or its oracles are worth nothing.
+//! Deliberate bugs, which test the oracles. Each is one that a change to the program could introduce, and the suite must
+//! find each within a few seeds.
 
 #![expect(clippy::disallowed_types, reason = "HashOrder is the bug that the ban is there for")]
 
@@ -89,7 +89,7 @@ pub enum Mutation {
 }
 
 impl Mutation {
-    /// The mistake that cores make.
+    /// The core's own switch for this bug. `None` if the simulator injects it.
     #[cfg(feature = "mutations")]
     pub(crate) fn in_core(self) -> Option<fasti_core::mutation::Mutation> {
         use fasti_core::mutation::Mutation as Mistake;
@@ -123,7 +123,7 @@ impl Mutation {
         self == Self::Torn && matches!(write.table, Table::Places | Table::Times)
     }
 
-    /// What the program has to be built with to make it.
+    /// The Cargo arguments that a build needs for this bug.
     pub(crate) fn features(self) -> &'static str {
         #[cfg(feature = "mutations")]
         if self.in_core().is_some() {
@@ -133,7 +133,7 @@ impl Mutation {
     }
 }
 
-/// What a trusting node remembers.
+/// The state of a node with [`Mutation::TrustLast`].
 #[derive(Default)]
 pub(crate) struct Trust {
     offered: BTreeSet<EntryHash>,
@@ -141,7 +141,7 @@ pub(crate) struct Trust {
 }
 
 impl Trust {
-    /// A frame as a trusting node reads it, and what it hears then from all its peers.
+    /// Alters a received frame. Any further frame in the result must be delivered as if every peer had sent it.
     pub(crate) fn read(&mut self, frame: Vec<u8>) -> Vec<Vec<u8>> {
         match Message::decode(&frame) {
             Ok(Message::Frontier { boot, ask, entries, part, mut lines }) => {
@@ -149,7 +149,7 @@ impl Trust {
                 self.offered.extend(lines.iter().map(|line| line.hash));
                 vec![Message::Frontier { boot, ask, entries, part, lines }.encode()]
             }
-            // The chunk, and then nobody offers anything any more.
+            // After the last chunk, pretend that no peer offers anything.
             Ok(Message::Chunk { last: true, .. }) => {
                 self.brought.append(&mut self.offered);
                 let (part, lines) = (Part::WHOLE, Vec::new());

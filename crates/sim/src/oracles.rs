@@ -1,4 +1,8 @@
-//! What must hold, and the watching for it. Numbers are those of the invariants in the project's design.
+//! The oracles, which check the invariants during a run. Each submodule adds its checks to [`Oracles`], and the crate's
+//! documentation lists them.
+//!
+//! An office's *frontier* summarizes the log entries that it has. Offices are identified by their indexes in
+//! `World::offices`, and entries by their numbers in the world's `EntryIndex`.
 
 mod accepted;
 pub(crate) mod agreement;
@@ -31,7 +35,7 @@ use crate::oracles::promises::Promises;
 use crate::oracles::readers::Follower;
 use crate::oracles::views::View;
 
-/// What was broken.
+/// A property that every run must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Invariant {
     /// 1: nodes with equal frontiers have equal documents, conflicts, bookings, policies and rosters.
@@ -82,7 +86,7 @@ impl std::fmt::Display for Invariant {
     }
 }
 
-/// That something did not hold.
+/// A violation of an invariant.
 #[derive(Clone, Debug)]
 pub(crate) struct Broken {
     pub(crate) invariant: Invariant,
@@ -104,32 +108,31 @@ impl Broken {
     }
 }
 
-/// What has been seen so far. The oracles look at the world, and change nothing in it but what is counted and traced.
+/// The oracles' observations so far. They read the world, and change only its statistics, trace and random numbers.
 #[derive(Default)]
 pub(crate) struct Oracles {
-    /// What each frontier showed, to whoever was asked first.
+    /// For each frontier: the first office that was queried there, the hash of its state, and that state as text.
     shown: BTreeMap<Digest, (usize, [u8; 32], String)>,
-    /// Offices asked for a view that have not answered yet.
+    /// The incomplete views of the offices that are being queried.
     pub(crate) views: BTreeMap<usize, View>,
-    /// What each office asked lately doesn't know of the others.
+    /// For each office that was last queried: the acknowledgment that it lacks, if any.
     pub(crate) acknowledged: BTreeMap<usize, Option<String>>,
-    /// For each office the entries (by number) that it was seen to acknowledge, and those that it told
-    /// a caller are written.
+    /// For each office: the entries that it has acknowledged to peers or reported as written.
     claimed: BTreeMap<usize, BTreeSet<u32>>,
-    /// Entries that an office claimed, lost with its disk, and others have.
+    /// Entries that an office claimed and lost in a restore, but that another disk has.
     elsewhere: BTreeMap<usize, BTreeSet<u32>>,
-    /// Entries that honest offices told a caller are written.
+    /// Entries that their honest authors reported as written.
     answered: BTreeSet<u32>,
     pub(crate) promises: Promises,
     pub(crate) deliveries: Deliveries,
     pub(crate) publications: published::Publications,
     pub(crate) receipts: receipts::Receipts,
-    /// What offices showed of their calendars in the end.
+    /// Each office's calendar at the end of the run.
     pub(crate) calendars: BTreeMap<usize, Calendar>,
-    /// Offices that don't know yet that the systems of all confirmed an event.
+    /// The offices that do not know yet that every office's systems have confirmed an event, each with its UID.
     pub(crate) unaware: BTreeSet<(usize, String)>,
-    /// How many bundles waited in each core for others after its latest step.
+    /// The number of bundles that waited for their ancestors in each core after its latest step.
     waiting: BTreeMap<usize, usize>,
-    /// Who asks each office for what has changed, now and then.
+    /// Each office's simulated reader of the change feed.
     pub(crate) followers: BTreeMap<usize, Follower>,
 }

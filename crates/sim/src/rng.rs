@@ -1,12 +1,12 @@
 //! Random numbers: SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators",
-//! 2014). Small and ours, so that no upgrade of a dependency changes what a seed means.
+//! 2014). It is implemented here, so that no upgrade of a dependency changes what a seed means.
 
 /// A source of random numbers that a seed determines.
 #[derive(Clone, Debug)]
 pub struct Rng(u64);
 
 impl Rng {
-    /// From a seed. Neighbouring seeds give unrelated numbers.
+    /// Creates one from a seed. Adjacent seeds give unrelated numbers.
     pub fn new(seed: u64) -> Self {
         let mut rng = Self(seed);
         Self(rng.roll())
@@ -26,18 +26,17 @@ impl Rng {
         self.roll() % bound.max(1)
     }
 
-    /// A number from a range with both ends.
+    /// A number in an inclusive range.
     pub fn within(&mut self, [low, high]: [u64; 2]) -> u64 {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// Whether something of this probability happens. Rolls only if it is possible at all, so that
-    /// scenarios without a fault don't pay for it.
+    /// True with this probability. A probability of 0 consumes no number, so a disabled fault costs nothing.
     pub fn chance(&mut self, probability: f64) -> bool {
         probability > 0.0 && ((self.roll() >> 11) as f64) < probability * (1u64 << 53) as f64
     }
 
-    /// One of them.
+    /// A random item. `None` if there are none.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
         from.get(self.below(from.len() as u64) as usize)
     }

@@ -1,4 +1,5 @@
-//! Runs: one from scenario and seed to outcome, or many.
+//! Runs a scenario with one seed, or many. A run injects faults for the scenario's `seconds`. It then stops them, waits
+//! for the offices to converge, and makes the final checks.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -19,25 +20,25 @@ use crate::world::{SECOND, Stats, World};
 /// How to run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
-    /// With which bug.
+    /// The deliberate bug to inject.
     pub mutation: Mutation,
-    /// Print all that happens.
+    /// Whether to print every event.
     pub print: bool,
-    /// Measure how changes get around.
+    /// Whether to measure the propagation of changes.
     pub measure: bool,
 }
 
-/// That an invariant was broken.
+/// A run's violation of an invariant.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("seed {seed}: after {:.3} s {invariant} is broken: {detail}", *at_us as f64 / 1e6)]
 pub struct Failure {
-    /// Which seed.
+    /// The run's seed.
     pub seed: u64,
-    /// Which invariant.
+    /// The violated invariant.
     pub invariant: Invariant,
     /// When, in simulated microseconds.
     pub at_us: u64,
-    /// How.
+    /// A description of the violation.
     pub detail: String,
 }
 
@@ -49,7 +50,8 @@ impl Failure {
             Some(name) if mutation != Mutation::None => format!(" --mutation {}", name.get_name()),
             _ => String::new(),
         };
-        let (seed, scenario) = (self.seed, scenario.display());
+        let seed = self.seed;
+        let scenario = scenario.display();
         format!(
             "cargo run -p fasti-sim{features} -- replay --seed {seed} --scenario {scenario}{mutation}"
         )
@@ -59,13 +61,13 @@ impl Failure {
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// Whether all held.
+    /// Whether all invariants held.
     pub result: Result<(), Failure>,
-    /// SHA-256 over all that happened.
+    /// The SHA-256 of all events.
     pub trace: [u8; 32],
-    /// What it amounted to.
+    /// The run's counters.
     pub stats: Stats,
-    /// If asked for.
+    /// The measurements, with [`Options::measure`].
     pub figures: Option<Figures>,
 }
 
@@ -100,12 +102,13 @@ pub fn run(scenario: &Scenario, seed: u64, options: Options) -> Outcome {
 }
 
 impl Life {
+    /// All phases of a run, in order.
     fn live(&mut self) -> Result<(), Broken> {
         self.set_up()?;
         self.plan_faults();
         let end = self.world.scenario.seconds * SECOND;
         self.run_until(end)?;
-        self.relent()?;
+        self.stop_faults()?;
         self.heal(end)?;
         self.oracles.check_everywhere(&self.world)?;
         self.oracles.check_members(&mut self.world)?;
@@ -116,33 +119,14 @@ impl Life {
         self.check_quiet()
     }
 
-    /// Waits until all agree and know it, within the bound.
+    /// Waits until all offices agree and know it. `since` is when the faults ended.
     fn heal(&mut self, since: u64) -> Result<(), Broken> {
         let deadline = since + self.world.scenario.heal_seconds * SECOND;
         loop {
             self.world.keep_connected(World::admit_each_other);
             let now = self.world.now;
             self.run_until(now + SECOND)?;
-            let problem = match self.oracles.disagreement(&mut self.world) {
-                Some(problem) => problem,
-                None => {
-                    if self.world.stats.healed_us == 0 {
-                        self.world.stats.healed_us = self.world.now - since;
-                    }
-                    self.ask_acknowledged()?;
-                    let now = self.world.now;
-                    self.run_until(now + 4 * SECOND)?;
-                    // What only a liar had may have come out meanwhile.
-                    match self
-                        .oracles
-                        .unacknowledged()
-                        .or_else(|| self.oracles.disagreement(&mut self.world))
-                    {
-                        Some(problem) => problem,
-                        None => return Ok(()),
-                    }
-                }
-            };
+            let Some(problem) = self.convergence_problem(since)? else { return Ok(()) };
             if self.world.now >= deadline {
                 let seconds = self.world.scenario.heal_seconds;
                 let detail = format!("{seconds} s after the faults: {problem}");
@@ -151,7 +135,22 @@ impl Life {
         }
     }
 
-    /// Every office shows what the others show. In large networks some speak for all.
+    /// Why the offices have not converged yet. `None` if they have.
+    fn convergence_problem(&mut self, since: u64) -> Result<Option<String>, Broken> {
+        if let Some(problem) = self.oracles.disagreement(&mut self.world) {
+            return Ok(Some(problem));
+        }
+        if self.world.stats.healed_us == 0 {
+            self.world.stats.healed_us = self.world.now - since;
+        }
+
+        self.ask_acknowledged()?;
+        self.run_until(self.world.now + 4 * SECOND)?;
+        // Entries that only a liar had may have spread in the meantime.
+        Ok(self.oracles.unacknowledged().or_else(|| self.oracles.disagreement(&mut self.world)))
+    }
+
+    /// Checks that all offices show the same state. A large network is sampled.
     fn check_views(&mut self) -> Result<(), Broken> {
         let offices = self.world.offices.len();
         let stride = offices.div_ceil(64);
@@ -177,11 +176,11 @@ impl Life {
         }
     }
 
-    /// When all agree, only heartbeats are left: an office greets one neighbour every ten seconds.
+    /// Checks that only heartbeats remain once all agree: an office greets one neighbor every ten seconds.
     fn check_quiet(&mut self) -> Result<(), Broken> {
         const QUIET_SECONDS: u64 = 30;
-        // What liars, or garbage, falsely offered is asked for again, ever more rarely; and each has heard other notices
-        // of a liar, and what only that had may come out late.
+        // Entries that liars or garbage frames falsely offered are requested again, at growing intervals. Also, each
+        // office has other notices of a liar, and entries that only the liar had may spread late.
         let faults = &self.world.scenario.faults;
         let each = match (faults.liars, faults.garbage_every_ms > 0) {
             (0, false) => 1,
@@ -189,15 +188,15 @@ impl Life {
             _ => 8,
         };
         let allowed = self.world.offices.len() as u64 * each * (2 + QUIET_SECONDS / 9);
-        let mut frames_in_a_while = || {
-            let (before, now) = (self.world.honest_frames, self.world.now);
-            self.run_until(now + QUIET_SECONDS * SECOND)?;
+        let mut count_frames = || {
+            let before = self.world.honest_frames;
+            self.run_until(self.world.now + QUIET_SECONDS * SECOND)?;
             Ok(self.world.honest_frames - before)
         };
-        let mut frames = frames_in_a_while()?;
+        let mut frames = count_frames()?;
         if frames > allowed {
-            // A greeting may bring out a notice that was lost before: it goes around, and then it is quiet.
-            frames = frames_in_a_while()?;
+            // A greeting can recover a lost notice, which then spreads once.
+            frames = count_frames()?;
         }
         if frames > allowed {
             let detail = format!(
@@ -208,7 +207,8 @@ impl Life {
         Ok(())
     }
 
-    /// Waits until all is delivered, within the longest pause between two attempts; or sooner, if operators hurry it.
+    /// Waits until every delivery is made. That can take the longest pause between two attempts, unless operators hurry
+    /// it by resuming the subscriptions.
     fn deliver_all(&mut self) -> Result<(), Broken> {
         let systems = &self.world.scenario.systems;
         if systems.operate_every_ms == 0 && !systems.from_start {
@@ -235,14 +235,14 @@ impl Life {
         // Newcomers have no system, and removed offices no longer report theirs.
         let Scenario { systems, faults, .. } = &self.world.scenario;
         if systems.from_start && !systems.plain && faults.joins == 0 && !faults.removes() {
-            self.tell_all()
+            self.await_confirmation_notices()
         } else {
             Ok(())
         }
     }
 
-    /// Waits until every office knows that the systems of all have confirmed all. In large networks some speak for all.
-    fn tell_all(&mut self) -> Result<(), Broken> {
+    /// Waits until every office knows that all systems have confirmed all events. A large network is sampled.
+    fn await_confirmation_notices(&mut self) -> Result<(), Broken> {
         // Above 30 offices, only an edit's author is told at once. The others wait for the next round, and rounds are 15
         // seconds per office apart (`docs/members.md`).
         let offices = self.world.offices.len() as u64;
@@ -252,7 +252,8 @@ impl Life {
         loop {
             self.oracles.unaware.clear();
             for at in (0..self.world.offices.len()).step_by(stride) {
-                let events = self.oracles.calendars.get(&at).and_then(|it| it.events.clone());
+                let events =
+                    self.oracles.calendars.get(&at).and_then(|calendar| calendar.events.clone());
                 for event in events.into_iter().flatten() {
                     let policy = event.uid.clone();
                     self.ask(at, Asked::Reach, Command::Reach(Reach { policy }));
@@ -270,7 +271,7 @@ impl Life {
             }
         }
         self.world.stats.told_us = self.world.now - began;
-        // Others may not have told it on.
+        // Some offices may still have to forward the news.
         let now = self.world.now;
         self.run_until(now + 60 * SECOND)
     }
@@ -289,7 +290,7 @@ pub struct Sweep {
     pub jobs: usize,
 }
 
-/// Runs every scenario under every seed, until `stop` says enough or a run fails; tells `done` of each.
+/// Runs every scenario with every seed, until `stop` returns true or a run fails. Calls `done` after each run.
 pub fn sweep(
     sweep: &Sweep,
     options: Options,

@@ -1,16 +1,16 @@
-//! Scenarios: what a run is like, read from the TOML files in `scenarios/`. Everything that is left out is
-//! off or as in a small, healthy network. Rates are mean intervals; 0 means never.
+//! A scenario describes a run's network, workload and faults. It is read from a TOML file in `scenarios/`. An omitted
+//! setting is off, or as in a small, healthy network. Rates are mean intervals, and 0 means never.
 
 use std::path::Path;
 
 use fasti_core::level::Level;
 use serde::Deserialize;
 
-/// What a run is like.
+/// The settings of a run.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// What it is there to find; for people.
+    /// What it is meant to find.
     pub about: String,
     /// Members at the start.
     pub offices: usize,
@@ -25,49 +25,49 @@ pub struct Scenario {
     pub level: Level,
     /// For how long there are edits and faults, in simulated seconds.
     pub seconds: u64,
-    /// Within how many simulated seconds after that all must agree and know it. Three minutes: a
-    /// handful of heartbeats, after the slowest disk has caught up.
+    /// The simulated seconds after that in which all offices must converge and know it. The default of three minutes
+    /// allows a few heartbeats after the slowest disk has caught up.
     #[serde(default = "heal_seconds")]
     pub heal_seconds: u64,
-    /// How links are.
+    /// The links between offices.
     #[serde(default)]
     pub network: Network,
-    /// How disks are.
+    /// The offices' disks.
     #[serde(default)]
     pub disk: Disk,
-    /// How wall clocks are.
+    /// The offices' wall clocks.
     #[serde(default)]
     pub clock: Clock,
-    /// What people do.
+    /// The users' workload.
     #[serde(default)]
     pub clients: Clients,
     /// The external systems.
     #[serde(default)]
     pub systems: Systems,
-    /// What goes wrong.
+    /// The injected faults.
     #[serde(default)]
     pub faults: Faults,
 }
 
-/// Links. What a frame meets while it is under way.
+/// The latency and the failures of links.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Network {
     /// Only the founder accepts connections. All other offices are branches that dial out, and join through it.
     pub hub: bool,
-    /// One way, for each link drawn once from this range.
+    /// The range of one-way latencies. Each link draws its own once.
     pub latency_ms: [u64; 2],
-    /// Added to each frame, up to this; streams keep their order.
+    /// The maximum random delay for each frame. Frames stay in order.
     pub jitter_ms: u64,
     /// Bytes a second in each direction of a link; 0 for no limit.
     pub bandwidth: u64,
-    /// Probability that a frame vanishes and nobody is told. TCP and QUIC don't do that; a bug may.
+    /// Probability that a frame is silently lost. TCP and QUIC never do that, but a bug may.
     pub loss: f64,
     /// Probability that a frame comes twice.
     pub duplicate: f64,
     /// Probability that a frame is overtaken by later ones.
     pub reorder: f64,
-    /// Probability that a pushed frame is dropped by a full queue, of which the core is told.
+    /// Probability that a full queue drops a pushed frame. The core is notified.
     pub congestion: f64,
 }
 
@@ -117,13 +117,13 @@ pub struct Clock {
     pub jump_seconds: u64,
 }
 
-/// The people who edit.
+/// The users' workload.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Clients {
     /// Mean interval of edits, over all offices, in milliseconds.
     pub edit_every_ms: u64,
-    /// Of how many events; few of them make for more concurrency.
+    /// The number of events. Fewer events cause more concurrent edits.
     pub events: u64,
     /// Don't begin before this second.
     pub from_second: u64,
@@ -137,15 +137,15 @@ pub struct Clients {
     pub crosses_days: bool,
     /// Mean interval of bookings, and of changes of what can be booked, over all offices, in milliseconds.
     pub book_every_ms: u64,
-    /// How many resources are in use at a time ...
+    /// The number of resources in use at a time.
     pub resources: u64,
-    /// ... and how many hours of a day; few of both make for more that overlaps.
+    /// The number of hours a day that are booked. Fewer resources and hours cause more overlaps.
     pub hours: u64,
     /// Mean interval of proposals, approvals and withdrawals of policies, over all offices, in milliseconds.
     pub decide_every_ms: u64,
     /// Mean interval of sign-offs and saved reports, over all offices, in milliseconds. Needs level 2 and correct clocks.
     pub sign_off_every_ms: u64,
-    /// Mean interval in which an admin erases an event, or its past, in seconds.
+    /// Mean interval of erasures of an event or its history, in seconds.
     pub erase_every_seconds: u64,
 }
 
@@ -169,21 +169,21 @@ impl Default for Clients {
     }
 }
 
-/// External systems, and the people who subscribe them.
+/// External systems, and the operators who subscribe them.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Systems {
-    /// Mean interval of what operators do about them, over all offices, in milliseconds.
+    /// Mean interval of operators' actions, over all offices, in milliseconds.
     pub operate_every_ms: u64,
-    /// Each office has one from the start, which wants all.
+    /// Whether each office starts with a system that subscribes to everything.
     pub from_start: bool,
     /// Whether those are plain callbacks: for the working copy, the effective version, the approved version and starts.
     pub plain: bool,
-    /// So many an office has at least, once its operator came to it.
+    /// Operators add subscriptions until their office has this many.
     pub per_office: u64,
-    /// Whether they are calendars of rooms, in which people book.
+    /// Whether the systems are rooms' calendars, in which users book.
     pub rooms: bool,
-    /// Probability that one is unwell for the next seconds.
+    /// Probability that a system misbehaves for the next few seconds.
     pub unwell: f64,
 }
 
@@ -200,7 +200,7 @@ impl Default for Systems {
     }
 }
 
-/// What goes wrong. Intervals are means, over all offices, in seconds.
+/// The injected faults. Intervals are means, over all offices.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
@@ -210,7 +210,7 @@ pub struct Faults {
     pub down_ms: [u64; 2],
     /// Probability that an office comes back from a crash with an older disk: a backup.
     pub restore: f64,
-    /// Members that sign another entry for a place of their log, and tell one peer.
+    /// A member signs a second entry for one position in its log, and sends it to one peer.
     pub equivocate_every_seconds: u64,
     /// Partitions.
     pub partition_every_seconds: u64,
@@ -218,9 +218,9 @@ pub struct Faults {
     pub partition_ms: [u64; 2],
     /// Probability that a partition is one-way.
     pub one_way: f64,
-    /// One partition from this second on ...
+    /// The second at which one planned partition begins.
     pub divide_at_second: u64,
-    /// ... for so many seconds.
+    /// Its duration.
     pub divide_seconds: u64,
     /// Probability that two offices can never be linked.
     pub apart: f64,
@@ -232,7 +232,7 @@ pub struct Faults {
     pub joins: usize,
     /// The time from an invitation to its use, in milliseconds. If it is short, the inviting admin is the sponsor.
     pub join_after_ms: u64,
-    /// An admin removes somebody, or two of them each other; or an office leaves.
+    /// An admin removes an office, two admins remove each other, or an office leaves.
     pub remove_every_seconds: u64,
     /// No more removals than this.
     pub removals_max: u64,
@@ -242,13 +242,13 @@ pub struct Faults {
     pub activate_after_edits: u64,
     /// An admin changes an office's role or name, in milliseconds. Needs level 2 and removals.
     pub edit_member_every_ms: u64,
-    /// An office goes on under a new key.
+    /// An office rotates its key.
     pub rotate_every_seconds: u64,
     /// An admin replaces an office's key, often concurrently with a rotation, a removal or another replacement. Needs level 3.
     pub replace_every_seconds: u64,
-    /// Members at the start that lie; never the founder.
+    /// The number of malicious members at the start. The founder is never one.
     pub liars: usize,
-    /// How often one of them does, in milliseconds, besides what it does when it is asked: see `liars`.
+    /// Mean interval of their attacks, in milliseconds. They also falsify their responses.
     pub lie_every_ms: u64,
 }
 
@@ -319,7 +319,7 @@ pub enum ScenarioError {
         /// Why.
         source: std::io::Error,
     },
-    /// It is no scenario.
+    /// The file is not a valid scenario.
     #[error("{path} is no scenario")]
     Parse {
         /// The file.

@@ -51,8 +51,9 @@ pub fn measure_settling(scenario: &Scenario, seed: u64) -> Result<Vec<Settling>,
 }
 
 fn measure_edit(life: &mut Life, author: usize) -> Result<Settling, Broken> {
-    let (began, bytes, offices) =
-        (life.world.now, life.world.stats.bytes, life.world.offices.len());
+    let began = life.world.now;
+    let bytes = life.world.stats.bytes;
+    let offices = life.world.offices.len();
     let bytes_per_office = |life: &Life| (life.world.stats.bytes - bytes) / offices as u64;
     let uid = format!("event-{author}");
     let event = json!({ "title": "Call", "start": "2024-04-01T09:00:00" });

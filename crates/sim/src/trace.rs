@@ -1,4 +1,4 @@
-//! What happened, as a running SHA-256 and, if somebody wants to read it, as lines.
+//! Records a run's events as a running SHA-256, and optionally prints them.
 
 use sha2::{Digest as _, Sha256};
 
@@ -11,7 +11,7 @@ pub(crate) struct Trace {
 }
 
 impl Trace {
-    /// Takes something that happened at an office. `text` is asked for only if lines are printed.
+    /// Records an event at an office. `text` is called only if lines are printed.
     pub(crate) fn note(
         &mut self,
         now: u64,

@@ -1,6 +1,8 @@
-//! The world of a run: the virtual clock, the queue of what will happen, the offices with their disks, the links between
-//! them, and external systems. Here stands what is, and what can be done with it; leaves what each happening means to
-//! `life`, and what must hold to `oracles`.
+//! The simulated state of a run: the virtual clock, the queue of scheduled events, the offices with their disks, the links
+//! between them, and external systems. `life` handles the events, and `oracles` checks the invariants.
+//!
+//! A *liar* is a malicious member. An office's `life` counts its starts and crashes, and a link's `epoch` counts its
+//! connections. An event carries those numbers, so that it can be ignored after a crash or a reconnection.
 
 pub(crate) mod apart;
 pub(crate) mod disk;
@@ -26,23 +28,23 @@ use crate::rng::Rng;
 use crate::scenario::Scenario;
 use crate::trace::Trace;
 use crate::world::apart::Apart;
-use crate::world::disk::Shelf;
+use crate::world::disk::EntryIndex;
 use crate::world::links::{Frame, Link, Partition};
 use crate::world::office::Office;
-use crate::world::systems::{Reach, Systems};
+use crate::world::systems::{InFlight, Systems};
 
 /// One second of simulated time.
 pub(crate) const SECOND: u64 = 1_000_000;
 /// One millisecond of simulated time.
 pub(crate) const MILLISECOND: u64 = 1_000;
 
-/// Something that will happen. Offices and link ends are numbers: their places in `World::offices`.
+/// A scheduled event. Offices are identified by their indexes in `World::offices`.
 pub(crate) enum Happening {
     /// A frame arrives over the link's connection with this number.
     Arrive { from: usize, to: usize, epoch: u32, frame: Rc<Frame> },
-    /// A dialler learns that its connection stands.
+    /// The dialing office learns that its connection is established.
     Established { at: usize, peer: usize, epoch: u32 },
-    /// An end notices, if it is still so, that it hears nothing any more.
+    /// One end times out, if the link is still cut.
     Silence { at: usize, peer: usize, epoch: u32 },
     /// An end learns that the other one is gone.
     Gone { at: usize, peer: usize, epoch: u32 },
@@ -54,37 +56,37 @@ pub(crate) enum Happening {
     Due { at: usize, life: u32 },
     /// An office comes back.
     Restart { at: usize },
-    /// Somebody edits.
+    /// A user edits an event or publishes a policy.
     Edit,
-    /// Somebody books, or changes what is booked.
+    /// A user books a resource, or changes a booking or a resource.
     Book,
-    /// Somebody decides about a policy.
+    /// A user proposes, approves, rejects or withdraws a policy.
     Decide,
     /// A user signs off a policy or saves a report.
     SignOff,
-    /// Somebody erases an event.
+    /// An admin erases an event.
     Erase,
-    /// Somebody does something about external systems.
+    /// An operator manages a subscription.
     Operate,
-    /// An attempt to deliver gets to a system.
-    Arrives(Box<Reach>),
-    /// What came of it gets back, if the process still runs.
+    /// A delivery attempt reaches its system.
+    Arrives(Box<InFlight>),
+    /// An attempt's outcome reaches its office, if the same process still runs.
     Heard { at: usize, process: u32, tried: Box<Tried> },
     /// An office crashes.
     Crash,
-    /// The network divides ...
+    /// A partition begins.
     Divide { planned: bool },
-    /// ... and heals.
+    /// A partition ends.
     Heal { partition: u64 },
     /// A frame that no honest peer would send.
     Garbage,
-    /// A member signs another entry for a place of its log.
+    /// A member signs a second entry for one position in its log.
     Equivocate,
-    /// A liar lies.
+    /// A liar attacks.
     Lie,
-    /// A liar keeps a fetch going and brings nothing.
+    /// A liar keeps a fetch open with empty chunks.
     Drip { from: usize, to: usize, fetch: u32 },
-    /// Somebody is removed.
+    /// An office is removed, or leaves.
     Remove,
     /// An office's role or name changes.
     EditMember,
@@ -94,11 +96,11 @@ pub(crate) enum Happening {
     ReplaceKey,
     /// The office restarts with the key that an admin gave it.
     UseReplacement { old: usize, new: usize },
-    /// It goes on under it, if others have heard of it.
+    /// An office restarts with its rotated key, once another member knows that key.
     TakeOver { old: usize, new: usize },
     /// A wall clock jumps.
     Jump,
-    /// Somebody is invited.
+    /// An admin invites a newcomer.
     Invite,
     /// A newcomer asks a member to be admitted, with its ticket.
     Knock { newcomer: usize },
@@ -106,10 +108,11 @@ pub(crate) enum Happening {
     Compare,
 }
 
+/// An event in the queue. Events at the same time run in the order in which they were scheduled.
 struct Planned {
     at: u64,
     number: u64,
-    what: Happening,
+    happening: Happening,
 }
 
 impl PartialEq for Planned {
@@ -132,12 +135,12 @@ impl Ord for Planned {
     }
 }
 
-/// What a run amounted to.
+/// A run's counters.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Stats {
     /// Simulated time in microseconds.
     pub simulated_us: u64,
-    /// How many things happened.
+    /// Events that were run.
     pub happenings: u64,
     /// Steps of cores.
     pub steps: u64,
@@ -147,29 +150,29 @@ pub struct Stats {
     pub frames: u64,
     /// Bytes in them.
     pub bytes: u64,
-    /// Bytes of notices among them: presence, what is held, how systems fare.
+    /// Of those, the bytes of notices: presence, acknowledgments and the states of systems.
     pub notices: u64,
     /// Of those, the bytes of notices that had not been sent to their receiver before. Counted only in a measured run.
     pub first_notice_bytes: u64,
-    /// Edits that were answered as written.
+    /// Successful edits.
     pub edits: u64,
-    /// Bookings that were answered as written.
+    /// Successful bookings.
     pub booked: u64,
-    /// Proposals, approvals and withdrawals that were answered as written.
+    /// Successful proposals, approvals and withdrawals.
     pub decided: u64,
-    /// Erasures that were answered as written.
+    /// Successful erasures.
     pub erased: u64,
-    /// Entries of which an office has destroyed at the end what they said.
+    /// The most entries whose content one office has destroyed at the end.
     pub destroyed: u64,
-    /// Claims that somebody called settled.
+    /// Booked slots that an office reported as settled.
     pub settled: u64,
-    /// How often such a claim was looked for where it has to be held.
+    /// Checks that an office still holds such a slot.
     pub kept: u64,
-    /// Settled claims that may be displaced, as somebody broke a promise on which they hang.
+    /// Settled slots that may be displaced, because they depend on a broken promise.
     pub excused: u64,
-    /// Those that were.
+    /// Of those, the ones that were displaced.
     pub displaced: u64,
-    /// Subscriptions of external systems that were asked for.
+    /// Requests to subscribe an external system.
     pub systems: u64,
     /// Attempts to deliver.
     pub deliveries: u64,
@@ -177,21 +180,21 @@ pub struct Stats {
     pub confirmed: u64,
     /// Deliveries that were given up.
     pub dead: u64,
-    /// Deliveries, events and times that were asked for again.
+    /// Replays of deliveries, events and periods.
     pub replayed: u64,
-    /// What systems said of events and offices took over.
+    /// Edits that offices imported from systems.
     pub taken_over: u64,
-    /// Deliveries that came later than what is newer.
+    /// Deliveries that arrived after a newer version.
     pub stale: u64,
     /// Crashes.
     pub crashes: u64,
-    /// How often somebody was told all that an office holds in another order.
+    /// Checks in which a fresh node received an office's entries in another order.
     pub witnesses: u64,
-    /// Offices that came in the course of the run.
+    /// Offices that joined during the run.
     pub joined: u64,
-    /// Removals that were answered as done.
+    /// Successful removals.
     pub removals: u64,
-    /// Offices that went on under a new key.
+    /// Completed key rotations.
     pub rotated: u64,
     /// Key replacements that are effective at the end.
     pub replaced: u64,
@@ -213,46 +216,48 @@ pub struct Stats {
     pub lies: u64,
     /// Entries that a removal cuts off at the end.
     pub cut: u64,
-    /// Forged entries that count at the end: of liars who were not removed, or as others had built upon them.
+    /// Forged entries that count at the end, because their liar was not removed or others had built on them.
     pub stayed: u64,
     /// Entries in the log at the end.
     pub entries: u64,
     /// How long all needed to agree after the faults, in simulated microseconds.
     pub healed_us: u64,
-    /// How long it took from when all systems had confirmed all until every office knew that, in simulated microseconds.
+    /// The time from the last system's confirmation until every office knew of it, in simulated microseconds.
     pub told_us: u64,
 }
 
-/// All that there is.
+/// All simulated state.
 pub(crate) struct World {
     pub(crate) scenario: Scenario,
     pub(crate) mutation: Mutation,
     /// Microseconds since the start.
     pub(crate) now: u64,
     queue: BinaryHeap<Reverse<Planned>>,
+    /// The number of events that were ever scheduled.
     planned: u64,
     pub(crate) rng: Rng,
     pub(crate) trace: Trace,
     pub(crate) stats: Stats,
     pub(crate) network: NetworkId,
     pub(crate) memo: Arc<Memo>,
-    pub(crate) shelf: Shelf,
+    pub(crate) entry_index: EntryIndex,
     pub(crate) offices: Vec<Office>,
+    /// Each key's index in `offices`.
     pub(crate) places: BTreeMap<OfficeId, usize>,
     pub(crate) links: BTreeMap<(usize, usize), Link>,
     pub(crate) partitions: BTreeMap<u64, Partition>,
     pub(crate) apart: Apart,
-    /// Whether faults and edits still happen.
-    pub(crate) unkind: bool,
+    /// Whether faults and edits still happen. False in a run's final phases.
+    pub(crate) injects_faults: bool,
     pub(crate) systems: Systems,
     pub(crate) meter: Option<Meter>,
     /// Frames from honest offices to honest ones.
     pub(crate) honest_frames: u64,
     /// The greetings that `Mutation::Chatter` keeps going.
     pub(crate) echoed: Vec<Rc<Frame>>,
-    /// How many entries all had at the start.
+    /// The number of entries that every office had at the start.
     pub(crate) base: usize,
-    /// Counts what liars write, each with a mark of its own.
+    /// The number of forged edits. Each has its number as a marker in its title.
     pub(crate) forged: u64,
 }
 
@@ -269,13 +274,13 @@ impl World {
             stats: Stats::default(),
             network: NetworkId([0; 32]),
             memo: Arc::new(Memo::default()),
-            shelf: Shelf::default(),
+            entry_index: EntryIndex::default(),
             offices: Vec::new(),
             places: BTreeMap::new(),
             links: BTreeMap::new(),
             partitions: BTreeMap::new(),
             apart: Apart::default(),
-            unkind: true,
+            injects_faults: true,
             systems: Systems::default(),
             meter: None,
             honest_frames: 0,
@@ -285,14 +290,14 @@ impl World {
         }
     }
 
-    /// Plans something for so much later.
-    pub(crate) fn after(&mut self, micros: u64, what: Happening) {
+    /// Schedules an event after a delay.
+    pub(crate) fn after(&mut self, micros: u64, happening: Happening) {
         let at = self.now + micros;
         self.planned += 1;
-        self.queue.push(Reverse(Planned { at, number: self.planned, what }));
+        self.queue.push(Reverse(Planned { at, number: self.planned, happening }));
     }
 
-    /// Notes for the trace what happens at an office. `text` is asked for only if lines are printed.
+    /// Records an event at an office in the trace. `text` is called only if lines are printed.
     pub(crate) fn note(
         &mut self,
         at: usize,
@@ -303,25 +308,26 @@ impl World {
         self.trace.note(self.now, at, kind, bytes, text);
     }
 
-    /// Goes on to what happens next, up to (and at) this moment; or to this moment, if nothing does.
+    /// Advances the clock to the next event, and returns it. If none is due by `end`, advances the clock to `end`.
     pub(crate) fn next(&mut self, end: u64) -> Option<Happening> {
         let is_due = self.queue.peek().is_some_and(|Reverse(next)| next.at <= end);
-        let Some(Reverse(next)) = is_due.then(|| self.queue.pop()).flatten() else {
+        let next = if is_due { self.queue.pop() } else { None };
+        let Some(Reverse(next)) = next else {
             self.now = end;
             self.stats.simulated_us = end;
             return None;
         };
         self.now = next.at;
         self.stats.happenings += 1;
-        Some(next.what)
+        Some(next.happening)
     }
 
-    /// Plans the next of something that happens at random moments with this mean interval (0: never).
-    pub(crate) fn some_time(&mut self, mean: u64, what: Happening) {
-        if mean > 0 && self.unkind {
+    /// Schedules an event after a random delay with this mean. Does nothing for a mean of 0, or once faults have ended.
+    pub(crate) fn schedule_random(&mut self, mean: u64, happening: Happening) {
+        if mean > 0 && self.injects_faults {
             // Uniform up to twice the mean: no logarithms, whose last bits differ between platforms.
             let delay = self.rng.within([1, 2 * mean]);
-            self.after(delay, what);
+            self.after(delay, happening);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The people who book, and who decide about resources and policies: few rooms and few hours, so that they get into each
-//! other's way. Leaves what must follow to `promises`.
+//! Simulated users who book and manage resources, and who decide on policies. They use few rooms and few hours, so that
+//! their bookings collide. `oracles::promises` checks the results.
 
 use std::collections::BTreeMap;
 
@@ -23,38 +23,37 @@ use crate::world::{Happening, MILLISECOND};
 
 /// The first day that is booked: in April 2024.
 const FIRST_DAY: i64 = 1_712_000_000 / 86_400;
-/// Days that are booked: who comes first differs from day to day.
+/// The number of days that are booked. The first office to book differs from day to day.
 const DAYS: u64 = 3;
 
-/// What people know of resources.
+/// The users' knowledge of resources.
 #[derive(Default)]
 pub(crate) struct Bookers {
-    /// How many were asked for.
+    /// The number of requests to add a resource.
     resources: u64,
-    /// Those that are in use, and whose each was when somebody looked; the latest last.
+    /// The resources in use, from the oldest, each with its owner when it was last seen.
     pub(super) known: Vec<(ResourceId, OfficeId)>,
-    /// By what apps invite them.
+    /// The addresses by which calendar apps invite them.
     addresses: BTreeMap<ResourceId, String>,
 }
 
 impl Life {
-    // ---- Bookings ----
-
-    /// Somebody books something somewhere, or changes what is booked or whose it is.
+    /// At a random office, books a resource, cancels a booking, or changes a resource or its owner.
     pub(crate) fn book(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world
-            .some_time(self.world.scenario.clients.book_every_ms * MILLISECOND, Happening::Book);
+        self.world.schedule_random(
+            self.world.scenario.clients.book_every_ms * MILLISECOND,
+            Happening::Book,
+        );
         let at = self.world.rng.below(self.world.offices.len() as u64) as usize;
         let wanted = self.world.scenario.clients.resources;
         let resource = self.world.rng.pick(&self.bookers.known).copied();
-        let Some((resource, owner)) =
-            resource.filter(|_| self.bookers.known.len() as u64 >= wanted)
-        else {
+        let Some((resource, owner)) = resource else { return self.add_resource(at) };
+        if (self.bookers.known.len() as u64) < wanted {
             return self.add_resource(at);
-        };
+        }
         match self.world.rng.below(100) {
             0..3 => self.add_resource(at),
             3..45 => self.book_times(at, resource),
@@ -91,7 +90,7 @@ impl Life {
         }
     }
 
-    /// Offices that people know.
+    /// The offices that have started and still have their key.
     fn in_use(&self) -> Vec<usize> {
         let in_use = |at: &usize| self.world.offices[*at].is_in_use();
         (0..self.world.offices.len()).filter(in_use).collect()
@@ -99,8 +98,9 @@ impl Life {
 
     fn add_resource(&mut self, at: usize) -> Result<(), Broken> {
         self.bookers.resources += 1;
-        let (in_use, number) = (self.in_use(), self.bookers.resources);
-        let owner = self.world.rng.pick(&in_use).map(|it| self.world.offices[*it].id);
+        let in_use = self.in_use();
+        let number = self.bookers.resources;
+        let owner = self.world.rng.pick(&in_use).map(|at| self.world.offices[*at].id);
         let crowded = self.world.rng.chance(0.3);
         let buffered = self.world.rng.chance(0.3);
         let description = Description {
@@ -116,7 +116,7 @@ impl Life {
         self.request(at, Asked::Resource, Command::AddResource(new))
     }
 
-    /// Which event is booked for: one of a few that are there for this, or that others edit and cancel.
+    /// The UID of an event to book for. Most are used only for bookings, but other users edit and cancel some.
     fn booked_event(&mut self) -> String {
         match self.world.rng.chance(0.8) {
             true => format!("booking-{}", self.world.rng.below(12)),
@@ -151,16 +151,20 @@ impl Life {
         self.look(at, resource)
     }
 
-    /// A calendar app saves an event with this resource among its attendees, in place of whichever was; or with none.
+    /// Saves an event as a calendar app does, with this resource as its only attendee, or with none.
     fn invite_resource(&mut self, at: usize, resource: ResourceId) -> Result<(), Broken> {
         let rng = &mut self.world.rng;
-        // Some are booked for, and cancelled, in the other ways as well.
+        // Some of these UIDs are also booked and canceled directly.
         let uid = format!("booking-{}", 8 + rng.below(12));
         let day = 1 + rng.below(DAYS);
         let hour = (9 + rng.below(self.world.scenario.clients.hours)) % 24;
         let minutes = 30 * (1 + rng.below(4));
-        let address = self.bookers.addresses.get(&resource).filter(|_| rng.chance(0.85));
-        let attendee = address.map(|it| format!("ATTENDEE:mailto:{it}\n")).unwrap_or_default();
+        let address = match self.bookers.addresses.get(&resource) {
+            Some(address) if rng.chance(0.85) => Some(address),
+            _ => None,
+        };
+        let attendee =
+            address.map(|address| format!("ATTENDEE:mailto:{address}\n")).unwrap_or_default();
         let text = format!(
             "BEGIN:VEVENT\nUID:{uid}\nDTSTART:202404{day:02}T{hour:02}0000Z\nDURATION:PT{minutes}M\n{attendee}END:VEVENT\n"
         );
@@ -171,7 +175,7 @@ impl Life {
         self.look(at, resource)
     }
 
-    /// The office and another one are asked for a resource's bookings.
+    /// Queries a resource's bookings at this office and at a random one.
     fn look(&mut self, at: usize, resource: ResourceId) -> Result<(), Broken> {
         let other = self.world.rng.below(self.world.offices.len() as u64) as usize;
         for at in [at, other] {
@@ -193,21 +197,19 @@ impl Life {
         self.request(at, Asked::Resource, command)
     }
 
-    /// An owner hands a resource on, or an admin takes it over.
+    /// Gives a resource to a random office. `at` is its owner or an admin.
     fn give(&mut self, at: Option<usize>, resource: ResourceId) -> Result<(), Broken> {
-        let to = self.world.rng.pick(&self.in_use()).map(|it| self.world.offices[*it].id);
+        let to = self.world.rng.pick(&self.in_use()).map(|to| self.world.offices[*to].id);
         let Some(at) = at else { return Ok(()) };
         self.edit_resource(at, resource, ResourceEdit { owner: to, ..ResourceEdit::default() })
     }
 
-    // ---- Policies ----
-
-    /// Somebody proposes, approves or withdraws a policy.
+    /// At a random office, proposes, approves, rejects or withdraws a policy.
     pub(crate) fn decide(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world.some_time(
+        self.world.schedule_random(
             self.world.scenario.clients.decide_every_ms * MILLISECOND,
             Happening::Decide,
         );
@@ -233,30 +235,28 @@ impl Life {
         self.request(at, Asked::Decision, command)
     }
 
-    // ---- Answers ----
-
-    /// What people are told of resources and bookings.
-    pub(crate) fn told_of_bookings(
+    /// Handles a response about a resource, a booking or a decision.
+    pub(crate) fn handle_booking_reply(
         &mut self,
         at: usize,
         asked: Asked,
         reply: Reply,
     ) -> Result<(), Broken> {
         match (asked, reply) {
-            (Asked::Resource, Ok(Answer::Resource(view))) => self.told_of_resource(at, &view),
+            (Asked::Resource, Ok(Answer::Resource(view))) => self.note_resource(at, &view),
             (Asked::Book { resource, slots }, Ok(Answer::Booked(views))) => {
                 self.world.stats.booked += 1;
                 self.oracles.answered_for(
                     &self.world,
                     at,
-                    views.iter().map(|it| (it.entry, it.office)),
+                    views.iter().map(|view| (view.entry, view.office)),
                 )?;
                 self.oracles.bookings_shown(&mut self.world, at, None, &views)?;
                 self.oracles.check_booked(&self.world, at, resource, &slots, &views)
             }
             (Asked::Invitation, Ok(Answer::Written(written))) => {
-                let said = (written.entry, self.world.offices[at].id);
-                self.oracles.answered_for(&self.world, at, std::iter::once(said))
+                let entry = (written.entry, self.world.offices[at].id);
+                self.oracles.answered_for(&self.world, at, std::iter::once(entry))
             }
             (Asked::CancelBooking, Ok(Answer::Booked(views))) => {
                 self.oracles.bookings_shown(&mut self.world, at, None, &views)?;
@@ -268,8 +268,8 @@ impl Life {
             }
             (Asked::Decision, Ok(Answer::Policy(view))) => {
                 self.world.stats.decided += 1;
-                let said = signatures(&view);
-                self.oracles.answered_for(&self.world, at, said.into_iter())
+                let entries = signatures(&view);
+                self.oracles.answered_for(&self.world, at, entries.into_iter())
             }
             (asked, Err(error)) => self.declined(at, &asked, &error),
             (asked, Ok(answer)) => {
@@ -279,11 +279,11 @@ impl Life {
         }
     }
 
-    fn told_of_resource(&mut self, at: usize, view: &ResourceView) -> Result<(), Broken> {
+    fn note_resource(&mut self, at: usize, view: &ResourceView) -> Result<(), Broken> {
         self.bookers.addresses.insert(view.id, view.address.clone());
         let known = &mut self.bookers.known;
-        match known.iter_mut().find(|it| it.0 == view.id) {
-            Some(it) => it.1 = view.owner.office,
+        match known.iter_mut().find(|(id, _)| *id == view.id) {
+            Some((_, owner)) => *owner = view.owner.office,
             None => known.push((view.id, view.owner.office)),
         }
         let too_many = known.len().saturating_sub(self.world.scenario.clients.resources as usize);
@@ -291,7 +291,7 @@ impl Life {
         self.oracles.claim(&self.world, at, &[EntryHash(view.id.0)], "answered for")
     }
 
-    /// People ask for what they may not have, or what is gone.
+    /// Tolerates the errors of users who lack a permission, or whose resource is gone.
     fn declined(&self, at: usize, asked: &Asked, error: &CommandError) -> Result<(), Broken> {
         match (asked, error) {
             (Asked::Resource, CommandError::Invalid { .. })
@@ -304,9 +304,9 @@ impl Life {
     }
 }
 
-/// Who signed what of a policy.
+/// The entries that approve or propose a policy, with their authors.
 fn signatures(view: &PolicyView) -> Vec<(EntryHash, OfficeId)> {
     let all = view.approved.iter().chain(&view.proposed);
     let all = all.flat_map(|ApprovalView { by, .. }| by);
-    all.map(|it| (it.entry, it.office)).collect()
+    all.map(|by| (by.entry, by.office)).collect()
 }

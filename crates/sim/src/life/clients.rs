@@ -1,12 +1,12 @@
-//! The people who edit, at random offices, few events so that edits meet. What they are told is
-//! remembered: an answer is a promise (invariant 3).
+//! Simulated users who edit at random offices. They use few events, so that edits are concurrent. Each successful write is
+//! recorded, because it must survive (invariant 3).
 
 use std::collections::BTreeMap;
 
 use fasti_core::collection::Place;
 use fasti_core::command::{
     ActivateLevel, Cancel, Condition, ConflictKind, ConflictView, ConflictsQuery, Discard,
-    EditCalendar, Event, Patch, Put, Resolve, Save, Written,
+    EditCalendar, Event, Object, Patch, Put, Resolve, Save, Written,
 };
 use fasti_core::level::Level;
 use fasti_core::policy::{PolicyEvent, PolicyKind};
@@ -17,6 +17,7 @@ use crate::life::Life;
 use crate::life::requests::Asked;
 use crate::oracles::published::Publishing;
 use crate::oracles::{Broken, Invariant};
+use crate::rng::Rng;
 use crate::world::lies::MARK;
 use crate::world::{Happening, MILLISECOND};
 
@@ -25,20 +26,23 @@ use crate::world::{Happening, MILLISECOND};
 pub(crate) struct Clients {
     /// The etag of a write, until it is read back.
     pub(crate) etags: BTreeMap<RequestId, String>,
-    /// Conflicts that somebody saw.
+    /// The conflicts in the last list, to be resolved.
     pub(crate) conflicts: Vec<ConflictView>,
     edits: u64,
 }
 
 impl Life {
-    /// Somebody edits something somewhere, and plans the next edit.
+    /// Makes an edit at a random office, and schedules the next one.
     pub(crate) fn edit(&mut self) -> Result<(), Broken> {
         let max = self.world.scenario.clients.edits_max;
-        if !self.world.unkind || (max > 0 && self.clients.edits >= max) {
+        let has_reached_max = max > 0 && self.clients.edits >= max;
+        if !self.world.injects_faults || has_reached_max {
             return Ok(());
         }
-        self.world
-            .some_time(self.world.scenario.clients.edit_every_ms * MILLISECOND, Happening::Edit);
+        self.world.schedule_random(
+            self.world.scenario.clients.edit_every_ms * MILLISECOND,
+            Happening::Edit,
+        );
         if (1..=self.clients.edits).contains(&self.world.scenario.faults.activate_after_edits)
             && self.world.stats.activations == 0
             && let Some(admin) = self.world.some_admin()
@@ -91,7 +95,6 @@ impl Life {
         let uid = format!("event-{}", rng.below(events));
         let room = rng.below(4);
         let condition = if rng.chance(0.1) { Condition::Exists } else { Condition::Always };
-        let object = |value: Value| value.as_object().cloned().unwrap_or_default();
         if self.world.scenario.clients.titles_only {
             let title = format!("Title {}", self.clients.edits);
             let event = object(json!({ "title": title, "start": "2024-04-01T09:00:00" }));
@@ -113,18 +116,7 @@ impl Life {
                 (None, Command::Publish(self.publication(kind)))
             }
             25..50 => {
-                let mut event = object(json!({
-                    "@type": "Event",
-                    "title": format!("Title {room}"),
-                    "start": format!("2024-04-{:02}T09:00:00", 1 + rng.below(28)),
-                    "duration": "PT1H",
-                    "keywords": { "a": true },
-                    "locations": { "1": { "@type": "Location", "name": format!("Room {room}") } },
-                    "recurrenceRules": [{ "@type": "RecurrenceRule", "frequency": "weekly" }],
-                }));
-                if rng.chance(0.5) {
-                    event.insert("example.org:x".into(), json!(rng.below(1_000_000) as i64));
-                }
+                let mut event = random_event(rng, room);
                 if rng.chance(0.7) {
                     return (Some(uid.clone()), Command::Put(Put { uid, event, condition }));
                 }
@@ -137,26 +129,7 @@ impl Life {
                 (Some(uid), Command::Save(save))
             }
             50..85 => {
-                let patch = match rng.below(8) {
-                    0 => json!({ "title": format!("Title {}", rng.below(3)) }),
-                    6 => {
-                        json!({ "fasti:calendar": (room > 0).then(|| format!("calendar {room}")) })
-                    }
-                    7 => json!({ "fasti:name": (room > 0).then_some("same.ics") }),
-                    1 => json!({ "locations": { "1": { "name": format!("Room {room}") } } }),
-                    2 => json!({ "locations": { format!("{room}"): { "@type": "Location" } } }),
-                    3 => json!({ "priority": room, "description": Value::Null }),
-                    4 => json!({ "description": "x".repeat(rng.below(2000) as usize) }),
-                    // Now and then, or there are more conflicts than a page holds.
-                    5 if rng.chance(0.2) => {
-                        // Beside those who move the series.
-                        let day = 1 + rng.below(28);
-                        let start = format!("2024-04-{day:02}T1{room}:00:00");
-                        let patch = rng.chance(0.8).then(|| json!({ "start": start }));
-                        json!({ "recurrenceOverrides": { format!("2024-04-{day:02}T09:00:00"): patch } })
-                    }
-                    _ => json!({ "keywords": { format!("k{room}"): true, "a": Value::Null } }),
-                };
+                let patch = random_patch(rng, room);
                 (Some(uid.clone()), Command::Patch(Patch { uid, patch: object(patch), condition }))
             }
             85..88 => (Some(uid.clone()), Command::Cancel(Cancel { uid, condition })),
@@ -168,27 +141,28 @@ impl Life {
                 (None, Command::EditCalendar(EditCalendar { calendar, patch }))
             }
             90..95 => (None, Command::Conflicts(ConflictsQuery::default())),
-            _ => match self.clients.conflicts.pop() {
-                Some(conflict) => {
-                    // Nobody keeps what a liar forged: it would be honestly written then.
-                    let is_honest = |value: &Value| !value.to_string().contains(MARK);
-                    let values = conflict.values.iter().map(|it| it.value.clone());
-                    let values: Vec<Value> = values.filter(is_honest).collect();
-                    let choices = conflict.choices.iter().map(|it| it.keep.clone());
-                    let keeps: Vec<Value> = match conflict.kind {
-                        ConflictKind::Field => values,
-                        ConflictKind::Cancelled | ConflictKind::Occurrence | ConflictKind::Time => {
-                            choices.collect()
-                        }
-                        // Not everybody may decide those.
-                        _ => return (None, Command::Conflicts(ConflictsQuery::default())),
-                    };
-                    let keep = self.world.rng.pick(&keeps).cloned().unwrap_or(json!("neither"));
-                    (None, Command::Resolve(Resolve { conflict: conflict.id, keep }))
-                }
-                None => (None, Command::Conflicts(ConflictsQuery::default())),
-            },
+            _ => (None, self.resolution()),
         }
+    }
+
+    /// Resolves a conflict from the last list, or else requests a new list.
+    fn resolution(&mut self) -> Command {
+        let list = || Command::Conflicts(ConflictsQuery::default());
+        let Some(conflict) = self.clients.conflicts.pop() else { return list() };
+        let keeps: Vec<Value> = match conflict.kind {
+            ConflictKind::Field => {
+                // Keeping a forged value would make it an honest office's edit.
+                let values = conflict.values.iter().map(|side| side.value.clone());
+                values.filter(|value| !value.to_string().contains(MARK)).collect()
+            }
+            ConflictKind::Cancelled | ConflictKind::Occurrence | ConflictKind::Time => {
+                conflict.choices.iter().map(|choice| choice.keep.clone()).collect()
+            }
+            // Not every office may decide the other kinds.
+            _ => return list(),
+        };
+        let keep = self.world.rng.pick(&keeps).cloned().unwrap_or(json!("neither"));
+        Command::Resolve(Resolve { conflict: conflict.id, keep })
     }
 
     fn publication(&mut self, kind: PolicyKind) -> PolicyEvent {
@@ -216,7 +190,7 @@ impl Life {
             .unwrap_or_else(|error| unreachable!("a sound publication: {error}"))
     }
 
-    /// An edit was answered as written.
+    /// Records a successful edit, which was requested at the time `when`.
     pub(crate) fn wrote(&mut self, at: usize, when: u64, written: &Written) -> Result<(), Broken> {
         self.world.stats.edits += 1;
         if let Some(meter) = &mut self.world.meter {
@@ -226,7 +200,7 @@ impl Life {
         self.oracles.answered_for(&self.world, at, std::iter::once((written.entry, own)))
     }
 
-    /// Nothing can have come between a write and the reading that was asked for with it.
+    /// Checks that an event has the ETag of its write. The read was queued with that write, so no other can intervene.
     pub(crate) fn read_back(
         &mut self,
         at: usize,
@@ -242,5 +216,45 @@ impl Life {
                 Err(Broken::new(Invariant::AnsweredIsKept, detail))
             }
         }
+    }
+}
+
+fn object(value: Value) -> Object {
+    value.as_object().cloned().unwrap_or_default()
+}
+
+fn random_event(rng: &mut Rng, room: u64) -> Object {
+    let mut event = object(json!({
+        "@type": "Event",
+        "title": format!("Title {room}"),
+        "start": format!("2024-04-{:02}T09:00:00", 1 + rng.below(28)),
+        "duration": "PT1H",
+        "keywords": { "a": true },
+        "locations": { "1": { "@type": "Location", "name": format!("Room {room}") } },
+        "recurrenceRules": [{ "@type": "RecurrenceRule", "frequency": "weekly" }],
+    }));
+    if rng.chance(0.5) {
+        event.insert("example.org:x".into(), json!(rng.below(1_000_000) as i64));
+    }
+    event
+}
+
+fn random_patch(rng: &mut Rng, room: u64) -> Value {
+    match rng.below(8) {
+        0 => json!({ "title": format!("Title {}", rng.below(3)) }),
+        1 => json!({ "locations": { "1": { "name": format!("Room {room}") } } }),
+        2 => json!({ "locations": { format!("{room}"): { "@type": "Location" } } }),
+        3 => json!({ "priority": room, "description": Value::Null }),
+        4 => json!({ "description": "x".repeat(rng.below(2000) as usize) }),
+        // An override can conflict with a move of the series. It is rare, or the conflicts would exceed one page.
+        5 if rng.chance(0.2) => {
+            let day = 1 + rng.below(28);
+            let start = format!("2024-04-{day:02}T1{room}:00:00");
+            let patch = rng.chance(0.8).then(|| json!({ "start": start }));
+            json!({ "recurrenceOverrides": { format!("2024-04-{day:02}T09:00:00"): patch } })
+        }
+        6 => json!({ "fasti:calendar": (room > 0).then(|| format!("calendar {room}")) }),
+        7 => json!({ "fasti:name": (room > 0).then_some("same.ics") }),
+        _ => json!({ "keywords": { format!("k{room}"): true, "a": Value::Null } }),
     }
 }

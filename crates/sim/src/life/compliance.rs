@@ -14,13 +14,14 @@ const RECEIPTS_SECONDS: u64 = 10;
 impl Life {
     /// Signs off a policy somewhere, and now and then saves a report.
     pub(crate) fn sign_off(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
         let clients = &self.world.scenario.clients;
-        let (interval, policies) = (clients.sign_off_every_ms * MILLISECOND, clients.events);
-        self.world.some_time(interval, Happening::SignOff);
-        let Some(at) = self.world.someone_up() else { return Ok(()) };
+        let interval = clients.sign_off_every_ms * MILLISECOND;
+        let policies = clients.events;
+        self.world.schedule_random(interval, Happening::SignOff);
+        let Some(at) = self.world.some_running_office() else { return Ok(()) };
         if self.world.rng.chance(0.3) {
             let time = self.world.clocks(at).wall - 1;
             return self.ask_report(at, AsOf::Time(time));
@@ -36,7 +37,7 @@ impl Life {
             return Ok(());
         }
         self.run_until(self.world.now + RECEIPTS_SECONDS * SECOND)?;
-        let members = self.world.circles().into_iter().max_by_key(Vec::len).unwrap_or_default();
+        let members = self.world.groups().into_iter().max_by_key(Vec::len).unwrap_or_default();
         let mut queries = self.oracles.receipts.saved_reports();
         queries.extend(members.into_iter().map(|at| (at, AsOf::Now)));
         for (at, as_of) in queries {
@@ -45,7 +46,11 @@ impl Life {
         self.run_until(self.world.now + SECOND)
     }
 
-    pub(crate) fn told_compliance(&mut self, at: usize, reply: Reply) -> Result<(), Broken> {
+    pub(crate) fn handle_compliance_reply(
+        &mut self,
+        at: usize,
+        reply: Reply,
+    ) -> Result<(), Broken> {
         let report = match reply {
             Ok(Answer::SignedOff(view)) => {
                 self.world.stats.signed_off += u64::from(!view.repeated);

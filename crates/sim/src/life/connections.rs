@@ -1,4 +1,7 @@
-//! What offices hear of their links: frames that arrive, and connections that come and go.
+//! Handles the events of links: frames that arrive, and connections that open and close.
+//!
+//! Each end of a link has its own view of whether it is up. The link's `epoch` counts its connections, so an event with an
+//! older epoch is obsolete.
 
 use std::rc::Rc;
 
@@ -21,7 +24,7 @@ impl Life {
         if self.world.links.get(&key(from, to)).is_none_or(|link| link.epoch != epoch)
             || !self.world.is_up(to, from)
         {
-            // Nobody is there any more: the sender's next ping fails at the latest.
+            // The connection is closed. The sender notices when its next ping fails, at the latest.
             let delay = self.world.rng.within(GONE_US);
             self.world.after(delay, Happening::Gone { at: from, peer: to, epoch });
             return Ok(());
@@ -31,12 +34,12 @@ impl Life {
             meter.pushed(to, &frame.pushed);
         }
         if self.world.mutation == Mutation::Chatter && frame.tag() == Some(TAG_HELLO) {
-            // The first few alone go to and fro. A greeting may be answered by another: all of them would multiply without end.
+            // Echo only the first few. A greeting can cause another, so echoing all would multiply them without limit.
             let echoed = &mut self.world.echoed;
             if echoed.len() < 16 {
                 echoed.push(Rc::clone(frame));
             }
-            if echoed.iter().any(|it| Rc::ptr_eq(it, frame)) {
+            if echoed.iter().any(|greeting| Rc::ptr_eq(greeting, frame)) {
                 self.world.send(to, from, Lane::Push, frame);
             }
         }
@@ -61,9 +64,11 @@ impl Life {
         Ok(())
     }
 
+    /// Opens a connection, or schedules another try. The dialed end is up at once, and the dialing one after the latency.
     pub(crate) fn dial(&mut self, from: usize, to: usize) -> Result<(), Broken> {
-        let (near, far) = (end(from, to), end(to, from));
-        self.world.link(from, to).dialling[near] = false;
+        let near = end(from, to);
+        let far = end(to, from);
+        self.world.link(from, to).dialing[near] = false;
         let caller = &self.world.offices[from];
         if caller.core.is_none() || !caller.wanted.contains(&to) || self.world.is_up(from, to) {
             return Ok(());
@@ -85,7 +90,8 @@ impl Life {
         link.up[far] = true;
         link.last_arrival = [now + link.latency; 2];
         link.line_free = [now; 2];
-        let (epoch, latency) = (link.epoch, link.latency);
+        let epoch = link.epoch;
+        let latency = link.latency;
         self.world.after(latency, Happening::Established { at: from, peer: to, epoch });
         let id = self.world.offices[from].id;
         if stale {
@@ -114,6 +120,7 @@ impl Life {
         Ok(())
     }
 
+    /// Takes one end of a link down, and dials again if that office still wants it.
     pub(crate) fn gone(&mut self, at: usize, peer: usize, epoch: u32) -> Result<(), Broken> {
         if !self.world.is_up(at, peer) || self.world.link(at, peer).epoch != epoch {
             return Ok(());
@@ -121,7 +128,7 @@ impl Life {
         self.world.link(at, peer).up[end(at, peer)] = false;
         let other = self.world.is_up(peer, at);
         if other && !self.world.is_cut(at, peer) {
-            // Closing tells the other end, if it can hear.
+            // The other end learns of the close, unless the link is cut.
             let latency = self.world.link(at, peer).latency;
             self.world.after(latency, Happening::Gone { at: peer, peer: at, epoch });
         }

@@ -11,14 +11,15 @@ use crate::oracles::Broken;
 use crate::world::{Happening, SECOND};
 
 impl Life {
-    /// Somebody erases an event, or its past.
+    /// An admin erases a random event, or only its history.
     pub(crate) fn erase(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
         let clients = &self.world.scenario.clients;
-        let (pause, events) = (clients.erase_every_seconds * SECOND, clients.events);
-        self.world.some_time(pause, Happening::Erase);
+        let pause = clients.erase_every_seconds * SECOND;
+        let events = clients.events;
+        self.world.schedule_random(pause, Happening::Erase);
         let at = self.world.rng.below(self.world.scenario.admins as u64) as usize;
         let number = self.world.rng.below(events);
         let is_policy = self.world.rng.chance(0.3);

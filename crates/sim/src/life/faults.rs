@@ -1,8 +1,11 @@
-//! What goes wrong: crashes, partitions, garbage, clock jumps, and members that sign two histories.
+//! Injects faults: crashes, restored backups, partitions, garbage frames, clock jumps, and members that sign two histories.
+//!
+//! Each kind is a recurring event, whose handler first schedules its next occurrence.
 
 use std::collections::BTreeSet;
 
 use fasti_core::EntryHash;
+use fasti_core::entry::Signer;
 use fasti_core::event::Leaf;
 use fasti_core::message::{Line, Message, Part};
 use fasti_core::row::Row;
@@ -10,36 +13,41 @@ use fasti_core::statement::Statement;
 
 use crate::life::Life;
 use crate::oracles::Broken;
+use crate::world::disk::StoredEntry;
 use crate::world::links::Partition;
 use crate::world::{Happening, MILLISECOND, SECOND, World};
 
 impl Life {
-    /// Plans the first of everything that the scenario has.
+    /// Schedules the first event of each kind of fault and workload in the scenario.
     pub(crate) fn plan_faults(&mut self) {
         let scenario = self.world.scenario.clone();
         let faults = &scenario.faults;
         if scenario.clients.edit_every_ms > 0 {
             self.world.after(scenario.clients.from_second * SECOND, Happening::Edit);
         }
-        self.world.some_time(scenario.clients.book_every_ms * MILLISECOND, Happening::Book);
-        self.world.some_time(scenario.clients.decide_every_ms * MILLISECOND, Happening::Decide);
-        self.world.some_time(scenario.clients.sign_off_every_ms * MILLISECOND, Happening::SignOff);
-        self.world.some_time(scenario.clients.erase_every_seconds * SECOND, Happening::Erase);
-        self.world.some_time(scenario.systems.operate_every_ms * MILLISECOND, Happening::Operate);
-        self.world.some_time(faults.crash_every_seconds * SECOND, Happening::Crash);
-        self.world.some_time(
+        self.world.schedule_random(scenario.clients.book_every_ms * MILLISECOND, Happening::Book);
+        self.world
+            .schedule_random(scenario.clients.decide_every_ms * MILLISECOND, Happening::Decide);
+        self.world
+            .schedule_random(scenario.clients.sign_off_every_ms * MILLISECOND, Happening::SignOff);
+        self.world.schedule_random(scenario.clients.erase_every_seconds * SECOND, Happening::Erase);
+        self.world
+            .schedule_random(scenario.systems.operate_every_ms * MILLISECOND, Happening::Operate);
+        self.world.schedule_random(faults.crash_every_seconds * SECOND, Happening::Crash);
+        self.world.schedule_random(
             faults.partition_every_seconds * SECOND,
             Happening::Divide { planned: false },
         );
-        self.world.some_time(faults.garbage_every_ms * MILLISECOND, Happening::Garbage);
-        self.world.some_time(faults.equivocate_every_seconds * SECOND, Happening::Equivocate);
-        self.world.some_time(faults.remove_every_seconds * SECOND, Happening::Remove);
-        self.world.some_time(faults.edit_member_every_ms * MILLISECOND, Happening::EditMember);
-        self.world.some_time(faults.rotate_every_seconds * SECOND, Happening::Rotate);
-        self.world.some_time(faults.replace_every_seconds * SECOND, Happening::ReplaceKey);
-        self.world.some_time(faults.lie_every_ms * MILLISECOND, Happening::Lie);
-        self.world.some_time(scenario.clock.jump_every_seconds * SECOND, Happening::Jump);
-        self.world.some_time(2 * SECOND, Happening::Compare);
+        self.world.schedule_random(faults.garbage_every_ms * MILLISECOND, Happening::Garbage);
+        self.world.schedule_random(faults.equivocate_every_seconds * SECOND, Happening::Equivocate);
+        self.world.schedule_random(faults.remove_every_seconds * SECOND, Happening::Remove);
+        self.world
+            .schedule_random(faults.edit_member_every_ms * MILLISECOND, Happening::EditMember);
+        self.world.schedule_random(faults.rotate_every_seconds * SECOND, Happening::Rotate);
+        self.world.schedule_random(faults.replace_every_seconds * SECOND, Happening::ReplaceKey);
+        self.world.schedule_random(faults.lie_every_ms * MILLISECOND, Happening::Lie);
+        self.world.schedule_random(scenario.clock.jump_every_seconds * SECOND, Happening::Jump);
+        self.world.schedule_random(2 * SECOND, Happening::Compare);
         for _ in 0..faults.joins {
             let moment = self.world.rng.below(scenario.seconds * SECOND * 3 / 4);
             self.world.after(moment, Happening::Invite);
@@ -49,13 +57,13 @@ impl Life {
         }
     }
 
-    /// The world becomes kind: no more faults, and everyone up.
-    pub(crate) fn relent(&mut self) -> Result<(), Broken> {
-        self.world.unkind = false;
+    /// Ends all faults, corrects the clocks that have jumped, and restarts every crashed office.
+    pub(crate) fn stop_faults(&mut self) -> Result<(), Broken> {
+        self.world.injects_faults = false;
         self.world.partitions.clear();
-        let right = self.world.scenario.clock.skew_seconds * 1000;
+        let skew_max = self.world.scenario.clock.skew_seconds * 1000;
         for office in &mut self.world.offices {
-            if office.clock_off.unsigned_abs() > right {
+            if office.clock_off.unsigned_abs() > skew_max {
                 office.clock_off = 0;
             }
         }
@@ -67,12 +75,14 @@ impl Life {
         Ok(())
     }
 
-    pub(crate) fn crash_someone(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+    pub(crate) fn crash_random_office(&mut self) -> Result<(), Broken> {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world
-            .some_time(self.world.scenario.faults.crash_every_seconds * SECOND, Happening::Crash);
+        self.world.schedule_random(
+            self.world.scenario.faults.crash_every_seconds * SECOND,
+            Happening::Crash,
+        );
         // Half of the crashes hit an office in the middle of a commit, if there is one.
         let busy: Vec<usize> = (0..self.world.offices.len())
             .filter(|at| self.world.offices[*at].commit.is_some())
@@ -80,7 +90,7 @@ impl Life {
         let prefer_busy = self.world.rng.chance(0.5);
         let victim = match self.world.rng.pick(&busy) {
             Some(busy) if prefer_busy => Some(*busy),
-            _ => self.world.someone_up(),
+            _ => self.world.some_running_office(),
         };
         let Some(at) = victim else { return Ok(()) };
         self.crash(at)?;
@@ -98,9 +108,10 @@ impl Life {
         Ok(())
     }
 
-    /// Puts an older disk in place of an office's, if it has one: from a backup that the program made, or as somebody
-    /// copied it, of which the node can tell or not. (Whom it admitted since, and nobody heard of yet, is no member any
-    /// more: no scenario has both.)
+    /// Replaces an office's disk with its older copy, if it has one. That is a backup that the program made, or a raw copy
+    /// that the node can or cannot recognize as one.
+    ///
+    /// An admission that only the newer disk had would be lost, so no scenario has both restores and joins.
     fn restore(&mut self, at: usize) {
         let mut backup = self.world.offices[at].backup.clone();
         if backup.rows.is_empty() {
@@ -109,7 +120,7 @@ impl Life {
         match self.world.rng.below(3) {
             0 => backup = backup.backed_up(),
             1 => backup.forget_own_log(),
-            // Its numbers begin anew where they were, and stand for something else.
+            // The change feed reuses its numbers for other changes, so its follower must start again.
             _ => drop(self.oracles.followers.remove(&at)),
         }
         self.oracles.forget_claims(&self.world, at, &backup);
@@ -121,12 +132,12 @@ impl Life {
         self.world.offices[at].disk = backup;
     }
 
-    /// A member signs another entry for a place of its log, and tells one peer of it.
+    /// A member signs a second entry for one position in its log, and sends it to one peer.
     pub(crate) fn equivocate(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world.some_time(
+        self.world.schedule_random(
             self.world.scenario.faults.equivocate_every_seconds * SECOND,
             Happening::Equivocate,
         );
@@ -139,23 +150,10 @@ impl Life {
         let own = own.filter(|row| row.entry.log.author == office.id && row.entry.seq > 1);
         let latest: Vec<_> = own.take(5).cloned().collect();
         let Some(row) = self.world.rng.pick(&latest) else { return Ok(()) };
-        let mut other = row.entry.clone();
-        other.link.time += 1;
-        if let Some(Statement::Edit(mut edit)) = (*row.said).clone() {
-            for (path, leaf) in &mut edit.fields {
-                if let Some(Leaf::Text(text)) = leaf
-                    && path == "title"
-                {
-                    text.push_str(", or not");
-                }
-            }
-            if let Ok(body) = &mut other.link.body {
-                body.statement = Statement::Edit(edit).encode().1;
-            }
-        }
-        let signature = Some(self.world.offices[at].signer.sign(&other.hash().0));
-        let row = Row { hash: other.hash(), signature, entry: other, ..Row::clone(row) };
-        // Whoever doesn't hold the one yet holds the other first.
+        let signer = &self.world.offices[at].signer;
+        let row = rival_of(row, signer);
+
+        // Prefer a peer that lacks the original, so that it gets the rival first.
         let lacks = |to: &usize| {
             let rows = &self.world.offices[*to].disk.rows;
             !rows
@@ -176,8 +174,9 @@ impl Life {
         self.deliver(from, to, frame)
     }
 
+    /// Starts a partition: the scenario's `planned` one, which halves the network, or a random one.
     pub(crate) fn divide(&mut self, planned: bool) {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return;
         }
         let faults = self.world.scenario.faults.clone();
@@ -187,7 +186,7 @@ impl Life {
             (half, false, faults.divide_seconds * SECOND)
         } else {
             let every = faults.partition_every_seconds * SECOND;
-            self.world.some_time(every, Happening::Divide { planned: false });
+            self.world.schedule_random(every, Happening::Divide { planned: false });
             let some = 1 + self.world.rng.below(offices as u64 - 1);
             let side = (0..some).map(|_| self.world.rng.below(offices as u64) as usize).collect();
             let [low, high] = faults.partition_ms;
@@ -202,15 +201,18 @@ impl Life {
         self.world.fall_silent();
     }
 
+    /// Makes a random office's wall clock jump.
     pub(crate) fn jump(&mut self) {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return;
         }
-        self.world
-            .some_time(self.world.scenario.clock.jump_every_seconds * SECOND, Happening::Jump);
+        self.world.schedule_random(
+            self.world.scenario.clock.jump_every_seconds * SECOND,
+            Happening::Jump,
+        );
         let at = self.world.rng.below(self.world.offices.len() as u64) as usize;
         let off = self.world.offices[at].clock_off;
-        // Who was wrong is set right.
+        // A clock that has jumped before is corrected.
         let range = match off.unsigned_abs() > self.world.scenario.clock.skew_seconds * 1000 {
             true => 0,
             false => self.world.scenario.clock.jump_seconds * 1000,
@@ -220,14 +222,12 @@ impl Life {
         self.world.note(at, "clock", &by.to_le_bytes(), || format!("jumps by {by} ms"));
     }
 
-    // ---- Garbage ----
-
-    /// A peer sends what no honest program would.
+    /// Delivers a frame that no honest node would send.
     pub(crate) fn garbage(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world.some_time(
+        self.world.schedule_random(
             self.world.scenario.faults.garbage_every_ms * MILLISECOND,
             Happening::Garbage,
         );
@@ -248,7 +248,28 @@ impl Life {
     }
 }
 
+/// Another signed entry for the same position in a log, with a later time and perhaps another title.
+fn rival_of(original: &StoredEntry, signer: &Signer) -> Row {
+    let mut entry = original.entry.clone();
+    entry.link.time += 1;
+    if let Some(Statement::Edit(mut edit)) = (*original.statement).clone() {
+        for (path, leaf) in &mut edit.fields {
+            if let Some(Leaf::Text(text)) = leaf
+                && path == "title"
+            {
+                text.push_str(", or not");
+            }
+        }
+        if let Ok(body) = &mut entry.link.body {
+            body.statement = Statement::Edit(edit).encode().1;
+        }
+    }
+    let hash = entry.hash();
+    Row { hash, signature: Some(signer.sign(&hash.0)), entry, ..Row::clone(original) }
+}
+
 impl World {
+    /// Random bytes, or a message with extreme values. Either is then usually damaged.
     pub(crate) fn garbage_frame(&mut self, from: usize) -> Vec<u8> {
         let rows = &self.offices[from].disk.rows;
         let bundle = fasti_core::log::bundle(
@@ -278,7 +299,8 @@ impl World {
             }
             (3, Some(log)) => {
                 let from = vec![(log, rng.within([u64::MAX - 2, u64::MAX])), (log, 0)];
-                let (fetch, entries) = (rng.below(5) as u32, rng.below(99));
+                let fetch = rng.below(5) as u32;
+                let entries = rng.below(99);
                 Message::Want { fetch, entries, part: Part::WHOLE, from }.encode()
             }
             _ => {

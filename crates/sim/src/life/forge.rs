@@ -1,7 +1,9 @@
-//! What liars sign past their nodes: edits with a mark that can be found again, on top of all they hold or of what
-//! was long ago (backdated, as if they had not heard that they were removed), in logs of their own; removals;
-//! entries on top of other liars', to vouch for them. They tell whoever is linked with them, and other
-//! liars, who pass it on as their own nodes would.
+//! The entries that *liars*, malicious members, sign without their nodes: edits, removals and role changes. Each forged edit
+//! has a marker in its title, by which the oracles find it.
+//!
+//! A liar has two extra logs. The *open* one builds on all that it has. The *backdated* one builds on an old entry, as if
+//! the liar had not heard of its removal. An entry can also build on another liar's, to vouch for it. Liars send these
+//! entries to their peers, and to other liars' nodes, which forward them.
 
 use std::rc::Rc;
 
@@ -17,20 +19,20 @@ use crate::life::Life;
 use crate::oracles::Broken;
 use crate::oracles::members::named;
 use crate::world::World;
-use crate::world::disk::Kept;
+use crate::world::disk::StoredEntry;
 use crate::world::lies::MARK;
 use crate::world::links::Lane;
 
-/// The incarnations of logs that go on with all there is, and with what was long ago.
+/// The incarnations of a liar's two extra logs.
 const OPEN: u64 = 1;
 const BACKDATED: u64 = 2;
 
-/// How many of the latest entries are told with each new one: whoever missed more finds them with others.
-const TOLD: usize = 30;
+/// The number of latest entries that are sent with each new one. A peer that lacks more fetches them from others.
+const RESENT: usize = 30;
 
 impl Life {
-    /// Forges something and tells somebody.
-    pub(crate) fn forge_and_tell(&mut self, at: usize) -> Result<(), Broken> {
+    /// Forges an entry, and sends it to some peers.
+    pub(crate) fn forge_and_send(&mut self, at: usize) -> Result<(), Broken> {
         let incarnation = if self.world.rng.chance(0.5) { OPEN } else { BACKDATED };
         let removes = self.world.offices[at].admin
             && self.removals < self.world.scenario.faults.removals_max
@@ -46,12 +48,12 @@ impl Life {
         };
         let Some(parents) = self.world.ground(at, incarnation) else { return Ok(()) };
         self.world.forge(at, incarnation, statement, parents);
-        let rows = self.world.forged(at, incarnation, TOLD);
+        let rows = self.world.forged(at, incarnation, RESENT);
         let frame = Message::Push(bundle(rows)).encode();
         self.world.note(at, "forges", &frame, || format!("in its log {incarnation}"));
-        // Other liars' nodes take it as if it came from whom they are linked with.
+        // Liars' nodes receive it as if from one of their peers.
         let liars: Vec<usize> =
-            (0..self.world.offices.len()).filter(|it| !self.world.is_honest(*it)).collect();
+            (0..self.world.offices.len()).filter(|office| !self.world.is_honest(*office)).collect();
         for liar in liars {
             let carrier = self.world.linked_with(liar).first().copied();
             if let Some(carrier) = carrier
@@ -72,17 +74,17 @@ impl Life {
 }
 
 impl World {
-    /// Tells one office of many small entries at once.
+    /// Sends many small forged entries to one office at once.
     pub(crate) fn forge_many(&mut self, at: usize, to: usize, count: usize) {
         for _ in 0..count {
             let statement = self.marked_change(at);
-            // Only the first needs any: the rest build upon each other.
+            // Only the first needs parents: the others follow it in the log.
             let new = self.forged(at, OPEN, 1).is_empty();
             let parents = if new { self.ground(at, OPEN) } else { Some(Vec::new()) };
             let Some(parents) = parents else { return };
             self.forge(at, OPEN, statement, parents);
         }
-        let rows = self.forged(at, OPEN, count + TOLD);
+        let rows = self.forged(at, OPEN, count + RESENT);
         let frame = self.frame(Message::Push(bundle(rows)).encode());
         self.send(at, to, Lane::Push, &frame);
     }
@@ -94,7 +96,7 @@ impl World {
         rows.map_or(Vec::new(), |rows| rows[rows.len().saturating_sub(count)..].to_vec())
     }
 
-    /// What a forged entry builds upon; none if the liar holds nothing that would do.
+    /// The parents for a forged entry. `None` if the liar has no suitable entry.
     fn ground(&mut self, at: usize, incarnation: u64) -> Option<Vec<EntryHash>> {
         let others: Vec<EntryHash> = (0..self.offices.len())
             .filter(|other| *other != at)
@@ -104,10 +106,12 @@ impl World {
         let rows = &self.offices[at].disk.rows;
         let mut parents = match incarnation {
             OPEN => heads(rows),
+            // A random entry from before any removal of the liar.
             _ => {
                 let id = self.offices[at].id;
-                let removes =
-                    |row: &Rc<Kept>| named(std::slice::from_ref(row)).any(|office| office == id);
+                let removes = |row: &Rc<StoredEntry>| {
+                    named(std::slice::from_ref(row)).any(|office| office == id)
+                };
                 let before = rows.iter().take_while(|row| !removes(row)).count();
                 let from = self.base.min(before);
                 let old = self.rng.within([from.saturating_sub(1) as u64, before as u64 - 1]);
@@ -133,8 +137,9 @@ impl World {
         mut parents: Vec<EntryHash>,
     ) {
         let wall = self.clocks(at).wall;
-        let (network, number) = (self.network, self.forged);
-        let Self { offices, shelf, .. } = self;
+        let network = self.network;
+        let number = self.forged;
+        let Self { offices, entry_index, .. } = self;
         let office = &mut offices[at];
         let Some(lies) = &mut office.lies else { return };
         let rows = lies.forged.entry(incarnation).or_default();
@@ -142,16 +147,17 @@ impl World {
         let seq = rows.len() as u64 + 1;
         parents.retain(|hash| *hash != prev);
         let time = if incarnation == OPEN { wall } else { wall - 86_400_000 };
-        let (kind, said) = statement.encode();
+        let (kind, encoded) = statement.encode();
         let log = LogId { author: office.id, incarnation: Incarnation(incarnation) };
-        let (mut about, mut counter) = (About::NOTHING, 0);
+        let mut about = About::NOTHING;
+        let mut counter = 0;
         if let Statement::Edit(edit) = &statement {
             about = About::event(&network, &edit.uid);
-            // What it wrote past its node may be known to nobody else yet.
+            // The index lacks the forged edits that no office has stored yet.
             let highest = lies.numbers.entry(edit.uid.clone()).or_default();
-            *highest = shelf.highest_under(&about, &parents).max(*highest);
+            *highest = entry_index.highest_counter(&about, &parents).max(*highest);
             counter = match number % 8 {
-                // It can't be so high, nor so low.
+                // Two in eight get an invalid counter: too high, or too low.
                 0 => *highest + 50_000,
                 1 => 1,
                 gap => {
@@ -160,7 +166,7 @@ impl World {
                 }
             };
         }
-        let body = Ok(Body { salt: [0; 16], person: "".into(), statement: said });
+        let body = Ok(Body { salt: [0; 16], person: "".into(), statement: encoded });
         let link = Link { rules: RULES, parents, time, kind, about, counter, body };
         let entry = Entry { log, seq, prev, link };
         let hash = entry.hash();
@@ -168,7 +174,7 @@ impl World {
         rows.push(Row { hash, signature, verdict: Verdict::Accepted, entry });
     }
 
-    /// A sound edit with a mark of its own.
+    /// A valid edit with a unique marker in its title.
     fn marked_change(&mut self, at: usize) -> Statement {
         self.forged += 1;
         let title = format!("{MARK}{}.", self.forged);
@@ -187,7 +193,7 @@ impl World {
 }
 
 /// Entries that nothing else builds upon.
-fn heads(rows: &[Rc<Kept>]) -> Vec<EntryHash> {
+fn heads(rows: &[Rc<StoredEntry>]) -> Vec<EntryHash> {
     let mut heads: std::collections::BTreeSet<EntryHash> =
         rows.iter().map(|row| row.hash).collect();
     for row in rows {

@@ -1,6 +1,6 @@
-//! Members that lie. They run the real core, with keys that everyone has admitted, so that they hold and know
-//! what a member does; and between it and the network is somebody who keeps back, twists, repeats and
-//! invents. What they sign is in `forge`.
+//! The attacks of *liars*: malicious members. They run the real core with admitted keys, so they have what any member has.
+//! They also send false offers and acknowledgments, garbage, replayed frames and floods. `forge` has the entries that they
+//! sign, and `world::lies` their falsified responses.
 
 use fasti_core::entry::Run;
 use fasti_core::message::{Line, Message, Part};
@@ -13,8 +13,8 @@ use crate::world::links::Lane;
 use crate::world::{Happening, MILLISECOND, World};
 
 impl Life {
-    /// A liar lies to somebody, and goes on even when all else is kind; but then it signs nothing new, as all
-    /// could never hold the same.
+    /// A random liar attacks a peer. That continues after the other faults have ended, but without new entries, or the
+    /// offices could never converge.
     pub(crate) fn lie(&mut self) -> Result<(), Broken> {
         let mean = self.world.scenario.faults.lie_every_ms * MILLISECOND;
         let next = self.world.rng.within([1, 2 * mean]);
@@ -32,7 +32,7 @@ impl Life {
             .collect::<Vec<_>>();
         let to = self.world.rng.pick(&to).copied();
         match (self.world.rng.below(12), to) {
-            (0..3, _) if self.world.unkind => self.forge_and_tell(at),
+            (0..3, _) if self.world.injects_faults => self.forge_and_send(at),
             (3, Some(to)) => {
                 self.world.flood(at, to);
                 Ok(())
@@ -69,7 +69,7 @@ impl World {
         self.send(from, to, Lane::Sync, &frame);
     }
 
-    /// Frames of anybody's, in any order, and some of them twice.
+    /// Replays frames that the liar has seen, in any order, and some of them twice.
     fn replay(&mut self, at: usize, to: usize) {
         for _ in 0..1 + self.rng.below(4) {
             let heard = self.offices[at].lies.as_ref().map_or(0, |lies| lies.heard.len());
@@ -82,7 +82,7 @@ impl World {
         }
     }
 
-    /// Entries that don't exist, or that it will not bring.
+    /// A frontier message that offers entries that do not exist.
     fn false_offer(&mut self, at: usize, lines: usize) -> Vec<u8> {
         let rng = &mut self.rng;
         let rows = &self.offices[at].disk.rows;
@@ -96,7 +96,9 @@ impl World {
                 Some(Line { log, seq, hash: EntryHash(rng.bytes()) })
             })
             .collect();
-        let (boot, ask, entries) = (rng.below(3), rng.chance(0.5), rng.below(100_000));
+        let boot = rng.below(3);
+        let ask = rng.chance(0.5);
+        let entries = rng.below(100_000);
         let part = match rng.chance(0.2) {
             true => Part { at: rng.below(3) as u32, last: rng.chance(0.5) },
             false => Part::WHOLE,
@@ -104,7 +106,7 @@ impl World {
         Message::Frontier { boot, ask, entries, part, lines }.encode()
     }
 
-    /// That it holds what it doesn't, or what nobody does.
+    /// A signed claim to have another office's entries, or entries that do not exist.
     fn false_acknowledgement(&mut self, at: usize) -> SignedNotice {
         let other = self.rng.below(self.offices.len() as u64) as usize;
         let future = self.offices[other].core.as_mut().map(|core| core.frontier());
@@ -116,7 +118,7 @@ impl World {
             _ => vec![EntryHash(self.rng.bytes())],
         };
         heads.sort();
-        let said = Acknowledgement {
+        let acknowledgement = Acknowledgement {
             incarnation: Incarnation(1),
             seq: self.rng.below(999),
             understands: true,
@@ -129,16 +131,16 @@ impl World {
             lies.counter = (lies.counter + 1).max(wall);
             lies.counter
         });
-        SignedNotice::new(&office.signer, Topic::Acknowledgement, counter, &said)
+        SignedNotice::new(&office.signer, Topic::Acknowledgement, counter, &acknowledgement)
     }
 
-    /// That it isn't linked with some, whether it is or not.
+    /// Random offices, with which the liar claims to have no link.
     fn false_links(&mut self) -> Vec<OfficeId> {
         let Self { offices, rng, .. } = self;
-        offices.iter().map(|it| it.id).filter(|_| rng.chance(0.3)).collect()
+        offices.iter().map(|office| office.id).filter(|_| rng.chance(0.3)).collect()
     }
 
-    /// Much at once.
+    /// Sends a large amount of one kind of message.
     fn flood(&mut self, at: usize, to: usize) {
         self.note(at, "floods", &[], || format!("office {to}"));
         match self.rng.below(6) {
@@ -171,7 +173,7 @@ impl World {
                     self.tell(at, to, Message::Push(vec![run]).encode());
                 }
             }
-            _ if self.unkind => {
+            _ if self.injects_faults => {
                 let entries = 50 + self.rng.below(150) as usize;
                 self.forge_many(at, to, entries);
             }
@@ -179,14 +181,14 @@ impl World {
         }
     }
 
-    /// Runs that build upon what nobody has: they would wait for ever.
+    /// Runs of entries whose predecessors do not exist, so that they would wait forever.
     fn rootless(&mut self, at: usize, count: usize) -> Vec<Run> {
         let author = self.offices[at].id;
         let rows = &self.offices[at].disk.rows;
         let Some(link) = self.rng.pick(rows).map(|row| row.entry.link.clone()) else {
             return Vec::new();
         };
-        // Some are large, to get at the bound in bytes.
+        // Some are large, to reach the limit in bytes.
         let size = if self.rng.chance(0.1) { 100_000 } else { 0 };
         (0..count)
             .map(|_| {

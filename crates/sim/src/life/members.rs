@@ -1,5 +1,7 @@
-//! Who comes and who leaves: newcomers are invited and knock, admins remove members and each other, offices leave, and offices
-//! go on under a new key, as the program has them do it.
+//! Membership changes: newcomers join, admins remove members and each other, offices leave, and keys are rotated or replaced.
+//!
+//! Each key is an office of its own in `World::offices`. A new key starts as an office with an empty disk, and gets the
+//! old key's disk when the node moves. A *sponsor* is the member that admits a newcomer.
 
 use fasti_core::command::{ActivateLevel, ReplaceKey};
 use fasti_core::entry::Signer;
@@ -14,25 +16,27 @@ use crate::world::disk::Disk;
 use crate::world::{Happening, MILLISECOND, SECOND};
 
 impl Life {
-    /// An admin removes somebody, two of them each other, or somebody leaves. As people's lists of members
-    /// are old ones, some of it is refused.
-    pub(crate) fn remove_someone(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind || self.removals >= self.world.scenario.faults.removals_max {
+    /// An admin removes an office, two admins remove each other, or an office leaves. The users' lists of members are
+    /// outdated, so some of these requests are refused.
+    pub(crate) fn remove_random_office(&mut self) -> Result<(), Broken> {
+        if !self.world.injects_faults || self.removals >= self.world.scenario.faults.removals_max {
             return Ok(());
         }
-        self.world
-            .some_time(self.world.scenario.faults.remove_every_seconds * SECOND, Happening::Remove);
+        self.world.schedule_random(
+            self.world.scenario.faults.remove_every_seconds * SECOND,
+            Happening::Remove,
+        );
         let Some(admin) = self.world.some_admin() else { return Ok(()) };
         let in_use = |at: &usize| *at != admin && self.world.offices[*at].is_in_use();
         let all: Vec<usize> = (0..self.world.offices.len()).filter(in_use).collect();
-        let of = |wanted: &dyn Fn(usize) -> bool| {
+        let select = |wanted: &dyn Fn(usize) -> bool| {
             all.iter().copied().filter(|at| wanted(*at)).collect::<Vec<_>>()
         };
         let admins =
-            of(&|at| self.world.offices[at].admin && self.world.offices[at].core.is_some());
-        let liars = of(&|at| !self.world.is_honest(at));
+            select(&|at| self.world.offices[at].admin && self.world.offices[at].core.is_some());
+        let liars = select(&|at| !self.world.is_honest(at));
         let leavers =
-            of(&|at| !self.world.offices[at].admin && self.world.offices[at].core.is_some());
+            select(&|at| !self.world.offices[at].admin && self.world.offices[at].core.is_some());
         match self.world.rng.below(10) {
             0..3 if !admins.is_empty() => {
                 let Some(other) = self.world.rng.pick(&admins).copied() else { return Ok(()) };
@@ -54,7 +58,7 @@ impl Life {
         }
     }
 
-    /// An admin removes who has just let somebody in, and can't have heard of that.
+    /// Sometimes, an admin removes a sponsor before it can have heard of the admission.
     fn remove_sponsor(&mut self, sponsor: usize, guest: usize) -> Result<(), Broken> {
         let chance = if self.world.scenario.faults.remove_every_seconds > 0 { 0.5 } else { 0.0 };
         match self.world.some_admin().filter(|admin| ![sponsor, guest].contains(admin)) {
@@ -78,16 +82,17 @@ impl Life {
         self.work(by)
     }
 
-    // ---- New keys ----
-
-    /// An honest office draws a new key, and has its old one say so.
+    /// An honest office generates a new key, and announces it with the old one.
     pub(crate) fn rotate(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world
-            .some_time(self.world.scenario.faults.rotate_every_seconds * SECOND, Happening::Rotate);
-        let Some(old) = self.world.someone_up().filter(|at| self.world.is_honest(*at)) else {
+        self.world.schedule_random(
+            self.world.scenario.faults.rotate_every_seconds * SECOND,
+            Happening::Rotate,
+        );
+        let Some(old) = self.world.some_running_office().filter(|at| self.world.is_honest(*at))
+        else {
             return Ok(());
         };
         self.rotate_at(old)
@@ -102,17 +107,17 @@ impl Life {
         self.work(old)
     }
 
-    /// Once another member holds the entry that names the new key, the office stops, and starts again under it,
-    /// with what it has on its disk; and removes the old one.
+    /// Completes a rotation once another member has the entry that names the new key. The node restarts with that key and
+    /// the same disk, and removes the old key.
     pub(crate) fn take_over(&mut self, old: usize, new: usize) -> Result<(), Broken> {
-        if !self.world.unkind || self.world.offices[old].retired {
+        if !self.world.injects_faults || self.world.offices[old].retired {
             return Ok(());
         }
         let id = self.world.offices[new].id;
         let is_named = |at: usize| {
             let rows = &self.world.offices[at].disk.rows;
             rows.iter().any(|row| {
-                matches!(&*row.said, Some(Statement::Succeed(succeed)) if succeed.office == id)
+                matches!(&*row.statement, Some(Statement::Succeed(succeed)) if succeed.office == id)
             })
         };
         let known = self
@@ -147,13 +152,13 @@ impl Life {
 
     /// An admin replaces an office's key, while that office or another admin acts without knowing it.
     pub(crate) fn replace_key(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
         let interval = self.world.scenario.faults.replace_every_seconds * SECOND;
-        self.world.some_time(interval, Happening::ReplaceKey);
+        self.world.schedule_random(interval, Happening::ReplaceKey);
         let (Some(admin), Some(rival), Some(old)) =
-            (self.world.some_admin(), self.world.some_admin(), self.world.someone_up())
+            (self.world.some_admin(), self.world.some_admin(), self.world.some_running_office())
         else {
             return Ok(());
         };
@@ -168,8 +173,8 @@ impl Life {
     }
 
     fn request_replacement(&mut self, admin: usize, old: usize) -> Result<(), Broken> {
-        let (office, signer) =
-            (self.world.offices[old].id, Signer::from_seed(&self.world.rng.bytes()));
+        let office = self.world.offices[old].id;
+        let signer = Signer::from_seed(&self.world.rng.bytes());
         let request = KeyRequest::new(office, &signer);
         let new = self.world.add_office(signer, Disk::default());
         self.oracles.promises.succeeded(office, request.key);
@@ -177,16 +182,16 @@ impl Life {
     }
 
     pub(crate) fn use_replacement(&mut self, old: usize, new: usize) -> Result<(), Broken> {
-        if !self.world.unkind || self.world.offices[old].core.is_none() {
+        if !self.world.injects_faults || self.world.offices[old].core.is_none() {
             return Ok(());
         }
         self.move_node(old, new)?;
         self.open(new)
     }
 
-    /// An admin invites somebody, when one is up.
+    /// An admin invites a newcomer. If none is running, this is tried again later.
     pub(crate) fn invite(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
         let Some(admin) = self.world.some_admin() else {
@@ -209,9 +214,9 @@ impl Life {
         self.work(admin)
     }
 
-    /// A newcomer asks a member who knows of the ticket to let it in, and asks again later.
+    /// A newcomer asks a member that knows its ticket for admission, and repeats that until it has started.
     pub(crate) fn knock(&mut self, newcomer: usize) -> Result<(), Broken> {
-        if self.world.offices[newcomer].started || !self.world.unkind {
+        if self.world.offices[newcomer].started || !self.world.injects_faults {
             return Ok(());
         }
         self.world.after(3 * SECOND, Happening::Knock { newcomer });
@@ -231,16 +236,16 @@ impl Life {
         self.work(at)
     }
 
-    /// A newcomer was let in: it starts with an empty disk, and knows its sponsor and whom that named.
+    /// Starts an admitted newcomer with an empty disk. It knows its sponsor and the sponsor's members.
     pub(crate) fn let_in(&mut self, newcomer: usize, sponsor: usize) -> Result<(), Broken> {
         if self.world.offices[newcomer].started {
             return Ok(());
         }
-        let mut told = self.world.offices[sponsor].admits.clone();
-        told.insert(self.world.offices[sponsor].id);
-        told.remove(&self.world.offices[newcomer].id);
-        self.world.offices[newcomer].bootstrap = told;
-        // Nobody else may be within its reach.
+        let mut members = self.world.offices[sponsor].admits.clone();
+        members.insert(self.world.offices[sponsor].id);
+        members.remove(&self.world.offices[newcomer].id);
+        self.world.offices[newcomer].bootstrap = members;
+        // It may be unable to reach any other member.
         self.world.apart.remove(newcomer, sponsor);
         self.world.stats.joined += 1;
         self.open(newcomer)?;

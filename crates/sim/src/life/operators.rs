@@ -1,5 +1,5 @@
-//! The people who subscribe external systems at their office, and pause, change, replay and remove them. Leaves what
-//! must follow to `deliveries`.
+//! Simulated operators, who subscribe external systems at their office, and pause, change, replay and remove them. This also
+//! imports the edits that users make in those systems. `oracles::deliveries` checks the results.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,12 @@ use crate::world::lies::MARK;
 use crate::world::{Happening, MILLISECOND};
 
 impl Life {
-    /// Somebody does something about the systems of an office.
+    /// Performs a random action on a subscription of a random honest office.
     pub(crate) fn operate(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
-        self.world.some_time(
+        self.world.schedule_random(
             self.world.scenario.systems.operate_every_ms * MILLISECOND,
             Happening::Operate,
         );
@@ -34,21 +34,19 @@ impl Life {
             |at: &usize| self.world.is_honest(*at) && self.world.offices[*at].core.is_some();
         let honest: Vec<usize> = (0..self.world.offices.len()).filter(honest).collect();
         let Some(at) = self.world.rng.pick(&honest).copied() else { return Ok(()) };
-        let all = &self.world.offices[at].disk.outbox.subscriptions;
-        let (few, all): (bool, Vec<SubscriptionId>) = (
-            (all.len() as u64) < self.world.scenario.systems.per_office,
-            all.keys().copied().collect(),
-        );
-        let Some(id) = self.world.rng.pick(&all).copied().filter(|_| !few) else {
+        let all = Vec::from_iter(self.world.offices[at].disk.outbox.subscriptions.keys().copied());
+        let Some(id) = self.world.rng.pick(&all).copied() else { return self.subscribe(at) };
+        if (all.len() as u64) < self.world.scenario.systems.per_office {
             return self.subscribe(at);
-        };
+        }
+
         let room = self.world.offices[at].disk.outbox.subscriptions[&id].filter.room;
         if room.is_some() && self.world.rng.chance(0.7) {
-            let said = self.said_of_room(at, id);
-            return self.operation(at, Operation::Read, Command::ImportEdit(said));
+            let edit = self.external_room_edit(at, id);
+            return self.operation(at, Operation::Read, Command::ImportEdit(edit));
         }
         let system = id.to_string();
-        let (what, command) = match self.world.rng.below(100) {
+        let (operation, command) = match self.world.rng.below(100) {
             0..5 => return self.subscribe(at),
             5..10 => (Operation::Unsubscribe, Command::Unsubscribe(Unsubscribe { system })),
             10..40 => (Operation::Edit, self.pause(at, id)),
@@ -77,23 +75,28 @@ impl Life {
                 let what = Replayed::Since(since);
                 (Operation::Since(id, since), Command::Replay(Replay { system, what }))
             }
-            84..92 => match self.said(at, id) {
-                Some(said) => (Operation::Read, Command::ImportEdit(said)),
+            84..92 => match self.external_edit(at, id) {
+                Some(edit) => (Operation::Read, Command::ImportEdit(edit)),
                 None => (Operation::List, list()),
             },
             _ => (Operation::List, list()),
         };
-        self.operation(at, what, command)
+        self.operation(at, operation, command)
     }
 
-    fn operation(&mut self, at: usize, what: Operation, command: Command) -> Result<(), Broken> {
+    fn operation(
+        &mut self,
+        at: usize,
+        operation: Operation,
+        command: Command,
+    ) -> Result<(), Broken> {
         if let Command::Unsubscribe(Unsubscribe { system }) = &command {
             self.oracles.deliveries.may_end(system);
         }
-        self.request(at, Asked::Operation(what), command)
+        self.request(at, Asked::Operation(operation), command)
     }
 
-    /// A system that wants all.
+    /// Subscribes a system from the beginning. Plain callbacks take turns among four kinds, and other systems get everything.
     pub(crate) fn subscribe_to_all(&mut self, at: usize) -> Result<(), Broken> {
         let filter = match self.world.scenario.systems.plain.then_some(at % 4) {
             Some(2) => Filter { approved: true, ..Filter::default() },
@@ -132,9 +135,9 @@ impl Life {
         self.operation(at, Operation::Subscribe { start }, Command::Subscribe(new))
     }
 
-    /// Most systems want all.
+    /// A random filter. Most systems get everything.
     fn filter(&mut self) -> Filter {
-        let set = |kinds: &[&str]| kinds.iter().map(|it| (*it).to_owned()).collect();
+        let set = |kinds: &[&str]| kinds.iter().map(|kind| (*kind).to_owned()).collect();
         match self.world.rng.below(10) {
             0 => Filter {
                 types: set(&["policy_start", "policy_cancel", "event_cancel"]),
@@ -142,7 +145,12 @@ impl Life {
             },
             1 => Filter { calendars: set(&["policies"]), ..Filter::default() },
             2 | 3 => {
-                let offices = self.world.offices.iter().filter(|it| it.started).map(|it| it.id);
+                let offices = self
+                    .world
+                    .offices
+                    .iter()
+                    .filter(|office| office.started)
+                    .map(|office| office.id);
                 let offices: BTreeSet<_> = offices.filter(|_| self.world.rng.chance(0.5)).collect();
                 Filter { offices, ..Filter::default() }
             }
@@ -160,31 +168,38 @@ impl Life {
         }
     }
 
-    /// What a system says after somebody changed something there, of what it was told before, or of what he found.
-    fn said(&mut self, at: usize, subscription: SubscriptionId) -> Option<ImportEdit> {
+    /// A random edit or deletion that a user makes in a system's copy of an event.
+    fn external_edit(&mut self, at: usize, subscription: SubscriptionId) -> Option<ImportEdit> {
         let system = self.world.systems.all.get(&subscription)?;
         let uids: Vec<&String> = system.copies.keys().collect();
         let uid = (*self.world.rng.pick(&uids)?).clone();
         let copy = &system.copies[&uid].delivery.event;
-        // Nobody says what a liar forged: it would be honestly written then.
+        // Importing a forged value would make it an honest office's edit.
         if !copy.contains_key("start") || serde_json::to_string(copy).ok()?.contains(MARK) {
             return None;
         }
         let store = &self.world.offices[at].disk.store;
         let agreed = outbox::agreed(&**store, subscription, &uid).ok().flatten();
-        let before = agreed.filter(|_| self.world.rng.chance(0.8)).and_then(|it| {
-            let before: Object = serde_json::from_slice(&it.receipt).ok()?;
-            before.contains_key("start").then(|| (ical::as_read(&before), it.heads))
-        });
+        // The system usually supplies the version that the edit is based on.
+        let before = match agreed {
+            Some(agreed) if self.world.rng.chance(0.8) => {
+                let before: Option<Object> = serde_json::from_slice(&agreed.receipt).ok();
+                let before = before.filter(|before| before.contains_key("start"));
+                before.map(|before| (ical::as_read(&before), agreed.heads))
+            }
+            _ => None,
+        };
+
         let number = self.world.rng.below(4);
         let mut event = ical::as_read(copy);
-        let changed = match number {
+        let (field, value) = match number {
             0 => ("title", json!(format!("Title {}", self.world.rng.below(3)))),
             1 => ("description", json!("from there")),
             _ => ("priority", json!(self.world.rng.below(4))),
         };
-        event.insert(changed.0.into(), changed.1);
-        let event = Some(event).filter(|_| !self.world.rng.chance(0.1));
+        event.insert(field.into(), value);
+        let is_deleted = self.world.rng.chance(0.1);
+        let event = if is_deleted { None } else { Some(event) };
         let receipt = serde_json::to_vec(&event.clone().unwrap_or_default()).unwrap_or_default();
         Some(ImportEdit {
             subscription,
@@ -197,25 +212,24 @@ impl Life {
         })
     }
 
-    /// Somebody puts an event into a room's calendar, at an hour that others want too; or moves one, or deletes it.
-    fn said_of_room(&mut self, at: usize, subscription: SubscriptionId) -> ImportEdit {
-        let (day, hour) = (
-            1 + self.world.rng.below(3),
-            9 + self.world.rng.below(self.world.scenario.clients.hours),
-        );
+    /// A user adds an event to a room's calendar at a contested hour, or moves or deletes one.
+    fn external_room_edit(&mut self, at: usize, subscription: SubscriptionId) -> ImportEdit {
+        let day = 1 + self.world.rng.below(3);
+        let hour = 9 + self.world.rng.below(self.world.scenario.clients.hours);
         let start = json!(format!("2024-04-{day:02}T{hour:02}:00:00"));
         if self.world.rng.chance(0.5)
-            && let Some(mut said) = self.said(at, subscription)
+            && let Some(mut edit) = self.external_edit(at, subscription)
         {
-            if let Some(event) = &mut said.event {
+            if let Some(event) = &mut edit.event {
                 event.insert("start".into(), start);
-                said.receipt = serde_json::to_vec(event).unwrap_or_default();
+                edit.receipt = serde_json::to_vec(event).unwrap_or_default();
             }
-            return said;
+            return edit;
         }
         let uid = format!("meeting-{}", self.world.rng.below(24));
         let event = json!({ "@type": "Event", "uid": uid, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
-        let (receipt, event) = (event.to_string().into_bytes(), event.as_object().cloned());
+        let receipt = event.to_string().into_bytes();
+        let event = event.as_object().cloned();
         ImportEdit {
             subscription,
             uid,
@@ -227,7 +241,7 @@ impl Life {
         }
     }
 
-    /// Before everything, or lately.
+    /// The beginning of time, or a moment in the last 20 seconds.
     fn some_moment(&mut self, at: usize) -> i64 {
         let wall = self.world.clocks(at).wall;
         match self.world.rng.chance(0.5) {
@@ -236,14 +250,15 @@ impl Life {
         }
     }
 
-    /// What is paused, or gone, goes on; else it is paused.
+    /// Resumes a subscription that is paused or gone, and pauses any other.
     fn pause(&self, at: usize, id: SubscriptionId) -> Command {
         let subscription = self.world.offices[at].disk.outbox.subscriptions.get(&id);
-        let paused = subscription.is_some_and(|it| it.pause.is_none());
-        resume(id, paused)
+        let paused = subscription.is_some_and(|subscription| subscription.pause.is_none());
+        set_paused(id, paused)
     }
 
-    /// An operator sees to it that all goes on: what is paused, what was given up, and after a backup was restored all.
+    /// Acts as an operator at the end of a run: resumes paused subscriptions, replays dead deliveries, and replays everything
+    /// after a restore. With `hurry`, it also resumes those with outstanding deliveries, which retries them at once.
     pub(crate) fn tend(&mut self, at: usize, hurry: bool) -> Result<(), Broken> {
         // A restored office without peers holds its deliveries until its operator ends the wait.
         if matches!(backup::is_catching_up(&*self.world.offices[at].disk.store), Ok(true))
@@ -255,15 +270,17 @@ impl Life {
         let asks: Vec<(SubscriptionId, bool, bool)> = outbox
             .subscriptions
             .values()
-            .map(|it| {
-                let owed = || outbox.owed.iter().filter(|owed| owed.0.0 == it.id);
-                let resume = it.pause.is_some() || hurry && owed().next().is_some();
-                (it.id, resume, owed().any(|owed| owed.1.dead.is_some()))
+            .map(|subscription| {
+                let id = subscription.id;
+                let outstanding = || outbox.owed.iter().filter(|((other, _), _)| *other == id);
+                let should_hurry = hurry && outstanding().next().is_some();
+                let has_dead = outstanding().any(|(_, delivery)| delivery.dead.is_some());
+                (id, subscription.pause.is_some() || should_hurry, has_dead)
             })
             .collect();
         for (id, to_resume, dead) in asks {
             if to_resume {
-                self.operation(at, Operation::Edit, resume(id, false))?;
+                self.operation(at, Operation::Edit, set_paused(id, false))?;
             }
             if dead {
                 self.operation(at, Operation::Dead, replay_dead(id.to_string()))?;
@@ -277,14 +294,14 @@ impl Life {
         self.operation(at, Operation::List, list())
     }
 
-    /// What operators are told.
-    pub(crate) fn told_operator(
+    /// Handles the response to an operator's request.
+    pub(crate) fn handle_operator_reply(
         &mut self,
         at: usize,
-        what: Operation,
+        operation: Operation,
         reply: Reply,
     ) -> Result<(), Broken> {
-        match (what, reply) {
+        match (operation, reply) {
             (Operation::Subscribe { start }, Ok(Answer::Subscription(view))) => {
                 self.oracles.promised_from(view.id, start);
                 Ok(())
@@ -313,8 +330,8 @@ impl Life {
                 self.oracles.check_listed(&self.world, at, &deliveries, more)
             }
             (_, Err(error)) => self.oracles.refused(&self.world, at, &error),
-            (what, Ok(answer)) => {
-                let detail = format!("office {at} answered {what:?} by {answer:?}");
+            (operation, Ok(answer)) => {
+                let detail = format!("office {at} answered {operation:?} by {answer:?}");
                 Err(Broken::new(Invariant::NothingOwedVanishes, detail))
             }
         }
@@ -325,7 +342,7 @@ fn target(name: &str) -> Target {
     Target { url: format!("https://{name}.example/hook"), options: "{}".into() }
 }
 
-fn resume(id: SubscriptionId, paused: bool) -> Command {
+fn set_paused(id: SubscriptionId, paused: bool) -> Command {
     let edit = SubscriptionEdit { paused: Some(paused), ..SubscriptionEdit::default() };
     Command::EditSubscription(EditSubscription { system: id.to_string(), edit })
 }

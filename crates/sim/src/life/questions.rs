@@ -1,4 +1,4 @@
-//! Asks offices for what the oracles want to see.
+//! Queries offices for the state that the oracles check.
 
 use fasti_core::Command;
 use fasti_core::command::{BookingState, BookingsQuery, EventsQuery, Policies, Reach, Status};
@@ -11,7 +11,7 @@ use crate::oracles::{Broken, settled};
 use crate::world::{Happening, SECOND};
 
 impl Life {
-    /// Asks an office for all that it shows, if nothing else is on its mind.
+    /// Queries an office's whole visible state, if it is idle. Returns whether it was.
     pub(crate) fn ask_view(&mut self, at: usize) -> Result<bool, Broken> {
         if !self.world.offices[at].is_idle() {
             return Ok(false);
@@ -30,24 +30,24 @@ impl Life {
         Ok(true)
     }
 
-    /// Asks a few offices for what they show, and plans to do so again.
+    /// Checks the state of a few random offices, and schedules the next such check.
     pub(crate) fn compare_some(&mut self) -> Result<(), Broken> {
         for _ in 0..3 {
             let at = self.world.rng.below(self.world.offices.len() as u64) as usize;
             self.ask_view(at)?;
             self.oracles.check_readers(&mut self.world, at)?;
         }
-        if self.world.unkind && settled::applies(&self.world.scenario) {
+        if self.world.injects_faults && settled::applies(&self.world.scenario) {
             let uid = format!("event-{}", self.world.rng.below(self.world.scenario.clients.events));
             for at in 0..self.world.offices.len() {
                 self.request(at, Asked::Reach, Command::Reach(Reach { policy: uid.clone() }))?;
             }
         }
-        self.world.some_time(2 * SECOND, Happening::Compare);
+        self.world.schedule_random(2 * SECOND, Happening::Compare);
         Ok(())
     }
 
-    /// Asks offices whether they know that all hold what they hold; in large networks some of them.
+    /// Asks offices whether all others have acknowledged their entries. A large network is sampled.
     pub(crate) fn ask_acknowledged(&mut self) -> Result<(), Broken> {
         self.oracles.acknowledged.clear();
         let stride = self.world.offices.len().div_ceil(64);
@@ -70,7 +70,7 @@ impl Life {
             Asked::Calendar(Part::Policies),
             Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
         );
-        // A page of all of them may end before one that makes a difference.
+        // One page of all bookings may omit the displaced and tentative ones, which decide a delivery's state.
         for state in [Some(BookingState::Displaced), Some(BookingState::Tentative), None] {
             let query = BookingsQuery { state, ..all_bookings(None) };
             self.ask(at, Asked::Calendar(Part::Bookings), Command::Bookings(query));

@@ -1,4 +1,4 @@
-//! Requests to offices: what was asked, until it is answered.
+//! Sends requests to offices, and remembers the purpose of each until its response arrives.
 
 use std::collections::BTreeMap;
 
@@ -12,33 +12,33 @@ use crate::oracles::Broken;
 use crate::oracles::published::Publishing;
 use crate::oracles::views::Part;
 
-/// What an operator asked for.
+/// An operator's request about a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
     Subscribe {
         start: Start,
     },
-    /// Something that changes nothing of what is owed.
+    /// An edit of a subscription that changes no outstanding delivery.
     Edit,
     Unsubscribe,
     /// To stop waiting for peers after a restore.
     SkipCatchUp,
-    /// This event.
+    /// A replay of this event.
     Event(SubscriptionId, String),
-    /// What was given up.
+    /// A replay of the dead deliveries.
     Dead,
-    /// What was changed since then.
+    /// A replay of all changes since this time.
     Since(SubscriptionId, i64),
-    /// What is not confirmed.
+    /// A list of the unconfirmed deliveries.
     List,
-    /// Somebody wrote something at the system.
+    /// An import of an edit that a user made in the system.
     Read,
 }
 
-/// What was asked, to know what the answer is good for.
+/// The purpose of a request, which decides how its response is handled.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Asked {
-    /// A write, at this moment.
+    /// A write that was requested at this time.
     Write { at: u64, publishing: Option<Publishing> },
     /// The event that was written by the request before.
     ReadBack { written: RequestId },
@@ -46,15 +46,15 @@ pub(crate) enum Asked {
     Conflicts,
     /// A ticket for this newcomer.
     Invite { newcomer: usize },
-    /// To be let in.
+    /// A newcomer's admission.
     Admit { newcomer: usize },
-    /// A resource to be there, or different.
+    /// To add or edit a resource.
     Resource,
-    /// These times of a resource.
+    /// To book these slots of a resource.
     Book { resource: ResourceId, slots: Vec<Slot> },
-    /// An event that invites a resource, or does so no more.
+    /// To save an event that invites a resource, or no longer does.
     Invitation,
-    /// That nothing is booked any more.
+    /// To cancel an event's bookings.
     CancelBooking,
     /// The bookings of a resource, when the office held these entries.
     Bookings { resource: ResourceId, known: Entries },
@@ -68,25 +68,25 @@ pub(crate) enum Asked {
     AllBookings { known: Entries },
     /// For an oracle.
     View(Part),
-    /// Whether it knows that all hold all.
+    /// The status, to see whether all offices have acknowledged its entries.
     Acknowledged,
-    /// How far an event has come, as far as it knows.
+    /// The offices and systems that have an event.
     Reach,
-    /// Part of the calendar, for what systems must have.
+    /// A part of the calendar, to compare with the systems' copies.
     Calendar(Part),
-    /// Something about external systems.
+    /// An operator's request about a subscription.
     Operation(Operation),
     /// An event to be erased.
     Erase,
-    /// What was erased.
+    /// The list of erasures.
     Erasures,
-    /// Somebody's membership to end.
+    /// To remove a member.
     Remove,
     /// To activate a feature level.
     Activate,
     /// To change an office's role or name.
     EditMember,
-    /// To be succeeded by a new key.
+    /// To rotate its own key.
     Succeed { old: usize, new: usize },
     /// To replace another office's key.
     ReplaceKey { old: usize, new: usize },
@@ -101,9 +101,9 @@ pub(crate) struct Requests {
 }
 
 impl Requests {
-    /// What the request was that is answered now.
+    /// Removes an answered request, and returns its purpose.
     pub(crate) fn take(&mut self, request: RequestId) -> Option<Asked> {
-        self.asked.remove(&request).map(|it| it.1)
+        self.asked.remove(&request).map(|(_, asked)| asked)
     }
 
     /// Requests at a crashed office are never answered.
@@ -113,7 +113,7 @@ impl Requests {
 }
 
 impl Life {
-    /// Puts a request to an office, which takes it with its next step; what became of it comes to [`Life::replied`].
+    /// Queues a request for an office's next step. [`Life::replied`] gets the response. `None` if the office is down.
     pub(crate) fn ask(&mut self, at: usize, asked: Asked, command: Command) -> Option<RequestId> {
         let office = &mut self.world.offices[at];
         office.core.as_ref()?;
@@ -124,7 +124,7 @@ impl Life {
         Some(*latest)
     }
 
-    /// The same at once, and for the trace.
+    /// Like [`Self::ask`], but also traces the request and starts that step.
     pub(crate) fn request(
         &mut self,
         at: usize,
@@ -138,13 +138,14 @@ impl Life {
     }
 }
 
-/// An answer, for the trace.
+/// A short form of a response, for the trace.
 pub(crate) fn brief(reply: &Reply) -> String {
     match reply {
         Ok(Answer::Status(status)) => format!("{:?}", status.frontier),
         Ok(Answer::Events((events, _))) => format!("{} events", events.len()),
         Ok(Answer::Bookings((bookings, _)) | Answer::Booked(bookings)) => {
-            let states: Vec<_> = bookings.iter().map(|it| (&it.id, it.state)).collect();
+            let states: Vec<_> =
+                bookings.iter().map(|booking| (&booking.id, booking.state)).collect();
             format!("{states:?}")
         }
         Ok(Answer::Policies(all)) => format!("{} policies", all.len()),

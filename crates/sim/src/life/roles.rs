@@ -11,12 +11,14 @@ use crate::world::{Happening, MILLISECOND};
 impl Life {
     /// An office that is or was an admin edits a member, or two of them demote each other.
     pub(crate) fn edit_member(&mut self) -> Result<(), Broken> {
-        if !self.world.unkind {
+        if !self.world.injects_faults {
             return Ok(());
         }
         let interval = self.world.scenario.faults.edit_member_every_ms * MILLISECOND;
-        self.world.some_time(interval, Happening::EditMember);
-        let (Some(admin), Some(target)) = (self.world.some_admin(), self.world.someone_up()) else {
+        self.world.schedule_random(interval, Happening::EditMember);
+        let (Some(admin), Some(target)) =
+            (self.world.some_admin(), self.world.some_running_office())
+        else {
             return Ok(());
         };
         let office = self.world.offices[target].id;

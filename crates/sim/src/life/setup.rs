@@ -1,5 +1,4 @@
-//! The network as a run finds it: a founder and members that it has admitted, all with the same log on
-//! their disks and none started yet.
+//! Creates the initial network: a founder and the members that it has admitted, all with the same log on their disks.
 
 use fasti_core::entry::Signer;
 use fasti_core::statement::{Admit, Invite, Role};
@@ -52,7 +51,7 @@ impl Life {
         admin.into_iter().chain(approver).chain([Role::Office]).collect()
     }
 
-    /// What each member has on its disk: the founder's log, in which all are admitted.
+    /// Each member's initial disk. It has the founder's log, which admits all of them.
     fn found(&mut self, signers: &[Signer]) -> Result<Vec<Disk>, Broken> {
         let broken = |detail: String| Broken::new(Invariant::HonestRunsAreQuiet, detail);
         let Some((founder, others)) = signers.split_first() else { return Ok(Vec::new()) };
@@ -62,7 +61,7 @@ impl Life {
             .map_err(|error| broken(error.to_string()))?;
         self.world.network = network;
         let mut disk = Disk::default();
-        disk.commit(&mut self.world.shelf, &writes, Mutation::None).map_err(broken)?;
+        disk.commit(&mut self.world.entry_index, &writes, Mutation::None).map_err(broken)?;
         let mut config = Config::new(network, founder.clone(), self.world.rng.bytes());
         config.verifier = self.world.memo.clone();
         let mut core = Core::open(config, disk.store.clone(), now)
@@ -84,7 +83,7 @@ impl Life {
             writes = step.to_vec();
             Ok::<_, DiskError>(())
         });
-        disk.commit(&mut self.world.shelf, &writes, Mutation::None).map_err(broken)?;
+        disk.commit(&mut self.world.entry_index, &writes, Mutation::None).map_err(broken)?;
         self.world.base = disk.rows.len();
         let copies = others.iter().map(|_| {
             let copy = disk.clone();

@@ -1,5 +1,6 @@
-//! Drives the offices' cores as production does. Inputs that come while the disk is busy wait and share the next step (group
-//! commit); what a step wants to tell the world comes out when its commit is durable; a crash loses all the rest.
+//! Drives the offices' cores as production does. In one *step*, a core handles its inputs, and returns writes and *effects*,
+//! such as frames and responses. The effects are carried out only once the writes are durable. Inputs that arrive while the
+//! disk is busy share the next step (group commit). A crash loses everything that is not durable.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -30,10 +31,12 @@ impl Life {
         let seed = self.world.rng.bytes();
         let office = &self.world.offices[at];
         let mut config = Config::new(self.world.network, office.signer.clone(), seed);
-        // With some nothing stays in memory that need not.
-        config.room = if at.is_multiple_of(2) { config.room } else { 0 };
+        // Every other office caches nothing in memory.
+        if !at.is_multiple_of(2) {
+            config.room = 0;
+        }
         config.verifier = self.world.memo.clone();
-        config.bootstrap = office.bootstrap.iter().map(|it| (*it, Vec::new())).collect();
+        config.bootstrap = office.bootstrap.iter().map(|member| (*member, Vec::new())).collect();
         office.disk.forget_by(self.world.mutation);
         let store = office.disk.store.clone();
         let opened = catch_unwind(AssertUnwindSafe(|| Core::open(config, store, now)));
@@ -56,7 +59,7 @@ impl Life {
         self.input(at, Input::Listening(vec![format!("/memory/{id:?}")]))
     }
 
-    /// Takes away all that is not durable. A commit under way is wholly there or wholly not.
+    /// Discards everything that is not durable. A commit in progress is either stored whole, or lost.
     pub(crate) fn crash(&mut self, at: usize) -> Result<(), Broken> {
         let office = &mut self.world.offices[at];
         office.core = None;
@@ -106,6 +109,7 @@ impl Life {
         if self.world.offices[at].commit.is_some() {
             return Ok(());
         }
+
         let now = self.world.clocks(at);
         let office = &mut self.world.offices[at];
         let mut inputs = std::mem::take(&mut office.inbox);
@@ -126,6 +130,7 @@ impl Life {
             (core.step(now), core.next_due(), core.load())
         }));
         let (step, (due, _), load) = taken.map_err(|panic| Broken::panic(at, &*panic))?;
+
         let mut writes = Vec::new();
         let effects = step.persist(|step| {
             writes = step.to_vec();
@@ -137,13 +142,14 @@ impl Life {
         })?;
         self.oracles.check_load(&self.world, at, count, &effects, load)?;
         self.plan_due(at, due);
+
         if writes.is_empty() {
             return self.release(at, effects);
         }
         let mut appended = Vec::new();
         for effect in &effects {
-            if let Effect::Appended(it) = effect {
-                appended.extend(it.iter().cloned());
+            if let Effect::Appended(changes) = effect {
+                appended.extend(changes.iter().cloned());
             }
         }
         self.note_written(at, &appended);
@@ -160,7 +166,7 @@ impl Life {
 
     /// Plans the core's next deadline, unless an earlier one is planned.
     fn plan_due(&mut self, at: usize, due: Instant) {
-        // A deadline in the past is now; a millisecond on, so that time passes whatever a core says.
+        // At least a millisecond from now, so that time advances even if a core's deadline is in the past.
         let due = due.0.max(self.world.now + MILLISECOND);
         let office = &mut self.world.offices[at];
         if office.due.is_none_or(|planned| planned > due || planned <= self.world.now) {
@@ -170,7 +176,7 @@ impl Life {
         }
     }
 
-    /// A commit is durable: its effects come out, and whatever waited is next.
+    /// Completes a commit, carries out its effects, and starts the next step if inputs are waiting.
     pub(crate) fn durable(&mut self, at: usize, life: u32) -> Result<(), Broken> {
         if self.world.offices[at].life != life {
             return Ok(());
@@ -191,11 +197,12 @@ impl Life {
         if self.world.offices[at].inbox.is_empty() { Ok(()) } else { self.work(at) }
     }
 
+    /// Stores a step's writes, and passes the transaction to the oracles.
     fn commit(&mut self, at: usize, commit: &Commit) -> Result<(), Broken> {
         let disk = &mut self.world.offices[at].disk;
         let before = disk.outbox.clone();
         let located = LocatedEvents::read(disk, &commit.appended);
-        disk.commit(&mut self.world.shelf, &commit.writes, self.world.mutation)
+        disk.commit(&mut self.world.entry_index, &commit.writes, self.world.mutation)
             .map_err(|detail| Broken::new(Invariant::AnsweredIsKept, detail))?;
         let relabeled = located.relabeled(disk);
         self.oracles.receipts.committed(&self.world, at, &commit.appended);
@@ -211,7 +218,7 @@ impl Life {
 
     /// Carries out effects.
     fn release(&mut self, at: usize, effects: Vec<Effect>) -> Result<(), Broken> {
-        // What a peer wants replaces what it wanted before.
+        // A peer's latest fetch replaces its earlier ones.
         let last_want: BTreeMap<OfficeId, u32> = effects
             .iter()
             .filter_map(|effect| match effect {
@@ -227,7 +234,7 @@ impl Life {
                     let frame = self.world.frame(frame);
                     for peer in to {
                         if let Some(peer) = self.world.places.get(&peer).copied()
-                            && !self.world.keeps_back(at)
+                            && !self.world.drops_own_frame(at)
                         {
                             self.world.send(at, peer, Lane::Push, &frame);
                         }
@@ -273,7 +280,7 @@ impl Life {
         Ok(())
     }
 
-    /// Cuts chunks out of the stored log, as production does.
+    /// Answers a peer's fetch with chunks of the stored log, as production does.
     fn serve(
         &mut self,
         at: usize,
@@ -308,20 +315,20 @@ impl Life {
     /// Remembers when an office's own entries were written, for the measurements.
     fn note_written(&mut self, at: usize, appended: &[Appended]) {
         let Some(meter) = &mut self.world.meter else { return };
-        for it in appended.iter().filter(|it| it.author == self.world.offices[at].id) {
-            meter.written(it.hash, self.world.now);
+        for change in appended.iter().filter(|change| change.author == self.world.offices[at].id) {
+            meter.written(change.hash, self.world.now);
         }
     }
 
-    /// The same for when those of others became durable.
+    /// Records when other offices' entries became durable here.
     fn note_durable(&mut self, at: usize, appended: &[Appended]) {
         let Some(meter) = &mut self.world.meter else { return };
-        for it in appended.iter().filter(|it| it.author != self.world.offices[at].id) {
-            meter.applied(it.hash, self.world.now);
+        for change in appended.iter().filter(|change| change.author != self.world.offices[at].id) {
+            meter.applied(change.hash, self.world.now);
         }
     }
 
-    /// An office tries to tell its systems something.
+    /// Checks and starts an office's delivery attempts.
     fn attempt_all(&mut self, at: usize, attempts: Vec<Attempt>) -> Result<(), Broken> {
         for attempt in attempts {
             let attempt = Rc::new(attempt);
@@ -333,8 +340,8 @@ impl Life {
         Ok(())
     }
 
-    /// An office hears what came of an attempt, if it is still the process that made it.
-    pub(crate) fn heard_back(
+    /// Passes an attempt's outcome to its office, unless that has crashed since.
+    pub(crate) fn receive_outcome(
         &mut self,
         at: usize,
         process: u32,

@@ -1,4 +1,7 @@
 //! Compares confirmations and approved schedules with the messages that the simulated systems accepted.
+//!
+//! A delivery is not a plain copy of a version: calendars add labels, and a successor can cancel or shorten a policy. So
+//! this undoes those changes before it compares.
 
 use fasti_core::OfficeId;
 use fasti_core::approval::{Approval, content};
@@ -40,6 +43,7 @@ pub(super) fn is_version(mut event: Object, version: &str) -> bool {
         })
 }
 
+/// Whether a delivery has this version of its policy.
 fn carries(world: &World, delivery: &Delivery, version: &str) -> bool {
     let mut event = without_labels(delivery);
     if !event.contains_key("fasti:policy") {
@@ -53,7 +57,7 @@ fn carries(world: &World, delivery: &Delivery, version: &str) -> bool {
         || note.is_some_and(|text| text.contains("[Fasti] Superseded"));
     let office = world.offices.iter().find(|office| office.id == delivery.source.1);
     let rows = office.into_iter().flat_map(|office| &office.disk.rows);
-    let log = Vec::from_iter(rows.filter_map(|row| row.said.as_ref().as_ref()));
+    let log = Vec::from_iter(rows.filter_map(|row| row.statement.as_ref().as_ref()));
     let originals = before_supersession(&log, &delivery.uid, &event, is_superseded);
     originals.into_iter().any(|event| is_version(event, version))
 }
@@ -71,8 +75,8 @@ fn before_supersession(
         && takeover_days(log, uid).any(|first| first.yesterday().ok() == Some(last))
     {
         for end in published_ends(log, uid).filter(|end| *end > last).map(Some).chain([None]) {
-            let (mut version, days) =
-                (event.clone(), (end.unwrap_or(start) - start).get_days() + 1);
+            let mut version = event.clone();
+            let days = (end.unwrap_or(start) - start).get_days() + 1;
             version.insert("duration".into(), json!(format!("P{days}D")));
             if let Some(policy) = version["fasti:policy"].as_object_mut() {
                 policy.shift_remove("end");

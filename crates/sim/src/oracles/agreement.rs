@@ -1,4 +1,4 @@
-//! After the faults all members hold the same, and know it of each other (invariant 2).
+//! After the faults, all members have the same entries, and each knows that the others do (invariant 2).
 
 use fasti_core::command::StatusView;
 use fasti_core::{Digest, OfficeId};
@@ -8,20 +8,21 @@ use crate::world::World;
 use crate::world::apart::components;
 
 impl Oracles {
-    /// Whether all honest offices are up, and those that could be in touch hold the same; if not, why not.
+    /// Describes an honest office that is down or busy, or two in one group that have different entries.
     pub(crate) fn disagreement(&self, world: &mut World) -> Option<String> {
-        for circle in world.circles() {
+        for group in world.groups() {
             let mut first: Option<(usize, Digest, u64)> = None;
-            for at in circle {
+            for at in group {
                 let office = &mut world.offices[at];
-                let owes_refolds = office.disk.owes_refolds();
+                let has_pending_merges = office.disk.has_pending_merges();
                 let Some(core) = &mut office.core else {
                     return Some(format!("office {at} is down"));
                 };
-                if owes_refolds {
+                if has_pending_merges {
                     return Some(format!("office {at} has yet to merge events anew"));
                 }
-                let (digest, entries) = (core.frontier(), core.entries());
+                let digest = core.frontier();
+                let entries = core.entries();
                 if office.disk.rows.len() as u64 != entries {
                     return Some(format!("office {at} has yet to store what it heard"));
                 }
@@ -36,27 +37,30 @@ impl Oracles {
         None
     }
 
-    /// What an office knows about the others: those honest ones that it could be in touch with.
-    pub(crate) fn told_acknowledged(
+    /// Records whether an office lacks the acknowledgment of any honest member that it can reach.
+    pub(crate) fn note_acknowledged(
         &mut self,
         world: &World,
         at: usize,
         status: &StatusView,
     ) -> Result<(), Broken> {
-        // Where all can be linked, those are in touch that let each other in.
-        let circle = match world.apart.is_empty() {
+        // If every link is possible, any two offices that admit each other are in touch.
+        let group = match world.apart.is_empty() {
             true => (0..world.offices.len()).collect(),
-            false => world.circles().into_iter().find(|it| it.contains(&at)).unwrap_or_default(),
+            false => {
+                world.groups().into_iter().find(|group| group.contains(&at)).unwrap_or_default()
+            }
         };
         let in_touch = |office: &OfficeId| {
-            let peer = world.places.get(office).copied();
-            peer.is_none_or(|peer| {
-                let honest = world.is_honest(peer) && !world.offices[peer].retired;
-                honest && (peer == at || circle.contains(&peer) && world.admit_each_other(at, peer))
-            })
+            let Some(peer) = world.places.get(office).copied() else { return true };
+            if !world.is_honest(peer) || world.offices[peer].retired {
+                return false;
+            }
+            let is_reachable = group.contains(&peer) && world.admit_each_other(at, peer);
+            peer == at || is_reachable
         };
         let mut behind =
-            status.members.iter().filter(|it| !it.acknowledged && in_touch(&it.office));
+            status.members.iter().filter(|member| !member.acknowledged && in_touch(&member.office));
         let behind = behind.next().map(|member| {
             let peer = world.places.get(&member.office);
             format!(
@@ -68,7 +72,7 @@ impl Oracles {
         self.check_believed(world, at, status)
     }
 
-    /// Nobody believes of an honest office that it holds more than it does, whatever liars say or repeat.
+    /// Checks that an office never believes an honest one to have entries that it lacks, whatever liars send.
     pub(crate) fn check_believed(
         &self,
         world: &World,
@@ -78,12 +82,12 @@ impl Oracles {
         if !world.is_honest(at) || world.scenario.faults.restore > 0.0 {
             return Ok(());
         }
-        // What came later in the same step was not there when it answered.
+        // Entries that came later in the same step are not part of the response.
         let rows = world.offices[at].disk.rows.iter().take(status.entries as usize);
         let seen = rows.map(|row| row.number);
         for member in status.members.iter().filter(|member| member.acknowledged) {
             let Some(peer) = world.places.get(&member.office).copied() else { continue };
-            let lacks = || seen.clone().any(|it| !world.offices[peer].disk.holds(it));
+            let lacks = || seen.clone().any(|entry| !world.offices[peer].disk.holds(entry));
             if peer != at && world.is_honest(peer) && !world.offices[peer].retired && lacks() {
                 let detail = format!("office {at} believes that {peer} holds all, and it doesn't");
                 return Err(Broken::new(Invariant::AnsweredIsKept, detail));
@@ -92,7 +96,7 @@ impl Oracles {
         Ok(())
     }
 
-    /// Who does not know that all hold all.
+    /// Describes an office that still lacks an acknowledgment.
     pub(crate) fn unacknowledged(&self) -> Option<String> {
         let known = self.acknowledged.iter();
         known.filter_map(|(at, problem)| Some(format!("office {at} {}", problem.as_ref()?))).next()
@@ -100,9 +104,8 @@ impl Oracles {
 }
 
 impl World {
-    /// Offices that could be in touch: honest, in use, and each admits the next and can be linked with it. They must end
-    /// with the same.
-    pub(crate) fn circles(&self) -> Vec<Vec<usize>> {
+    /// The groups of honest offices that can reach each other, directly or through others. Each group must converge.
+    pub(crate) fn groups(&self) -> Vec<Vec<usize>> {
         let honest = (0..self.offices.len())
             .filter(|at| self.is_honest(*at) && self.offices[*at].is_in_use());
         components(honest.collect(), |a, b| self.admit_each_other(a, b) && !self.is_apart(a, b))

@@ -1,4 +1,5 @@
-//! What an office answered for, or acknowledged, is on its disk, survives any crash and reaches everyone (invariant 3).
+//! Durability (invariant 3). An office *claims* an entry when it reports it to a user as written, or acknowledges it to a
+//! peer. A claimed entry must be on its disk, survive any crash, and reach every office.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,7 @@ use crate::world::disk::Disk;
 use crate::world::links::TAG_NOTICES;
 
 impl Oracles {
-    /// An office has told somebody that it holds these entries: it had better.
+    /// Records a claim, and checks that the entries are on the office's disk. `what` is the verb for a failure's message.
     pub(crate) fn claim(
         &mut self,
         world: &World,
@@ -26,7 +27,7 @@ impl Oracles {
             return Ok(());
         }
         for hash in hashes {
-            let number = world.shelf.known(hash);
+            let number = world.entry_index.known(hash);
             let Some(number) = number.filter(|number| world.offices[at].disk.holds(*number)) else {
                 let detail = format!("office {at} {what} entry {hash:?}, which is not on its disk");
                 return Err(Broken::new(Invariant::AnsweredIsKept, detail));
@@ -36,14 +37,14 @@ impl Oracles {
         Ok(())
     }
 
-    /// Looks into a frame that is about to leave for the office's own acknowledgement.
+    /// Records the claims in an outgoing frame: the office's own acknowledgments.
     pub(crate) fn check_claims(
         &mut self,
         world: &World,
         at: usize,
         frame: &[u8],
     ) -> Result<(), Broken> {
-        // Reading them all again would be most of the work of a thousand offices: there, some.
+        // Decoding every frame would be most of the work in a network of a thousand offices, so large ones are sampled.
         let skip = world.offices.len() > 64 && !world.stats.commits.is_multiple_of(16);
         if skip || frame.get(1) != Some(&TAG_NOTICES) {
             return Ok(());
@@ -53,15 +54,15 @@ impl Oracles {
         for notice in notices {
             if notice.office == own
                 && notice.topic == Topic::Acknowledgement
-                && let Some(said) = notice.acknowledgement()
+                && let Some(acknowledgement) = notice.acknowledgement()
             {
-                self.claim(world, at, &said.heads, "acknowledges")?;
+                self.claim(world, at, &acknowledgement.heads, "acknowledges")?;
             }
         }
         Ok(())
     }
 
-    /// After a restart all that was claimed must still be there.
+    /// Checks that an office still has all claimed entries after a restart.
     pub(crate) fn check_restart(&self, world: &World, at: usize) -> Result<(), Broken> {
         let disk = &world.offices[at].disk;
         let lost = self.claimed.get(&at).into_iter().flatten().find(|n| !disk.holds(**n));
@@ -75,7 +76,7 @@ impl Oracles {
         }
     }
 
-    /// An office goes on under another key, with what it had.
+    /// Moves an office's claims to its new key.
     pub(crate) fn move_claims(&mut self, old: usize, new: usize) {
         let claimed = self.claimed.remove(&old).unwrap_or_default();
         self.claimed.insert(new, claimed);
@@ -83,8 +84,8 @@ impl Oracles {
         self.elsewhere.insert(new, elsewhere);
     }
 
-    /// An office gets an older disk: what it claimed since and nobody else has is lost, as it would be with
-    /// any program. The rest must be everywhere in the end.
+    /// An office restores a backup. A claimed entry that no other disk has is lost, as it would be with any program. All
+    /// others must still reach every office.
     pub(crate) fn forget_claims(&mut self, world: &World, at: usize, backup: &Disk) {
         let claimed = self.claimed.remove(&at).unwrap_or_default();
         let (kept, gone): (BTreeSet<u32>, BTreeSet<u32>) =
@@ -93,30 +94,33 @@ impl Oracles {
         let elsewhere = self.elsewhere.entry(at).or_default();
         elsewhere.extend(gone);
         let others = world.offices.iter().enumerate().filter(|(other, _)| *other != at);
-        let others = others.filter(|(_, it)| it.lies.is_none() && !it.retired);
-        let disks: Vec<&Disk> = others.map(|(_, it)| &it.disk).chain([backup]).collect();
+        let others = others.filter(|(_, office)| office.lies.is_none() && !office.retired);
+        let disks: Vec<&Disk> = others.map(|(_, office)| &office.disk).chain([backup]).collect();
         for elsewhere in self.elsewhere.values_mut() {
             elsewhere.retain(|number| disks.iter().any(|disk| disk.holds(*number)));
         }
     }
 
-    /// At the end every office holds what any that it could be in touch with was seen to claim.
+    /// Checks at the end that each office has every entry that any office in its group has claimed.
     pub(crate) fn check_everywhere(&self, world: &World) -> Result<(), Broken> {
-        // Whoever had what a restored disk lacks may have been removed with it.
         let removes = world.scenario.faults.removes();
-        for circle in world.circles() {
-            let claimed = circle.iter().filter_map(|at| self.claimed.get(at));
-            let elsewhere = circle.iter().filter_map(|at| self.elsewhere.get(at));
-            let claimed = claimed.chain(elsewhere.filter(|_| !removes));
-            let claimed: BTreeSet<u32> = claimed.flatten().copied().collect();
-            for at in &circle {
+        for group in world.groups() {
+            let mut claimed = BTreeSet::<u32>::new();
+            for at in &group {
+                claimed.extend(self.claimed.get(at).into_iter().flatten());
+                // The office that had a restored disk's lost entries may have been removed.
+                if !removes {
+                    claimed.extend(self.elsewhere.get(at).into_iter().flatten());
+                }
+            }
+            for at in &group {
                 let disk = &world.offices[*at].disk;
                 if let Some(number) = claimed.iter().find(|number| !disk.holds(**number)) {
-                    let holds = |it: &usize| world.offices[*it].disk.holds(*number);
+                    let holds = |other: &usize| world.offices[*other].disk.holds(*number);
                     let holders: Vec<usize> = (0..world.offices.len()).filter(holds).collect();
                     let detail = format!(
-                        "office {at} never got entry {:?}, which another of {circle:?} answered for, and {holders:?} hold",
-                        world.shelf.hash(*number)
+                        "office {at} never got entry {:?}, which another of {group:?} answered for, and {holders:?} hold",
+                        world.entry_index.hash(*number)
                     );
                     return Err(Broken::new(Invariant::AnsweredIsKept, detail));
                 }
@@ -125,7 +129,7 @@ impl Oracles {
         Ok(())
     }
 
-    /// An office told somebody of these entries; those of its own count as answered.
+    /// Records the claims in a response, given each entry with its author. It also records the office's own as `answered`.
     pub(crate) fn answered_for(
         &mut self,
         world: &World,
@@ -136,13 +140,14 @@ impl Oracles {
         for (entry, office) in entries {
             self.claim(world, at, &[entry], "answered for")?;
             let is_own = world.is_honest(at) && self.promises.is_key_of(office, own);
-            let number = world.shelf.known(&entry);
-            self.answered.extend(number.filter(|_| is_own));
+            if is_own {
+                self.answered.extend(world.entry_index.known(&entry));
+            }
         }
         Ok(())
     }
 
-    /// Who books is shown what it booked.
+    /// Checks that the response to a booking has each requested slot.
     pub(crate) fn check_booked(
         &self,
         world: &World,
@@ -153,11 +158,11 @@ impl Oracles {
     ) -> Result<(), Broken> {
         let own = world.offices[at].id;
         let is_shown = |slot: &Slot| {
-            views.iter().any(|it| {
-                let claim = world.shelf.reserved.claims.get(&it.id);
-                it.resource == resource
-                    && it.state != BookingState::Cancelled
-                    && self.promises.is_key_of(it.office, own)
+            views.iter().any(|view| {
+                let claim = world.entry_index.reserved.claims.get(&view.id);
+                view.resource == resource
+                    && view.state != BookingState::Cancelled
+                    && self.promises.is_key_of(view.office, own)
                     && claim.is_some_and(|claim| claim.slot == *slot)
             })
         };
@@ -171,7 +176,7 @@ impl Oracles {
         }
     }
 
-    /// Who cancels is told of nothing that is left, and what gave it up is kept.
+    /// Checks that each booking in the response to a cancellation is canceled, and records the claim to its release.
     pub(crate) fn check_cancelled(
         &mut self,
         world: &World,
@@ -183,10 +188,12 @@ impl Oracles {
         }
         for view in views {
             let disk = &world.offices[at].disk;
-            let releases = world.shelf.reserved.claims.get(&view.id).map(|it| &it.releases);
+            let releases =
+                world.entry_index.reserved.claims.get(&view.id).map(|claim| &claim.releases);
             let mut releases = releases.into_iter().flatten();
-            let release = releases.find(|it| disk.holds(it.number)).map(|it| it.hash);
-            let Some(release) = release.filter(|_| view.state == BookingState::Cancelled) else {
+            let release =
+                releases.find(|release| disk.holds(release.number)).map(|release| release.hash);
+            let (Some(release), BookingState::Cancelled) = (release, view.state) else {
                 let detail = format!("office {at} cancelled a booking, and it is left: {view:?}");
                 return Err(Broken::new(Invariant::AnsweredIsKept, detail));
             };

@@ -1,6 +1,9 @@
-//! What external systems must have in the end: all are well, operators have seen to what was paused or given up, and then
-//! each has of every event that it wants what its office shows, nothing is pending and nothing is dead. What it wants is
-//! found from the filter, from the entries on the office's disk and from what its operator was promised.
+//! The final state of external systems (invariant 5). By then, all systems work, and operators have resumed and replayed
+//! what was paused or dead. No delivery may be outstanding, and each system must have its office's version of every event
+//! that it *wants*.
+//!
+//! Those events are computed from the subscription's filter, the entries on the office's disk, and the replays that its
+//! operator requested. A *plain* system is a callback that gets publications instead of events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -20,9 +23,9 @@ use crate::oracles::deliveries::{Known, is_draft};
 use crate::oracles::views::Part;
 use crate::oracles::{Oracles, accepted};
 use crate::world::World;
-use crate::world::disk::Kept;
+use crate::world::disk::StoredEntry;
 
-/// What an office shows of its calendar, one answer after the other.
+/// An office's calendar, collected from several responses.
 #[derive(Default)]
 pub(crate) struct Calendar {
     pub(crate) events: Option<Vec<EventView>>,
@@ -30,19 +33,19 @@ pub(crate) struct Calendar {
     pub(crate) bookings: Option<Vec<BookingView>>,
 }
 
-/// What entries say of an event.
+/// The entries about one event, as indexes in the local log.
 struct Touched {
-    /// The last one about it.
+    /// The last one.
     last: usize,
-    /// The last one that changed it; by whom, and when.
+    /// The last edit, with its author and time.
     changed: usize,
     office: OfficeId,
     time: i64,
-    /// The last one that decided about it, once it was approved.
+    /// An approver's last decision, from the first approval on.
     decided: Option<usize>,
 }
 
-/// What a system should have.
+/// The delivery that a system should have. An empty `event` and an `approval` of `None` are not compared.
 struct Expected {
     event: Object,
     states: Vec<DeliveryState>,
@@ -50,8 +53,8 @@ struct Expected {
 }
 
 impl Oracles {
-    /// An office shows how far an event has come.
-    pub(crate) fn told_reach(&mut self, world: &World, at: usize, reach: ReachView) {
+    /// Records an office that does not know yet that all offices have an event, and that their systems have confirmed it.
+    pub(crate) fn note_reach(&mut self, world: &World, at: usize, reach: ReachView) {
         let offices = world.offices.len() as u64;
         if (reach.held_by, reach.confirmed_by) != (offices, offices) {
             self.unaware.insert((at, reach.uid));
@@ -68,8 +71,8 @@ impl Oracles {
         (0..world.offices.len()).filter(delivers).collect()
     }
 
-    /// An office shows part of its calendar.
-    pub(crate) fn told_calendar(&mut self, at: usize, part: Part, answer: Answer) {
+    /// Records a part of an office's calendar.
+    pub(crate) fn note_calendar(&mut self, at: usize, part: Part, answer: Answer) {
         let calendar = self.calendars.entry(at).or_default();
         match (part, answer) {
             (Part::Events, Answer::Events((events, _))) => {
@@ -83,26 +86,28 @@ impl Oracles {
         }
     }
 
-    /// What some system doesn't have as it should.
+    /// Describes an outstanding delivery, or a system that lacks something.
     pub(crate) fn undelivered(&self, world: &World) -> Option<String> {
         self.deliverers(world).into_iter().find_map(|at| {
             let outbox = &world.offices[at].disk.outbox;
             if let Some(((id, uid), owed)) = outbox.owed.first_key_value() {
                 return Some(format!("office {at} owes {id} the event {uid}: {owed:?}"));
             }
-            if let Some(it) = outbox.subscriptions.values().find(|it| it.backlog.is_some()) {
-                return Some(format!("office {at} has not looked at all for {}", it.id));
+            if let Some(subscription) =
+                outbox.subscriptions.values().find(|subscription| subscription.backlog.is_some())
+            {
+                return Some(format!("office {at} has not looked at all for {}", subscription.id));
             }
             let touched = touched(&world.offices[at].disk.rows);
-            let known = self.deliveries.known.iter().filter(|it| it.1.at == at);
-            known.into_iter().find_map(|(id, known)| {
+            let mut known = self.deliveries.known.iter().filter(|(_, known)| known.at == at);
+            known.find_map(|(id, known)| {
                 let lost = self.publications.lost(world, *id, known);
                 lost.or_else(|| self.lacks(world, at, *id, known, &touched))
             })
         })
     }
 
-    /// What a system doesn't have as it should.
+    /// Describes how a system's copies differ from its office's calendar.
     fn lacks(
         &self,
         world: &World,
@@ -120,17 +125,18 @@ impl Oracles {
             return Some(format!("office {at} doesn't answer"));
         };
         let Some(system) = world.systems.all.get(&id) else {
-            // It was never told anything.
+            // No delivery to it was ever attempted.
             return None;
         };
-        // Who confirmed and forgot has had it.
+        // A system that confirmed a delivery and forgot it counts as having it.
         let has = |uid: &str| {
             let has = match world.systems.forgetful.contains(&id) {
                 true => system.newest_confirmed(uid),
                 false => system.copies.get(uid),
             };
-            has.map(|it| &it.delivery)
+            has.map(|attempt| &attempt.delivery)
         };
+
         if world.scenario.systems.plain {
             let subscription = world.offices[at].disk.outbox.subscriptions.get(&id)?;
             return policies.iter().find_map(|policy| {
@@ -138,10 +144,13 @@ impl Oracles {
                 accepted::outdated(subscription, policies, policy, has(&policy.uid), is_revoked)
             });
         }
+
         let is_draft = |uid: &str| is_draft(&world.offices[at].disk.rows, uid);
         for view in events.iter().filter(|view| !is_draft(&view.uid)) {
-            let policy = policies.iter().find(|it| it.uid == view.uid);
-            let Some(touched) = touched.get(&view.uid).filter(|it| wants(known, view, it)) else {
+            let policy = policies.iter().find(|policy| policy.uid == view.uid);
+            let Some(touched) =
+                touched.get(&view.uid).filter(|touched| wants(known, view, touched))
+            else {
                 continue;
             };
             let mut expected = match known.filter.approved {
@@ -149,15 +158,17 @@ impl Oracles {
                 false => self.expected(world, view, policy, bookings),
             };
             if let Some(room) = known.filter.room {
-                let booked = bookings.iter().filter(|it| it.uid == view.uid && it.resource == room);
-                let states: BTreeSet<BookingState> = booked.map(|it| it.state).collect();
+                let booked = bookings
+                    .iter()
+                    .filter(|booking| booking.uid == view.uid && booking.resource == room);
+                let states: BTreeSet<BookingState> = booked.map(|booking| booking.state).collect();
                 if states.is_empty() {
                     continue;
                 } else if states == [BookingState::Cancelled].into() {
                     expected.states = vec![DeliveryState::Cancelled];
                 }
                 let is_lost = states.contains(&BookingState::Displaced);
-                if has(&view.uid).is_some_and(|it| it.room_taken.is_some() != is_lost) {
+                if has(&view.uid).is_some_and(|delivery| delivery.room_taken.is_some() != is_lost) {
                     return Some(format!(
                         "{id} of office {at} is wrong about who has the room: {} is {states:?}",
                         view.uid
@@ -186,14 +197,16 @@ impl Oracles {
                 ));
             }
         }
-        let shown = |uid: &str| events.iter().any(|it| it.uid == uid) && !is_draft(uid);
-        let gone = |it: &Delivery| it.state == DeliveryState::Cancelled;
+
+        // An event that the office no longer shows must be canceled in the system.
+        let shown = |uid: &str| events.iter().any(|view| view.uid == uid) && !is_draft(uid);
+        let gone = |delivery: &Delivery| delivery.state == DeliveryState::Cancelled;
         let mut left =
             system.copies.keys().filter(|uid| !shown(uid) && !has(uid).is_some_and(gone));
         left.next().map(|uid| format!("{id} of office {at} still has {uid}, which is gone"))
     }
 
-    /// An event as it stands, and how final it is once everybody holds everything.
+    /// The delivery for an event's current state, once every office has every entry.
     fn expected(
         &self,
         world: &World,
@@ -202,10 +215,11 @@ impl Oracles {
         bookings: &[BookingView],
     ) -> Expected {
         let faults = &world.scenario.faults;
-        let booked = bookings.iter().filter(|it| it.uid == view.uid).map(|it| it.state);
+        let booked =
+            bookings.iter().filter(|booking| booking.uid == view.uid).map(|booking| booking.state);
         let booked: Vec<BookingState> =
-            booked.filter(|it| *it != BookingState::Cancelled).collect();
-        // Liars don't say what they hold, and not everybody is in touch with everybody after removals.
+            booked.filter(|state| *state != BookingState::Cancelled).collect();
+        // Liars do not acknowledge truthfully, and after removals not all offices can reach each other.
         let all_speak = faults.liars == 0 && !faults.removes();
         let states = if is_cancelled(&view.event) {
             vec![DeliveryState::Cancelled]
@@ -218,12 +232,12 @@ impl Oracles {
         } else {
             vec![DeliveryState::Settled, DeliveryState::Tentative]
         };
-        let approval = policy.filter(|it| it.state != PolicyState::Draft).map(|it| {
-            let mut approval = json!({ "state": it.state, "changed": it.changed });
-            if it.disputed {
+        let approval = policy.filter(|policy| policy.state != PolicyState::Draft).map(|policy| {
+            let mut approval = json!({ "state": policy.state, "changed": policy.changed });
+            if policy.disputed {
                 approval["disputed"] = json!(true);
             }
-            if let Some(by) = &it.superseded_by {
+            if let Some(by) = &policy.superseded_by {
                 approval["superseded_by"] = json!(by);
             }
             approval
@@ -237,7 +251,7 @@ impl Oracles {
 }
 
 impl Expected {
-    /// In what a system has something else.
+    /// The name of the part in which a delivery differs.
     fn differs(&self, has: &Delivery) -> Option<&'static str> {
         let approval = has.approval.clone().unwrap_or(Value::Null);
         if !self.event.is_empty()
@@ -246,7 +260,7 @@ impl Expected {
             Some("content")
         } else if !self.states.contains(&has.state) {
             Some("state")
-        } else if self.approval.as_ref().is_some_and(|it| *it != approval) {
+        } else if self.approval.as_ref().is_some_and(|expected| *expected != approval) {
             Some("approval")
         } else {
             None
@@ -288,10 +302,10 @@ fn without_publication(event: &Object) -> Object {
     event
 }
 
-/// A policy as it was approved.
+/// The delivery for a system that gets only approved versions.
 fn approved(view: &EventView, policy: Option<&PolicyView>) -> Expected {
-    let approved = policy.filter(|it| it.state == PolicyState::Approved);
-    match approved.and_then(|it| it.approved.first()) {
+    let approved = policy.filter(|policy| policy.state == PolicyState::Approved);
+    match approved.and_then(|policy| policy.approved.first()) {
         Some(approved) => {
             let mut event = approved.content.clone();
             event.insert("uid".into(), json!(view.uid));
@@ -311,11 +325,11 @@ fn approved(view: &EventView, policy: Option<&PolicyView>) -> Expected {
     }
 }
 
-/// Whether a system has to have the newest state of an event: it wants it as it is, and that came since it was there, or
-/// was promised. `published` checks the publications that later ones replaced.
+/// Whether a system must have an event's newest state. The event must match its filter, and must either have changed since
+/// the subscription began or be covered by a replay. `published` checks the publications that later ones replaced.
 fn wants(known: &Known, view: &EventView, touched: &Touched) -> bool {
     let Known { filter, from, since, events, .. } = known;
-    let text = |it: Option<&Value>| it.and_then(Value::as_str).unwrap_or_default().to_owned();
+    let text = |value: Option<&Value>| value.and_then(Value::as_str).unwrap_or_default().to_owned();
     let policy = view.event.get("fasti:policy").and_then(Value::as_object);
     let kind = match (is_cancelled(&view.event), policy) {
         (true, Some(_)) => "policy_cancel".to_owned(),
@@ -323,29 +337,28 @@ fn wants(known: &Known, view: &EventView, touched: &Touched) -> bool {
         (false, Some(policy)) => text(policy.get("type")),
         (false, None) => "event_update".to_owned(),
     };
-    let matches = (filter.types.is_empty() || filter.types.contains(&kind))
-        && (filter.calendars.is_empty()
-            || filter.calendars.contains(&text(view.event.get("fasti:calendar"))))
-        && (filter.offices.is_empty() || filter.offices.contains(&touched.office));
-    let came = match filter.approved {
-        true => touched.decided,
-        false => Some(touched.last),
-    };
-    let Some(came) = came else { return false };
-    // Whether it had been changed since then was asked when it was looked at; what came later, and is not approved, is no
-    // matter of who wants nothing else.
-    let was_looked_at =
+    let has_type = filter.types.is_empty() || filter.types.contains(&kind);
+    let has_calendar = filter.calendars.is_empty()
+        || filter.calendars.contains(&text(view.event.get("fasti:calendar")));
+    let has_office = filter.offices.is_empty() || filter.offices.contains(&touched.office);
+    if !(has_type && has_calendar && has_office) {
+        return false;
+    }
+
+    let cause = if filter.approved { touched.decided } else { Some(touched.last) };
+    let Some(cause) = cause else { return false };
+    // A replay compares times when it runs. A later, unapproved edit does not concern a system for approved versions.
+    let was_compared =
         |since: i64| since == i64::MIN || !filter.approved || touched.changed < *from;
-    let promised = events.contains(&view.uid)
-        || since.is_some_and(|since| touched.time >= since && was_looked_at(since));
-    matches && (came >= *from || promised)
+    let is_in_period = since.is_some_and(|since| touched.time >= since && was_compared(since));
+    cause >= *from || events.contains(&view.uid) || is_in_period
 }
 
 fn is_cancelled(event: &Object) -> bool {
-    ["status", "progress"].iter().any(|it| event.get(*it) == Some(&json!("cancelled")))
+    ["status", "progress"].iter().any(|name| event.get(*name) == Some(&json!("cancelled")))
 }
 
-/// Who may decide on policies.
+/// The offices that may decide on policies, found by reading a log in order.
 #[derive(Default)]
 struct Approvers {
     tickets: BTreeSet<TicketId>,
@@ -353,17 +366,17 @@ struct Approvers {
 }
 
 impl Approvers {
-    fn take(&mut self, by: OfficeId, said: Option<&Statement>) {
-        match said {
+    fn take(&mut self, by: OfficeId, statement: Option<&Statement>) {
+        match statement {
             Some(Statement::Found(_)) => self.keys.extend([by]),
-            Some(Statement::Invite(it)) if it.roles.contains(&Role::Approver) => {
-                self.tickets.insert(it.ticket);
+            Some(Statement::Invite(invite)) if invite.roles.contains(&Role::Approver) => {
+                self.tickets.insert(invite.ticket);
             }
-            Some(Statement::Admit(it)) if self.tickets.contains(&it.ticket) => {
-                self.keys.insert(it.office);
+            Some(Statement::Admit(admit)) if self.tickets.contains(&admit.ticket) => {
+                self.keys.insert(admit.office);
             }
-            Some(Statement::Succeed(it)) if self.keys.contains(&by) => {
-                self.keys.insert(it.office);
+            Some(Statement::Succeed(succeed)) if self.keys.contains(&by) => {
+                self.keys.insert(succeed.office);
             }
             _ => {}
         }
@@ -372,15 +385,16 @@ impl Approvers {
 
 /// Whether a policy was approved, and an approver's withdrawal follows each of its approvals.
 fn is_revoked(world: &World, at: usize, uid: &str) -> bool {
-    let (mut approvers, mut approvals, mut withdrawals) =
-        (Approvers::default(), Vec::new(), Vec::new());
+    let mut approvers = Approvers::default();
+    let mut approvals = Vec::new();
+    let mut withdrawals = Vec::new();
     for row in world.offices[at].disk.rows.iter().filter(|row| row.verdict == Verdict::Accepted) {
         let office = row.entry.log.author;
-        approvers.take(office, (*row.said).as_ref());
+        approvers.take(office, (*row.statement).as_ref());
         if approves(row, uid) {
             approvals.push(row.number);
         } else if withdraws(row, uid) && approvers.keys.contains(&office) {
-            withdrawals.push(world.shelf.under(row.number));
+            withdrawals.push(world.entry_index.ancestors(row.number));
         }
     }
     let is_withdrawn =
@@ -388,40 +402,48 @@ fn is_revoked(world: &World, at: usize, uid: &str) -> bool {
     !approvals.is_empty() && approvals.iter().all(is_withdrawn)
 }
 
-fn withdraws(row: &Kept, uid: &str) -> bool {
-    matches!(&*row.said, Some(Statement::Approval(Approval::Withdraw(withdrawal))) if withdrawal.uid == uid)
+fn withdraws(row: &StoredEntry, uid: &str) -> bool {
+    matches!(&*row.statement, Some(Statement::Approval(Approval::Withdraw(withdrawal))) if withdrawal.uid == uid)
 }
 
-fn approves(row: &Kept, uid: &str) -> bool {
-    matches!(&*row.said, Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid)
+fn approves(row: &StoredEntry, uid: &str) -> bool {
+    matches!(&*row.statement, Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid)
 }
 
-/// What the entries on a disk say of each event, in their order.
-fn touched(rows: &[Rc<Kept>]) -> BTreeMap<String, Touched> {
+/// Summarizes the accepted entries of a log, by event.
+fn touched(rows: &[Rc<StoredEntry>]) -> BTreeMap<String, Touched> {
     let mut all: BTreeMap<String, Touched> = BTreeMap::new();
     let mut approvers = Approvers::default();
-    for (at, row) in rows.iter().enumerate().filter(|it| it.1.verdict == Verdict::Accepted) {
-        let (office, time) = (row.entry.log.author, row.entry.link.time);
-        approvers.take(office, (*row.said).as_ref());
-        let (uids, edits, decides): (Vec<&String>, bool, bool) = match &*row.said {
-            Some(Statement::Edit(it)) => (vec![&it.uid], true, false),
-            Some(Statement::Approval(it)) => {
-                // Others only take back what they proposed.
-                let decides =
-                    !matches!(it, Approval::Propose(_)) && approvers.keys.contains(&office);
-                (it.uids().collect(), false, decides)
-            }
-            Some(Statement::Reservation(Reservation::Book(it))) => (vec![&it.uid], false, false),
+    for (at, row) in rows.iter().enumerate().filter(|(_, row)| row.verdict == Verdict::Accepted) {
+        let office = row.entry.log.author;
+        let time = row.entry.link.time;
+        approvers.take(office, (*row.statement).as_ref());
+        let uids: Vec<&String> = match &*row.statement {
+            Some(Statement::Edit(edit)) => vec![&edit.uid],
+            Some(Statement::Approval(approval)) => approval.uids().collect(),
+            Some(Statement::Reservation(Reservation::Book(book))) => vec![&book.uid],
             _ => continue,
         };
+        let edits = matches!(&*row.statement, Some(Statement::Edit(_)));
+        let decides = match &*row.statement {
+            Some(Statement::Approval(Approval::Propose(_))) => false,
+            // Any other office can only retract its own proposal.
+            Some(Statement::Approval(_)) => approvers.keys.contains(&office),
+            _ => false,
+        };
+
         for uid in uids {
             let new = Touched { last: at, changed: at, office, time, decided: None };
-            let it = all.entry(uid.clone()).or_insert(new);
-            it.last = at;
+            let event = all.entry(uid.clone()).or_insert(new);
+            event.last = at;
             if edits {
-                (it.changed, it.office, it.time) = (at, office, time);
-            } else if decides && (it.decided.is_some() || approves(row, uid)) {
-                it.decided = Some(at);
+                event.changed = at;
+                event.office = office;
+                event.time = time;
+            }
+            let was_approved = event.decided.is_some() || approves(row, uid);
+            if decides && was_approved {
+                event.decided = Some(at);
             }
         }
     }

@@ -1,12 +1,13 @@
-//! The oracle of deliveries (invariant 5): every delivery owed is confirmed or listed as pending or dead; none vanishes,
-//! none goes backwards. It watches each transaction, each attempt and each list that people are shown; what systems must
-//! have in the end is left to `delivered`. That
+//! Checks deliveries during a run (invariant 5): none is lost, and none goes backward. It sees each transaction, each attempt
+//! and each list of deliveries. `delivered` checks the systems' final state.
 //!
-//! - a change that a system wants is owed to it in the transaction of the change,
-//! - what is owed ends by a confirmation of that version, or by the system's removal, and nothing else,
-//! - versions rise; nothing is sent that is not stored as owed; of an event one attempt is under way at a time,
-//! - one version says one thing; and what was settled, and is as it was, is settled still,
-//! - what is stored as owed is listed, and nothing else is.
+//! A delivery is *owed* while it is in the office's outbox: until its system confirms it. The rules:
+//!
+//! - A change that a system wants becomes owed in the transaction of that change.
+//! - Only a confirmation of that version, or the subscription's removal, ends an owed delivery.
+//! - Versions increase. Only owed versions are sent, and only one attempt per event is in flight.
+//! - A version always has the same content. A settled event stays settled unless a new entry concerns it.
+//! - The list of deliveries has exactly the owed ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -26,43 +27,51 @@ use fasti_core::{OfficeId, Table, Write};
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
-use crate::world::disk::{Disk, Kept, Key, Outbox, subscription_and_event};
+use crate::world::disk::{Disk, Key, Outbox, StoredEntry, subscription_and_event};
 use crate::world::office::Office;
 
-/// A subscription, and what its operator was promised.
+/// A subscription, and the events that its system must get.
 pub(crate) struct Known {
-    /// Whose.
+    /// Its office.
     pub(crate) at: usize,
     pub(crate) filter: Filter,
-    /// It was there as it is when the entry with this local index came, and all that came later.
+    /// The index of the first entry in the local log that came after this filter was set.
     pub(crate) from: usize,
-    /// It is told of all that was changed since then,
+    /// Its start or a replay also covers all changes since this time.
     pub(crate) since: Option<i64>,
-    /// and of these.
+    /// The events that were replayed one by one.
     pub(crate) events: BTreeSet<String>,
-    /// A backup took the place of what was known of it.
+    /// Whether it comes from a restored backup.
     restored: bool,
+    /// Whether it still needs a full replay after that restore.
     to_replay: bool,
 }
 
-/// The latest attempt to tell something.
+/// The latest attempt for one event and system.
 struct Last {
-    /// How many entries the office had, and in which life.
+    /// The number of entries that the office had then.
     entries: usize,
+    /// The office's count of starts and crashes then.
     life: u32,
     attempt: Rc<Attempt>,
 }
 
-/// What was seen of deliveries.
+/// An attempt whose outcome its office has not received.
+struct UnderWay {
+    at: usize,
+    life: u32,
+    number: u64,
+}
+
+/// The oracle's observations.
 #[derive(Default)]
 pub(crate) struct Deliveries {
     pub(crate) known: BTreeMap<SubscriptionId, Known>,
-    /// Somebody wants them to end.
+    /// The subscriptions whose removal an operator has requested.
     ending: BTreeSet<String>,
-    /// In which life of which office, and which attempt.
-    under_way: BTreeMap<Key, (usize, u32, u64)>,
+    under_way: BTreeMap<Key, UnderWay>,
     last: BTreeMap<Key, Last>,
-    /// What each office owed before its latest transaction.
+    /// The versions that each office owed before its latest transaction.
     before: BTreeMap<usize, BTreeMap<Key, u64>>,
     /// The version that a restored backup shows as confirmed. Its system was emptied, and has no record of it.
     confirmed_in_backup: BTreeMap<Key, u64>,
@@ -79,19 +88,19 @@ impl Deliveries {
         }
     }
 
-    /// An operator has to deliver all again.
+    /// Whether an operator must replay everything, because of a restore.
     pub(crate) fn to_replay(&self, id: SubscriptionId) -> bool {
-        self.known.get(&id).is_some_and(|it| it.to_replay)
+        self.known.get(&id).is_some_and(|known| known.to_replay)
     }
 
     pub(crate) fn was_restored(&self, id: SubscriptionId) -> bool {
-        self.known.get(&id).is_some_and(|it| it.restored)
+        self.known.get(&id).is_some_and(|known| known.restored)
     }
 
-    /// An office is told what came of an attempt.
+    /// Records that an office has received an attempt's outcome.
     pub(crate) fn landed(&mut self, tried: &Tried) {
         let key = (tried.subscription, tried.uid.clone());
-        if self.under_way.get(&key).is_some_and(|it| it.2 == tried.number) {
+        if self.under_way.get(&key).is_some_and(|attempt| attempt.number == tried.number) {
             self.under_way.remove(&key);
         }
     }
@@ -101,7 +110,7 @@ pub(crate) fn broken(detail: String) -> Result<(), Broken> {
     Err(Broken::new(Invariant::NothingOwedVanishes, detail))
 }
 
-/// Whether this is known to be wanted without a look at the event: by who changed it last.
+/// Whether a filter matches every event whose last author is `by`.
 fn is_wanted(filter: &Filter, by: OfficeId) -> bool {
     let Filter { types, calendars, offices, approved, room } = filter;
     types.is_empty()
@@ -111,20 +120,20 @@ fn is_wanted(filter: &Filter, by: OfficeId) -> bool {
         && (offices.is_empty() || offices.contains(&by))
 }
 
-/// Who changed an event last, of those whose changes count. `None` if that publication changed no field.
-fn last_author(rows: &[Rc<Kept>], uid: &str) -> Option<OfficeId> {
-    let changed = |row: &&Rc<Kept>| {
-        let edits = matches!(&*row.said, Some(Statement::Edit(edit)) if edit.uid == uid);
+/// The author of an event's last accepted edit. `None` if that publication changed no field.
+fn last_author(rows: &[Rc<StoredEntry>], uid: &str) -> Option<OfficeId> {
+    let changed = |row: &&Rc<StoredEntry>| {
+        let edits = matches!(&*row.statement, Some(Statement::Edit(edit)) if edit.uid == uid);
         edits && row.verdict == Verdict::Accepted
     };
-    let sets_field = |row: &&Rc<Kept>| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.fields.iter().any(|(path, _)| path != "fasti:policy/type"));
+    let sets_field = |row: &&Rc<StoredEntry>| matches!(&*row.statement, Some(Statement::Edit(edit)) if edit.fields.iter().any(|(path, _)| path != "fasti:policy/type"));
     rows.iter().rev().find(changed).filter(sets_field).map(|row| row.entry.log.author)
 }
 
 /// Whether a policy was made a draft, as by an erasure of its history, and has no approval since. No system gets it.
-pub(crate) fn is_draft(rows: &[Rc<Kept>], uid: &str) -> bool {
+pub(crate) fn is_draft(rows: &[Rc<StoredEntry>], uid: &str) -> bool {
     let mut accepted = rows.iter().rev().filter(|row| row.verdict == Verdict::Accepted);
-    let latest = accepted.find_map(|row| match &*row.said {
+    let latest = accepted.find_map(|row| match &*row.statement {
         Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid => {
             Some(false)
         }
@@ -141,25 +150,25 @@ pub(crate) fn is_draft(rows: &[Rc<Kept>], uid: &str) -> bool {
 /// Whether a change reaches a booked event through neither its grant nor one of its own entries. It may then change no
 /// more than the room in the location or its label, which only calendars get.
 /// `delivered` checks the booking's state in the end.
-fn may_only_relocate(rows: &[Rc<Kept>], change: &Appended, uid: &str) -> bool {
+fn may_only_relocate(rows: &[Rc<StoredEntry>], change: &Appended, uid: &str) -> bool {
     let cause = rows.iter().rev().find(|row| row.hash == change.hash);
-    let books = |row: &Kept| matches!(&*row.said, Some(Statement::Reservation(Reservation::Book(book))) if book.uid == uid);
-    let edits = |row: &Kept| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.uid == uid);
-    let grants = |row: &Kept| match &*row.said {
+    let books = |row: &StoredEntry| matches!(&*row.statement, Some(Statement::Reservation(Reservation::Book(book))) if book.uid == uid);
+    let edits = |row: &StoredEntry| matches!(&*row.statement, Some(Statement::Edit(edit)) if edit.uid == uid);
+    let grants = |row: &StoredEntry| match &*row.statement {
         Some(Statement::Reservation(Reservation::Grant(grant))) => {
             rows.iter().any(|request| books(request) && grant.requests.contains(&request.hash))
         }
         _ => false,
     };
-    cause.is_some_and(|row| !books(row) && !edits(row) && !grants(row))
+    let is_about_event = |row: &StoredEntry| books(row) || edits(row);
+    let has_other_cause = cause.is_some_and(|row| !is_about_event(row) && !grants(row));
+    has_other_cause
         && rows.iter().any(|row| books(row))
-        && rows.iter().all(|row| row.verdict == Verdict::Accepted || !books(row) && !edits(row))
+        && rows.iter().all(|row| row.verdict == Verdict::Accepted || !is_about_event(row))
 }
 
 impl Oracles {
-    // ---- Transactions ----
-
-    /// Looks at a transaction that has become durable: what was owed before it, and what followers hear of it.
+    /// Checks a durable transaction. `before` is the outbox before it, and `appended` are its changes in the change feed.
     pub(crate) fn check_transaction(
         &mut self,
         world: &mut World,
@@ -169,14 +178,14 @@ impl Oracles {
         appended: &[Appended],
         relabeled: &BTreeSet<String>,
     ) -> Result<(), Broken> {
-        let of = |table| writes.iter().filter(move |it| it.table == table);
+        let of = |table| writes.iter().filter(move |write| write.table == table);
         let owed: BTreeSet<Key> =
-            of(Table::Owed).map(|it| subscription_and_event(&it.key)).collect();
+            of(Table::Owed).map(|write| subscription_and_event(&write.key)).collect();
         let after = &world.offices[at].disk.outbox;
         for key in &owed {
             self.check_ended(world, at, key, &before, after)?;
         }
-        for write in of(Table::Confirmed).filter(|it| it.value.is_some()) {
+        for write in of(Table::Confirmed).filter(|write| write.value.is_some()) {
             self.check_confirmed(world, at, &subscription_and_event(&write.key))?;
         }
         let gone = before.subscriptions.keys().find(|id| !after.subscriptions.contains_key(id));
@@ -184,10 +193,11 @@ impl Oracles {
             return broken(format!("office {at} forgets {id}, which nobody asked for"));
         }
         self.check_owed(world, at, appended, relabeled, &owed)?;
-        let dead = |of: &Outbox, key: &Key| of.owed.get(key).is_some_and(|it| it.dead.is_some());
+        let dead =
+            |of: &Outbox, key: &Key| of.owed.get(key).is_some_and(|owed| owed.dead.is_some());
         let dead = owed.iter().filter(|key| dead(after, key) && !dead(&before, key)).count();
         world.stats.dead += dead as u64;
-        let before = before.owed.into_iter().map(|(key, it)| (key, it.version)).collect();
+        let before = before.owed.into_iter().map(|(key, owed)| (key, owed.version)).collect();
         self.deliveries.before.insert(at, before);
         if of(Table::Subscriptions).next().is_some() {
             self.note_subscriptions(world, at);
@@ -195,7 +205,7 @@ impl Oracles {
         Ok(())
     }
 
-    /// What was owed ends by a confirmation, and nothing else; and versions rise.
+    /// Checks that an owed delivery ends only with a confirmation, and that its version never decreases.
     fn check_ended(
         &self,
         world: &World,
@@ -240,7 +250,7 @@ impl Oracles {
         }
     }
 
-    /// What an office says that a system confirmed it has.
+    /// Checks that a system really gave the confirmation that its office has stored.
     fn check_confirmed(&self, world: &World, at: usize, key: &Key) -> Result<(), Broken> {
         let (id, uid) = key;
         let row = outbox::confirmed(&*world.offices[at].disk.store, *id, uid).ok().flatten();
@@ -251,15 +261,17 @@ impl Oracles {
             None => broken(format!("office {at} says that {id} confirmed {uid} as {row:?}")),
             // Attempts of one plain call can differ in their state, and arrive in any order.
             Some(_) if world.scenario.systems.plain => Ok(()),
-            Some(it) if (it.delivery.state, &it.delivery.kind) != (row.state, &row.kind) => {
-                let said = (it.delivery.state, &it.delivery.kind);
-                broken(format!("office {at} told {id} of {uid} {said:?}, and keeps {row:?}"))
+            Some(attempt)
+                if (attempt.delivery.state, &attempt.delivery.kind) != (row.state, &row.kind) =>
+            {
+                let sent = (attempt.delivery.state, &attempt.delivery.kind);
+                broken(format!("office {at} told {id} of {uid} {sent:?}, and keeps {row:?}"))
             }
             Some(_) => Ok(()),
         }
     }
 
-    /// What followers hear of is owed to the systems that want it, by the same transaction.
+    /// Checks that each change in the feed is owed, by the same transaction, to the systems that want it.
     /// An event that was only `relabeled` needs no webhook delivery.
     fn check_owed(
         &self,
@@ -270,8 +282,8 @@ impl Oracles {
         owed: &BTreeSet<Key>,
     ) -> Result<(), Broken> {
         let disk = &world.offices[at].disk;
-        // What is to be merged anew is told of then.
-        if disk.outbox.subscriptions.is_empty() || disk.owes_refolds() {
+        // Events that must be merged again are delivered after that merge.
+        if disk.outbox.subscriptions.is_empty() || disk.has_pending_merges() {
             return Ok(());
         }
         let named = appended.iter().flat_map(|change| {
@@ -284,19 +296,19 @@ impl Oracles {
         for uid in BTreeSet::from_iter(named).into_iter().filter(|uid| !is_draft(&disk.rows, uid)) {
             let Some(by) = last_author(&disk.rows, uid) else { continue };
             let wanting = disk.outbox.subscriptions.values();
-            for subscription in wanting.filter(|it| is_wanted(&it.filter, by)) {
+            for subscription in wanting.filter(|subscription| is_wanted(&subscription.filter, by)) {
                 let key = (subscription.id, uid.clone());
-                let version = disk.outbox.owed.get(&key).map(|it| it.version);
-                let told = self.deliveries.last.get(&key).map(|it| it.attempt.delivery.version);
-                if !owed.contains(&key) || version <= told {
+                let version = disk.outbox.owed.get(&key).map(|owed| owed.version);
+                let sent = self.deliveries.last.get(&key).map(|last| last.attempt.delivery.version);
+                if !owed.contains(&key) || version <= sent {
                     let change = appended.iter().find(|change| change.uids.contains(uid));
                     let cause = disk
                         .rows
                         .iter()
                         .find(|row| change.is_some_and(|change| change.hash == row.hash));
-                    let cause = cause.map(|row| &row.said);
+                    let cause = cause.map(|row| &row.statement);
                     return broken(format!(
-                        "office {at} stores a change of {uid}, of which {} was told {told:?}, and owes it {version:?}; its entry is {cause:?}",
+                        "office {at} stores a change of {uid}, of which {} was told {sent:?}, and owes it {version:?}; its entry is {cause:?}",
                         subscription.id
                     ));
                 }
@@ -305,18 +317,18 @@ impl Oracles {
         Ok(())
     }
 
-    /// Remembers who wants what since when.
+    /// Updates `known` from an office's stored subscriptions.
     fn note_subscriptions(&mut self, world: &World, at: usize) {
         let Disk { rows, outbox, .. } = &world.offices[at].disk;
         let known = &mut self.deliveries.known;
-        known.retain(|id, it| it.at != at || outbox.subscriptions.contains_key(id));
-        for (id, it) in &outbox.subscriptions {
+        known.retain(|id, known| known.at != at || outbox.subscriptions.contains_key(id));
+        for (id, subscription) in &outbox.subscriptions {
             let before = known.get(id);
-            if before.is_none_or(|known| known.filter != it.filter) {
-                let restored = before.is_some_and(|it| it.restored);
+            if before.is_none_or(|known| known.filter != subscription.filter) {
+                let restored = before.is_some_and(|known| known.restored);
                 let now = Known {
                     at,
-                    filter: it.filter.clone(),
+                    filter: subscription.filter.clone(),
                     from: rows.len(),
                     since: None,
                     events: BTreeSet::new(),
@@ -328,7 +340,7 @@ impl Oracles {
         }
     }
 
-    /// An operator was told that a system will be told of what was there before.
+    /// Records that a new subscription or a replay also covers earlier changes.
     pub(crate) fn promised_from(&mut self, id: SubscriptionId, start: Start) {
         let Some(known) = self.deliveries.known.get_mut(&id) else { return };
         let since = match start {
@@ -340,16 +352,21 @@ impl Oracles {
         known.to_replay &= since != i64::MIN;
     }
 
-    /// An office gets an older disk. What its systems were told since then is void: they are emptied, and told all again
-    /// when somebody asks for it.
+    /// An office restores a backup. Its later deliveries no longer count, so its systems are emptied, and need a full replay.
     pub(crate) fn forget_deliveries(&mut self, world: &mut World, at: usize, backup: &Disk) {
         let Deliveries { known, last, confirmed_in_backup, .. } = &mut self.deliveries;
-        known.retain(|_, it| it.at != at);
-        for (id, it) in &backup.outbox.subscriptions {
-            let (filter, from) = (it.filter.clone(), backup.rows.len());
-            let (since, events) = (None, BTreeSet::new());
-            let it = Known { at, filter, from, since, events, restored: true, to_replay: true };
-            known.insert(*id, it);
+        known.retain(|_, known| known.at != at);
+        for (id, subscription) in &backup.outbox.subscriptions {
+            let restored = Known {
+                at,
+                filter: subscription.filter.clone(),
+                from: backup.rows.len(),
+                since: None,
+                events: BTreeSet::new(),
+                restored: true,
+                to_replay: true,
+            };
+            known.insert(*id, restored);
             last.retain(|key, _| key.0 != *id);
             world.systems.all.remove(id);
             let rows = outbox::confirmed_after(&*backup.store, *id, "", usize::MAX);
@@ -359,16 +376,14 @@ impl Oracles {
         }
     }
 
-    /// An office goes on under another key, with what it had.
+    /// Moves an office's subscriptions to its new key.
     pub(crate) fn move_deliveries(&mut self, old: usize, new: usize) {
-        for known in self.deliveries.known.values_mut().filter(|it| it.at == old) {
+        for known in self.deliveries.known.values_mut().filter(|known| known.at == old) {
             known.at = new;
         }
     }
 
-    // ---- Attempts ----
-
-    /// An attempt is made: of what is stored as owed, none beside it, and nothing that was told already in a later version.
+    /// Checks a new attempt: its version is owed, no other attempt is in flight, and it agrees with the previous one.
     pub(crate) fn check_attempt(
         &mut self,
         world: &World,
@@ -376,71 +391,35 @@ impl Oracles {
         attempt: &Rc<Attempt>,
     ) -> Result<(), Broken> {
         let Office { life, disk, .. } = &world.offices[at];
-        let (id, delivery) = (attempt.subscription.id, &attempt.delivery);
-        let (uid, version) = (&delivery.uid, delivery.version);
+        let id = attempt.subscription.id;
+        let Delivery { uid, version, .. } = &attempt.delivery;
+        let version = *version;
         let key = (id, uid.clone());
         let stored = disk.outbox.owed.get(&key);
-        if !stored.is_some_and(|it| it.version == version && it.dead.is_none()) {
+        if !stored.is_some_and(|owed| owed.version == version && owed.dead.is_none()) {
             return broken(format!(
                 "office {at} tells {id} version {version} of {uid}, and has stored {stored:?}"
             ));
         }
         let under_way = self.deliveries.under_way.get(&key);
-        if under_way.is_some_and(|it| (it.0, it.1) == (at, *life)) {
+        if under_way.is_some_and(|other| other.at == at && other.life == *life) {
             return broken(format!(
                 "office {at} tells {id} version {version} of {uid} while another is under way"
             ));
         }
         if let Some(last) = self.deliveries.last.get(&key) {
-            let before = &last.attempt.delivery;
-            if version < before.version {
-                return broken(format!(
-                    "office {at} tells {id} version {version} of {uid} after {}",
-                    before.version
-                ));
-            }
-            let says = |it: &Rc<Attempt>| {
-                let Delivery { event, state, approval, payload, .. } = &it.delivery;
-                // A plain call can settle between two attempts.
-                match world.scenario.systems.plain {
-                    true => (
-                        payload.clone().unwrap_or_default(),
-                        DeliveryState::Settled.max(*state),
-                        None,
-                    ),
-                    false => (event.clone(), *state, approval.clone()),
-                }
-            };
-            if version == before.version && says(attempt) != says(&last.attempt) {
-                return broken(format!(
-                    "office {at} tells {id} two things as one: {delivery:?} and {before:?}"
-                ));
-            }
-            let has_changed = || {
-                disk.rows[last.entries..].iter().any(|row| may_open(row, uid))
-                    || has_changed_successor(&disk.rows, last.entries, uid)
-            };
-            let states = (before.state, delivery.state);
-            if states == (DeliveryState::Settled, DeliveryState::Tentative)
-                && last.life == *life
-                && !has_changed()
-                && !is_booked(disk, uid)
-                && !(world.scenario.faults.liars > 0 && is_beside_another(disk, uid))
-            {
-                return broken(format!(
-                    "office {at} told {id} that {uid} is settled, and now that it isn't"
-                ));
-            }
+            check_against_last(world, at, attempt, last)?;
         }
+
         let last = Last { entries: disk.rows.len(), life: *life, attempt: attempt.clone() };
-        self.deliveries.under_way.insert(key.clone(), (at, *life, attempt.number));
+        self.deliveries
+            .under_way
+            .insert(key.clone(), UnderWay { at, life: *life, number: attempt.number });
         self.deliveries.last.insert(key, last);
         Ok(())
     }
 
-    // ---- Lists ----
-
-    /// What is not confirmed, as people are shown it. It was gathered in the course of the latest step.
+    /// Checks a list of unconfirmed deliveries. It was read during the latest step, so it may predate that transaction.
     pub(crate) fn check_listed(
         &self,
         world: &World,
@@ -451,25 +430,80 @@ impl Oracles {
         let now = &world.offices[at].disk.outbox.owed;
         let empty = BTreeMap::new();
         let before = self.deliveries.before.get(&at).unwrap_or(&empty);
-        let listed: BTreeMap<Key, DeliveryStatus> =
-            deliveries.iter().map(|it| ((it.subscription, it.uid.clone()), it.status)).collect();
+        let listed: BTreeMap<Key, DeliveryStatus> = deliveries
+            .iter()
+            .map(|view| ((view.subscription, view.uid.clone()), view.status))
+            .collect();
         if let Some(key) =
             listed.keys().find(|key| !before.contains_key(*key) && !now.contains_key(*key))
         {
             return broken(format!("office {at} lists {key:?}, which it doesn't owe"));
         }
-        // What was owed again by the same step may have been confirmed before it was asked for.
-        let stayed = now.iter().filter(|it| before.get(it.0) == Some(&it.1.version));
-        match stayed.map(|it| it.0).find(|key| !listed.contains_key(*key)) {
+        // A delivery whose version changed in that step may have been confirmed when the list was read.
+        let stayed = now.iter().filter(|(key, owed)| before.get(*key) == Some(&owed.version));
+        match stayed.map(|(key, _)| key).find(|key| !listed.contains_key(*key)) {
             Some(key) if !more => broken(format!("office {at} owes {key:?}, and doesn't list it")),
             _ => Ok(()),
         }
     }
 }
 
-/// Whether an entry may be why an event is no longer settled: it is about it, or about who belongs to the network.
-fn may_open(row: &Kept, uid: &str) -> bool {
-    match &*row.said {
+/// Checks an attempt against the previous one for the same event and system.
+fn check_against_last(
+    world: &World,
+    at: usize,
+    attempt: &Attempt,
+    last: &Last,
+) -> Result<(), Broken> {
+    let Office { life, disk, .. } = &world.offices[at];
+    let id = attempt.subscription.id;
+    let delivery = &attempt.delivery;
+    let Delivery { uid, version, .. } = delivery;
+    let before = &last.attempt.delivery;
+    if *version < before.version {
+        return broken(format!(
+            "office {at} tells {id} version {version} of {uid} after {}",
+            before.version
+        ));
+    }
+
+    let content = |Delivery { event, state, approval, payload, .. }: &Delivery| {
+        if world.scenario.systems.plain {
+            // A plain call can settle between two attempts.
+            (payload.clone().unwrap_or_default(), DeliveryState::Settled.max(*state), None)
+        } else {
+            (event.clone(), *state, approval.clone())
+        }
+    };
+    if *version == before.version && content(delivery) != content(before) {
+        return broken(format!(
+            "office {at} tells {id} two things as one: {delivery:?} and {before:?}"
+        ));
+    }
+
+    let is_unsettled =
+        before.state == DeliveryState::Settled && delivery.state == DeliveryState::Tentative;
+    let has_changed = || {
+        disk.rows[last.entries..].iter().any(|row| may_open(row, uid))
+            || has_changed_successor(&disk.rows, last.entries, uid)
+    };
+    let may_be_retracted = || world.scenario.faults.liars > 0 && is_in_fork(disk, uid);
+    if is_unsettled
+        && last.life == *life
+        && !has_changed()
+        && !is_booked(disk, uid)
+        && !may_be_retracted()
+    {
+        return broken(format!(
+            "office {at} told {id} that {uid} is settled, and now that it isn't"
+        ));
+    }
+    Ok(())
+}
+
+/// Whether an entry can make a settled event tentative again: it is about that event, or about membership.
+fn may_open(row: &StoredEntry, uid: &str) -> bool {
+    match &*row.statement {
         Some(Statement::Edit(_) | Statement::Approval(_)) => is_about(row, uid),
         Some(
             Statement::Reservation(_)
@@ -482,30 +516,31 @@ fn may_open(row: &Kept, uid: &str) -> bool {
 }
 
 /// Whether an entry from `first` on is about a policy's successor, which sets the policy's last day.
-fn has_changed_successor(rows: &[Rc<Kept>], first: usize, uid: &str) -> bool {
+fn has_changed_successor(rows: &[Rc<StoredEntry>], first: usize, uid: &str) -> bool {
     rows.iter().filter(|row| is_about(row, uid)).any(|row| {
-        let Some(Statement::Approval(approval)) = &*row.said else { return false };
+        let Some(Statement::Approval(approval)) = &*row.statement else { return false };
         let successor = approval.uids().next();
         successor.is_some_and(|successor| rows[first..].iter().any(|new| is_about(new, successor)))
     })
 }
 
-fn is_about(row: &Kept, uid: &str) -> bool {
-    match &*row.said {
-        Some(Statement::Edit(it)) => it.uid == uid,
-        Some(Statement::Approval(it)) => it.uids().any(|it| it == uid),
+fn is_about(row: &StoredEntry, uid: &str) -> bool {
+    match &*row.statement {
+        Some(Statement::Edit(edit)) => edit.uid == uid,
+        Some(Statement::Approval(approval)) => approval.uids().any(|other| other == uid),
         _ => false,
     }
 }
 
-/// Whether an edit of an event stands in one of two histories of a log. Who held it is not remembered then, and a liar may
-/// take back that it did.
-fn is_beside_another(disk: &Disk, uid: &str) -> bool {
+/// Whether an entry that concerns an event is in a forked part of a log. Nodes do not remember which offices had such an
+/// entry, so a liar can retract its acknowledgment.
+fn is_in_fork(disk: &Disk, uid: &str) -> bool {
     let mut logs: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for row in &disk.rows {
         logs.entry((row.entry.log, row.entry.seq)).or_default().insert(row.hash);
     }
-    let forked = logs.iter().filter(|it| it.1.len() > 1);
+    // In reverse order, so that each log keeps its earliest fork.
+    let forked = logs.iter().filter(|(_, hashes)| hashes.len() > 1);
     let forks: BTreeMap<_, _> = forked.rev().map(|((log, seq), _)| (*log, *seq)).collect();
     disk.rows
         .iter()
@@ -515,6 +550,6 @@ fn is_beside_another(disk: &Disk, uid: &str) -> bool {
 
 fn is_booked(disk: &Disk, uid: &str) -> bool {
     disk.rows.iter().any(|row| {
-        matches!(&*row.said, Some(Statement::Reservation(Reservation::Book(it))) if it.uid == uid)
+        matches!(&*row.statement, Some(Statement::Reservation(Reservation::Book(book))) if book.uid == uid)
     })
 }

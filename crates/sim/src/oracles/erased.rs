@@ -1,4 +1,6 @@
-//! What an office says is destroyed is on its disk no more (invariant 10).
+//! Erased content that an office reports as destroyed is no longer on its disk (invariant 10).
+//!
+//! An erasure covers each entry about its events, except those that descend from the erasure itself.
 
 use fasti_core::command::{ErasureState, ErasureView};
 use fasti_core::statement::Statement;
@@ -15,15 +17,15 @@ impl Oracles {
     ) -> Result<(), Broken> {
         let disk = &world.offices[at].disk;
         let mut destroyed = 0;
-        for erasure in erasures.iter().filter(|it| it.state == ErasureState::Done) {
-            let Some(over) = disk.rows.iter().find(|row| row.hash == erasure.by.entry) else {
+        for erasure in erasures.iter().filter(|erasure| erasure.state == ErasureState::Done) {
+            let Some(erasing) = disk.rows.iter().find(|row| row.hash == erasure.by.entry) else {
                 continue;
             };
-            let Some(Statement::Erase(erase)) = &*over.said else { continue };
+            let Some(Statement::Erase(erase)) = &*erasing.statement else { continue };
             for (index, row) in disk.rows.iter().enumerate() {
                 let is_erased = row.is_of_event()
                     && erase.events.contains(&row.entry.link.about)
-                    && !world.shelf.under(row.number).has(over.number);
+                    && !world.entry_index.ancestors(row.number).has(erasing.number);
                 if !is_erased {
                     continue;
                 }

@@ -1,4 +1,8 @@
-//! Offices with equal frontiers show the same, byte for byte (invariant 1).
+//! Offices with equal frontiers show the same state, byte for byte (invariant 1). A *frontier* summarizes the log entries
+//! that an office has.
+//!
+//! A *view* is an office's whole visible state, collected from several responses. Each complete view also goes to the other
+//! oracles that need one.
 
 use fasti_core::Answer;
 use serde_json::json;
@@ -9,7 +13,7 @@ use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
 
 impl Oracles {
-    /// Compares what an office shows with what others showed at the same frontier, once it has given its last answer.
+    /// Adds a response to an office's view. After the last one, checks the view and compares it with others at its frontier.
     pub(crate) fn viewed(
         &mut self,
         world: &mut World,
@@ -26,17 +30,17 @@ impl Oracles {
         let Some((status, after)) = view.status.take().zip(view.after.take()) else {
             return Ok(());
         };
-        // A write that had waited came in between: these are not of one moment.
+        // A write came between the responses, so they do not describe one state.
         if !world.is_honest(at) || after.frontier != status.frontier {
             return Ok(());
         }
-        // Some of it is what another office said, and follows from no entry yet; or it has yet to come what some say.
+        // Some of the state was copied from another office and is not verified yet, or some entries lack their content.
         if status.unverified + after.unverified + status.missing + after.missing > 0 {
             return Ok(());
         }
         let text = view.text(&status);
         self.check_standing(world, at, status.entries, &text)?;
-        // What an approval says was approved goes on to be shown, whatever becomes of what it was written by.
+        // An approval keeps showing its content even if the edit behind it is voided, so that check omits the policies.
         let text = text + &json!(view.policies).to_string();
         let hash: [u8; 32] = Sha256::digest(&text).into();
         world.note(at, "shows", &hash, || {
@@ -45,8 +49,9 @@ impl Oracles {
         self.check_admins(at, &status.members)?;
         self.check_roles(world, at, &status)?;
         self.check_believed(world, at, &status)?;
-        self.check_told(world, at, &view)?;
+        self.check_view(world, at, &view)?;
         super::winners::check(world, at, &status, &view.events)?;
+
         let small = world.offices.len() <= 64;
         let keep = if small { text.clone() } else { String::new() };
         let (other, seen, before) = self.shown.entry(status.frontier).or_insert((at, hash, keep));
@@ -58,6 +63,7 @@ impl Oracles {
             );
             return Err(Broken::new(Invariant::EqualFrontiersShowTheSame, detail));
         }
+        // Forks and rejected entries are expected only in scenarios that cause them.
         let forks = if world.scenario.faults.forks() { 0 } else { status.forks };
         let erases = world.scenario.clients.erase_every_seconds > 0;
         let removes = world.scenario.faults.removes() || world.scenario.faults.liars > 0 || erases;
@@ -69,8 +75,9 @@ impl Oracles {
             );
             return Err(Broken::new(Invariant::HonestRunsAreQuiet, detail));
         }
-        // Each costs as much as an office that joins.
-        if small && (!world.unkind || world.rng.below(40) == 0) {
+
+        // A witness costs as much as a joining office, so during the faults only one view in 40 gets one.
+        if small && (!world.injects_faults || world.rng.below(40) == 0) {
             self.check_witness(world, at, status.entries, &text)?;
         }
         Ok(())

@@ -56,7 +56,7 @@ impl Snapshot {
         let item = Reader(&*disk.store).item_of(uid).ok().flatten().filter(is_relevant)?;
         let mut entries: BTreeSet<EntryHash> = BTreeSet::new();
         for row in disk.rows.iter().filter(|row| row.verdict == Verdict::Accepted) {
-            let is_own = match &*row.said {
+            let is_own = match &*row.statement {
                 Some(Statement::Edit(edit)) => edit.uid == uid,
                 Some(Statement::Reservation(Reservation::Book(book))) => book.uid == uid,
                 Some(Statement::Reservation(Reservation::Grant(grant))) => {

@@ -1,14 +1,13 @@
-//! The oracle of bookings (invariant 4). What an office calls settled is a promise, and this is what follows from it:
+//! Checks bookings (invariant 4). A *claim* is one booked time slot. By showing it as settled, an office promises that it
+//! holds the resource. That has three consequences:
 //!
-//! - Say an office calls a claim settled while it holds the entries H. What decided that lies in H. So the claim is held by
-//!   that office from then on, and by every office that holds all of H, until somebody gives it up who may.
-//! - Somebody who holds all there is would hold every claim that was ever called settled, anywhere. So those that nobody
-//!   has given up fit beside each other.
-//! - What is shown as cancelled was given up by an entry that is held, of its author's or of the owner of the resource; and
-//!   what its author gave up is shown so.
+//! - The entries that the office had then, its *ground*, decided the claim. So it holds at that office from then on, and at
+//!   every office that has those entries, until its author or the resource's owner releases it.
+//! - An office with all entries would hold every claim that was ever settled. So the unreleased ones fit the capacity together.
+//! - A claim is shown as canceled only if the office has such a release, and always if it has the author's own.
 //!
-//! "What is not promised" in docs/protocol.md excuses what hangs on a promise that was broken, and nothing else: see
-//! [`Excuse`]. Leaves to `reserved` what entries say, and to `frontiers` that equal frontiers show equal bookings.
+//! The only exceptions are those of "What is not promised" in docs/protocol.md: see [`Excuse`]. `world::reserved` decodes
+//! the entries, and `frontiers` checks that equal frontiers show equal bookings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,45 +19,46 @@ use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
 use crate::world::reserved::{Claim, Resource};
 
-/// With what a claim was called settled.
+/// The entries with which an office showed a claim as settled. A response shares its transaction with later inputs, so they
+/// are known only within bounds.
 struct Ground {
     at: usize,
-    /// What the office held, at most: an answer is given with the transaction that it shares with what came after it,
+    /// The upper bound: the office's entries after that transaction.
     held: Entries,
-    /// and at least.
+    /// The lower bound: its entries before it.
     surely: Entries,
-    /// What of that was about the resource, and counted.
+    /// The accepted entries in `held` that are about the resource.
     counted: Entries,
 }
 
 /// Why a settled claim may be displaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Excuse {
-    /// Somebody who owns the resource, or did, signed two histories, or lost entries with its disk; or is a liar.
+    /// A past or present owner signed two histories, lost entries in a restore, or is malicious.
     BrokenWord,
-    /// Somebody took the resource over who didn't know all that its owners had said, and the ground has that.
+    /// An office took the resource over without knowing all of the owners' entries in the ground.
     TakenOver,
-    /// Its ground has an operation that a removal cut off; or that was cut off then, and counts again.
+    /// A removal has voided an entry in the ground, or one that was void then counts again.
     CutOff,
 }
 
-/// What was promised.
+/// The oracle's observations.
 #[derive(Default)]
 pub(crate) struct Promises {
-    /// Claims that were called settled.
+    /// The claims that were shown as settled, by ID.
     settled: BTreeMap<String, Vec<Ground>>,
-    /// Those that were excused at some office,
+    /// Those that had an [`Excuse`] at some office.
     excused: BTreeSet<String>,
-    /// and were indeed displaced there.
+    /// Those that were also displaced there.
     displaced: BTreeSet<String>,
-    /// Who breaks promises, by the first of its keys.
+    /// The offices that break promises, by their first keys.
     broken: BTreeSet<OfficeId>,
-    /// The key before each new one.
+    /// Each rotated or replaced key's predecessor.
     before: BTreeMap<OfficeId, OfficeId>,
 }
 
 impl Promises {
-    /// An office has another key.
+    /// Records an office's new key.
     pub(crate) fn succeeded(&mut self, old: OfficeId, new: OfficeId) {
         self.before.insert(new, old);
     }
@@ -84,7 +84,7 @@ impl Promises {
 
     /// How many claims were called settled, how many of them may be displaced, and how many were.
     pub(crate) fn counts(&self) -> [u64; 3] {
-        [self.settled.len(), self.excused.len(), self.displaced.len()].map(|it| it as u64)
+        [self.settled.len(), self.excused.len(), self.displaced.len()].map(|count| count as u64)
     }
 }
 
@@ -93,11 +93,12 @@ fn broken(detail: String) -> Result<(), Broken> {
 }
 
 impl Resource {
-    /// Whether these claims are more than ever fit at some moment.
+    /// Whether these claims exceed its highest capacity at some moment, even with its shortest buffers.
     fn is_exceeded<'a>(&self, claims: impl Iterator<Item = &'a Claim>) -> bool {
-        let (before, after) = (i64::from(self.before_min), i64::from(self.after_min));
+        let before = i64::from(self.before_min);
+        let after = i64::from(self.after_min);
         let mut edges: Vec<(i64, i64)> = claims
-            .flat_map(|it| [(it.slot.start - before, 1), (it.slot.end + after, -1)])
+            .flat_map(|claim| [(claim.slot.start - before, 1), (claim.slot.end + after, -1)])
             .collect();
         edges.sort_unstable();
         let mut now = 0;
@@ -109,8 +110,8 @@ impl Resource {
 }
 
 impl Oracles {
-    /// An office shows bookings: those of one resource or of all, or of one event. What it is known to have held when it
-    /// found them is `known`, if all of them are there.
+    /// Checks the bookings in a response. If the list is complete, `known` has the entries that the office had at least,
+    /// and the resource to which the list is limited, if any.
     pub(crate) fn bookings_shown(
         &mut self,
         world: &mut World,
@@ -122,35 +123,35 @@ impl Oracles {
             return Ok(());
         }
         self.check_room(world, at, bookings)?;
-        self.check_given_up(world, at, known.map(|it| it.0), bookings)?;
+        self.check_given_up(world, at, known.map(|(entries, _)| entries), bookings)?;
         if let Some((known, only)) = known {
             self.check_kept(world, at, known, only, bookings)?;
         }
-        for view in bookings.iter().filter(|it| it.state == BookingState::Settled) {
+        for view in bookings.iter().filter(|view| view.state == BookingState::Settled) {
             self.note_settled(world, at, view)?;
         }
         Ok(())
     }
 
-    /// Never more is held than fits, in what one office shows.
+    /// Checks that the settled bookings in one response fit their resources.
     fn check_room(&self, world: &World, at: usize, bookings: &[BookingView]) -> Result<(), Broken> {
         let mut held: BTreeMap<ResourceId, Vec<&Claim>> = BTreeMap::new();
-        for view in bookings.iter().filter(|it| it.state == BookingState::Settled) {
-            let Some(claim) = world.shelf.reserved.claims.get(&view.id) else {
+        for view in bookings.iter().filter(|view| view.state == BookingState::Settled) {
+            let Some(claim) = world.entry_index.reserved.claims.get(&view.id) else {
                 return broken(format!("office {at} shows {view:?}, which nobody wrote"));
             };
             held.entry(view.resource).or_default().push(claim);
         }
         for (id, claims) in held {
-            let resource = world.shelf.reserved.resources.get(&id);
-            if resource.is_some_and(|it| it.is_exceeded(claims.into_iter())) {
+            let resource = world.entry_index.reserved.resources.get(&id);
+            if resource.is_some_and(|resource| resource.is_exceeded(claims.into_iter())) {
                 return broken(format!("office {at} shows more bookings of {id} than it takes"));
             }
         }
         Ok(())
     }
 
-    /// Who may gives up what is shown as given up, and what its author gave up is.
+    /// Checks that each canceled claim has a permitted release, and that each claim that its author released is canceled.
     fn check_given_up(
         &self,
         world: &World,
@@ -161,28 +162,32 @@ impl Oracles {
         let disk = &world.offices[at].disk;
         let promises = &self.promises;
         for view in bookings {
-            let Some(claim) = world.shelf.reserved.claims.get(&view.id) else { continue };
-            let Some(resource) = world.shelf.reserved.resources.get(&claim.resource) else {
+            let Some(claim) = world.entry_index.reserved.claims.get(&view.id) else { continue };
+            let Some(resource) = world.entry_index.reserved.resources.get(&claim.resource) else {
                 continue;
             };
             let author = promises.first_key(claim.author);
             let may = |by: &OfficeId| {
                 let by = promises.first_key(*by);
-                by == author || resource.owners.values().any(|it| promises.first_key(*it) == by)
+                by == author
+                    || resource.owners.values().any(|owner| promises.first_key(*owner) == by)
             };
             let cancelled = view.state == BookingState::Cancelled;
             if cancelled
-                && !claim.releases.iter().any(|it| disk.holds(it.number) && may(&it.author))
+                && !claim
+                    .releases
+                    .iter()
+                    .any(|release| disk.holds(release.number) && may(&release.author))
             {
                 return broken(format!(
                     "nobody gave up what office {at} shows as cancelled: {view:?}"
                 ));
             }
-            let gave_up = claim.releases.iter().any(|it| {
-                let counts = !disk.rejected.has(it.number);
+            let gave_up = claim.releases.iter().any(|release| {
+                let counts = !disk.rejected.has(release.number);
                 counts
-                    && it.author == claim.author
-                    && known.is_some_and(|known| known.has(it.number))
+                    && release.author == claim.author
+                    && known.is_some_and(|known| known.has(release.number))
             });
             if gave_up && !cancelled {
                 return broken(format!("its author gave up what office {at} shows: {view:?}"));
@@ -191,7 +196,7 @@ impl Oracles {
         Ok(())
     }
 
-    /// What was called settled by somebody who held no more is held here.
+    /// Checks that the office holds each settled claim whose ground it has.
     fn check_kept(
         &mut self,
         world: &mut World,
@@ -203,21 +208,24 @@ impl Oracles {
         let views: BTreeMap<&str, &BookingView> =
             bookings.iter().map(|view| (view.id.as_str(), view)).collect();
         let disk = &world.offices[at].disk;
-        let (mut excused, mut displaced) = (Vec::new(), Vec::new());
+        let mut excused = Vec::new();
+        let mut displaced = Vec::new();
         for (id, grounds) in &self.promises.settled {
-            let Some(claim) = world.shelf.reserved.claims.get(id) else { continue };
+            let Some(claim) = world.entry_index.reserved.claims.get(id) else { continue };
             if only.is_some_and(|only| only != claim.resource) {
                 continue;
             }
             let view = views.get(id.as_str());
-            // That those who may have given it up is seen to by itself.
-            let is_kept = view.is_some_and(|it| {
-                matches!(it.state, BookingState::Settled | BookingState::Cancelled)
+            // `check_given_up` checks the canceled ones.
+            let is_kept = view.is_some_and(|view| {
+                matches!(view.state, BookingState::Settled | BookingState::Cancelled)
             });
-            for ground in grounds.iter().filter(|it| known.has_all(&it.held)) {
+            for ground in grounds.iter().filter(|ground| known.has_all(&ground.held)) {
                 if self.excuse(world, claim, ground, &disk.held, &disk.rejected).is_some() {
                     excused.push(id.clone());
-                    displaced.extend((!is_kept).then(|| id.clone()));
+                    if !is_kept {
+                        displaced.push(id.clone());
+                    }
                     continue;
                 }
                 world.stats.kept += 1;
@@ -234,26 +242,28 @@ impl Oracles {
         Ok(())
     }
 
-    /// Remembers a promise: beside those that were made before, and nobody has given up, it has to fit.
+    /// Records a settled claim, and checks that it fits with all others that are settled and not released.
     fn note_settled(&mut self, world: &World, at: usize, view: &BookingView) -> Result<(), Broken> {
-        let Some(resource) = world.shelf.reserved.resources.get(&view.resource) else {
+        let Some(resource) = world.entry_index.reserved.resources.get(&view.resource) else {
             return Ok(());
         };
         let disk = &world.offices[at].disk;
-        let (held, surely) = (disk.held.clone(), disk.before.clone());
+        let held = disk.held.clone();
+        let surely = disk.before.clone();
         let counted = resource.about.and(&held).without(&disk.rejected);
         let grounds = self.promises.settled.entry(view.id.clone()).or_default();
         let is_new = grounds.is_empty();
-        let says_no_more = |it: &Ground| held.has_all(&it.held) && counted.has_all(&it.counted);
-        if !grounds.iter().any(says_no_more) {
+        let implies_this =
+            |earlier: &Ground| held.has_all(&earlier.held) && counted.has_all(&earlier.counted);
+        if !grounds.iter().any(implies_this) {
             grounds.push(Ground { at, held, surely, counted });
         }
         if !is_new {
             return Ok(());
         }
-        let verdict = self.standing_promises(world, view.resource);
-        let resource = &world.shelf.reserved.resources[&view.resource];
-        if resource.is_exceeded(verdict.into_iter()) {
+        let standing = self.standing_promises(world, view.resource);
+        let resource = &world.entry_index.reserved.resources[&view.resource];
+        if resource.is_exceeded(standing.into_iter()) {
             return broken(format!(
                 "office {at} calls {view:?} settled, and others that overlap it were called so, too many for the resource"
             ));
@@ -261,15 +271,17 @@ impl Oracles {
         Ok(())
     }
 
-    /// Claims of a resource that were called settled, that nobody has given up, and that have no excuse anywhere.
+    /// A resource's settled claims that have no release, and no excuse at any honest office.
     fn standing_promises<'a>(&self, world: &'a World, resource: ResourceId) -> Vec<&'a Claim> {
-        let reserved = &world.shelf.reserved;
+        let reserved = &world.entry_index.reserved;
         let stands = |id: &String, grounds: &[Ground]| {
             let claim = reserved.claims.get(id)?;
             let has_excuse = |ground: &Ground| {
-                let honest = world.offices.iter().filter(|it| it.lies.is_none());
-                let mut disks = honest.map(|it| &it.disk);
-                disks.any(|it| self.excuse(world, claim, ground, &it.held, &it.rejected).is_some())
+                let honest = world.offices.iter().filter(|office| office.lies.is_none());
+                let mut disks = honest.map(|office| &office.disk);
+                disks.any(|disk| {
+                    self.excuse(world, claim, ground, &disk.held, &disk.rejected).is_some()
+                })
             };
             let stands = claim.resource == resource
                 && claim.releases.is_empty()
@@ -279,8 +291,7 @@ impl Oracles {
         self.promises.settled.iter().filter_map(|(id, grounds)| stands(id, grounds)).collect()
     }
 
-    /// Whether a claim that was called settled may be displaced where these entries are held, of which those that are rejected
-    /// count for nothing.
+    /// Why a settled claim may be displaced at an office that has the entries `held`, and rejects `rejected`.
     fn excuse(
         &self,
         world: &World,
@@ -290,9 +301,9 @@ impl Oracles {
         rejected: &Entries,
     ) -> Option<Excuse> {
         let promises = &self.promises;
-        let resource = world.shelf.reserved.resources.get(&claim.resource)?;
+        let resource = world.entry_index.reserved.resources.get(&claim.resource)?;
         let first = |key: &OfficeId| promises.first_key(*key);
-        if resource.owners.values().any(|it| promises.broken.contains(&first(it))) {
+        if resource.owners.values().any(|owner| promises.broken.contains(&first(owner))) {
             return Some(Excuse::BrokenWord);
         }
         let cut_off = resource.about.and(&ground.held).without(&ground.counted);
@@ -301,15 +312,16 @@ impl Oracles {
         }
         let of_owners = resource.by.iter().filter(|(by, _)| {
             let mut owners = resource.owners.values();
-            owners.any(|it| first(it) == first(by))
+            owners.any(|owner| first(owner) == first(by))
         });
-        let said: Vec<Entries> = of_owners.map(|it| it.1.and(&ground.counted)).collect();
+        let by_owners: Vec<Entries> =
+            of_owners.map(|(_, entries)| entries.and(&ground.counted)).collect();
         let takes_over = |(number, by, before): &(u32, OfficeId, OfficeId)| {
             let is_new = held.has(*number) && !ground.surely.has(*number) && !rejected.has(*number);
-            is_new && first(by) != first(before) && {
-                let under = world.shelf.under(*number);
-                said.iter().any(|it| !under.has_all(it))
-            }
+            let ancestors = world.entry_index.ancestors(*number);
+            is_new
+                && first(by) != first(before)
+                && by_owners.iter().any(|entries| !ancestors.has_all(entries))
         };
         resource.given.iter().any(takes_over).then_some(Excuse::TakenOver)
     }

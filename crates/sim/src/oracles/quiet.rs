@@ -1,5 +1,5 @@
-//! Nothing that comes from outside stops a node or makes it talk for ever (invariant 6); and honest offices raise no alarm and
-//! refuse no sound request.
+//! No input from a peer stops a node or causes endless traffic (invariant 6). Also, honest offices raise no alarm and refuse
+//! no valid request, unless the scenario explains it.
 
 use fasti_core::{CommandError, Effect, Load};
 
@@ -7,14 +7,12 @@ use crate::oracles::members::named;
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
 
-/// Frames that a step may send because of one input: what it asks in return, to whom it passes on what was new; and
-/// others that are due.
+/// The frames that a step may send for each input: requests in return, and forwarded entries. Also those that were due anyway.
 const FRAMES_PER_INPUT: usize = 4;
 const FRAMES_PER_STEP: usize = 16;
 
 impl Oracles {
-    /// What a node keeps for its peers' sake, and what it sends because of one input, is within the limits of
-    /// docs/protocol.md.
+    /// Checks that a node's memory for its peers, and the frames of one step, are within the limits of docs/protocol.md.
     pub(crate) fn check_load(
         &mut self,
         world: &World,
@@ -27,10 +25,10 @@ impl Oracles {
             return Ok(());
         }
         let offices = world.offices.len();
-        // What had waited is taken now, as if it had come now.
+        // Each bundle that has stopped waiting counts as an input of this step.
         let waited = self.waiting.insert(at, load.waiting).unwrap_or(0);
         let inputs = inputs + waited.saturating_sub(load.waiting);
-        let sent = effects.iter().filter(|it| matches!(it, Effect::Push { .. })).count();
+        let sent = effects.iter().filter(|effect| matches!(effect, Effect::Push { .. })).count();
         let bounds = [
             ("bundles that wait", load.waiting, 4096),
             ("bytes that wait", load.waiting_bytes, 8 << 20),
@@ -47,10 +45,10 @@ impl Oracles {
         }
     }
 
-    /// An operator is told something.
+    /// Checks that the scenario explains an alarm.
     pub(crate) fn alarmed(&self, world: &mut World, at: usize, text: String) -> Result<(), Broken> {
         world.note(at, "alarm", text.as_bytes(), || text.clone());
-        // What a peer sends may be refused aloud; anything else is our own doing.
+        // A node may complain about a peer's input. Any other alarm is about the node itself.
         let about_peer = text.starts_with("entries that came from")
             || text.starts_with("a frame from")
             || text.contains("was refused")
@@ -59,11 +57,13 @@ impl Oracles {
         let about_fork = text.contains("signed two different histories")
             || text.contains("was written elsewhere");
         let faults = &world.scenario.faults;
-        // Liars must not bring honest offices into disrepute.
+        // Liars must not be able to cause alarms about honest offices.
         let mut liars = world.offices.iter().filter(|office| office.lies.is_some());
         let about_liar = liars.any(|liar| text.contains(&format!("{:?}", liar.id)));
-        let fork_is_known =
-            faults.forks() && (about_liar || faults.liars == 0 || faults.restore > 0.0);
+        let may_name_author = about_liar || faults.liars == 0 || faults.restore > 0.0;
+        let is_expected_fork = about_fork && faults.forks() && may_name_author;
+        let has_bad_peer = faults.garbage_every_ms > 0 || about_liar;
+        let is_expected_refusal = about_peer && has_bad_peer;
         let about_clock = text.contains("this machine's clock") && clocks_are_off(world);
         // Clients move events between calendars, and operators change filters.
         let about_filter = text.contains("is no longer in the calendars of subscription");
@@ -72,8 +72,8 @@ impl Oracles {
         if about_clock
             || about_conflict
             || about_filter
-            || about_peer && (faults.garbage_every_ms > 0 || about_liar)
-            || about_fork && fork_is_known
+            || is_expected_refusal
+            || is_expected_fork
             || !world.is_honest(at)
         {
             return Ok(());
@@ -82,7 +82,7 @@ impl Oracles {
         Err(Broken::new(Invariant::HonestRunsAreQuiet, detail))
     }
 
-    /// Only these are honest reasons to refuse an honest edit.
+    /// Checks that an office had a legitimate reason to refuse a request.
     pub(crate) fn refused(
         &self,
         world: &World,
@@ -91,7 +91,7 @@ impl Oracles {
     ) -> Result<(), Broken> {
         match error {
             _ if !world.is_honest(at) => Ok(()),
-            // It was removed, or is an admin who heard that he is none any more.
+            // It knows of an entry that removes it.
             CommandError::Only { .. } | CommandError::NotAllowed(_) if is_named(world, at) => {
                 Ok(())
             }
@@ -143,13 +143,13 @@ impl Oracles {
     }
 }
 
-/// Whether an office may find its own clock wrong, or others that say so.
+/// Whether an office's clock can be wrong, or liars can claim that it is.
 fn clocks_are_off(world: &World) -> bool {
     world.scenario.clock.jump_every_seconds > 0 || world.scenario.faults.liars > 0
 }
 
-/// Whether an office has heard of somebody's wish to remove it, rightly or not.
+/// Whether an office has an entry that tries to remove it, effective or not.
 pub(super) fn is_named(world: &World, at: usize) -> bool {
     let office = &world.offices[at];
-    named(&office.disk.rows).any(|it| it == office.id)
+    named(&office.disk.rows).any(|key| key == office.id)
 }

@@ -1,6 +1,6 @@
-//! Those who read what an office has, beside its core (invariant 9). What they read of one state of its disk fits together:
-//! lists, calendars, the agenda and single events. And who asks for what has changed since a number, as calendar apps and
-//! followers of the stream do, misses nothing.
+//! Checks the readers of an office's disk, which run beside its core (invariant 9). In one state of the disk, lists, calendars,
+//! the agenda and single events must agree. A *follower*, which reads only the changes since a sequence number, as calendar
+//! apps and stream clients do, must miss none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,21 +19,21 @@ use crate::oracles::views::View;
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
 
-/// Events and bookings in a list, at most.
+/// The limit on the events or bookings in a list.
 const LIMIT: usize = 1000;
 
-/// Somebody who keeps a copy of an office's calendar, and asks for nothing but changes.
+/// Keeps a copy of an office's calendars by reading only the change feed.
 #[derive(Default)]
 pub(crate) struct Follower {
-    /// What numbers stand for.
+    /// Identifies the change feed. A restored database has a new one.
     numbering: u64,
-    /// Each calendar until a number: the entity tags of its events, by their names there.
+    /// For each calendar: the last change that was read, and the ETags of its events by their names.
     calendars: BTreeMap<String, (u64, BTreeMap<String, String>)>,
-    /// All events and bookings until a number.
+    /// The number of the last change, and the result of [`shown`] then.
     all: Option<(u64, BTreeMap<String, String>)>,
 }
 
-/// What doesn't fit together.
+/// Describes an inconsistency.
 struct Problem(String);
 
 impl From<DiskError> for Problem {
@@ -64,7 +64,7 @@ impl Oracles {
         self.followers.entry(at).or_default()
     }
 
-    /// Reads a disk while its node does whatever it does.
+    /// Checks an office's disk in its current state, and updates its follower.
     pub(crate) fn check_readers(&mut self, world: &mut World, at: usize) -> Result<(), Broken> {
         if world.offices[at].disk.rows.is_empty() {
             return Ok(());
@@ -76,7 +76,7 @@ impl Oracles {
         self.read(at, found)
     }
 
-    /// Who hears of changes as they come is told the same as who asks for them later.
+    /// Checks that the changes that a step streamed equal those that a reader gets from the disk afterward.
     pub(crate) fn check_stream(
         &self,
         world: &World,
@@ -86,16 +86,19 @@ impl Oracles {
         let store = &world.offices[at].disk.store;
         let Some(first) = appended.first() else { return Ok(()) };
         let later = Reader(&**store).changes(first.number.saturating_sub(1), appended.len());
-        // Of what was erased since nobody can say which event it was, nor who asked for it.
+        // An entry that was erased since no longer names its events or its user.
         let is_erased = |hash: &EntryHash| {
             let rows = &world.offices[at].disk.rows;
             let row = rows.iter().position(|row| row.hash == *hash);
             let row = row.and_then(|index| log::row(&**store, index as u32).ok());
             row.is_some_and(|row| row.entry.link.body.is_err())
         };
-        let is_same = |(later, said): (&Appended, &Appended)| {
-            let erased = Appended { person: String::new(), uids: Vec::new(), ..said.clone() };
-            later == said || *later == erased && is_erased(&said.hash)
+        let is_same = |(later, streamed): (&Appended, &Appended)| {
+            if later == streamed {
+                return true;
+            }
+            let erased = Appended { person: String::new(), uids: Vec::new(), ..streamed.clone() };
+            *later == erased && is_erased(&streamed.hash)
         };
         let found = later.map_err(Problem::from).and_then(|later| {
             let is_same = later.len() == appended.len() && later.iter().zip(appended).all(is_same);
@@ -104,9 +107,9 @@ impl Oracles {
         self.read(at, found)
     }
 
-    /// Whatever an office shows otherwise than before, of events or of bookings, it has told its followers; and what is
-    /// displaced it has on its list.
-    pub(crate) fn check_told(
+    /// Checks an office's view against its disk. In particular, the change feed must name each event or booking that
+    /// differs from the previous view.
+    pub(crate) fn check_view(
         &mut self,
         world: &World,
         at: usize,
@@ -126,26 +129,32 @@ impl Oracles {
     }
 }
 
-/// All events and bookings, as text, and which event each is about.
+/// Each event's ETag and each booking's state. Each key starts with the event's UID and a null character.
 fn shown(view: &View) -> BTreeMap<String, String> {
-    let events = view.events.iter().map(|it| (format!("{}\0", it.uid), it.etag.clone()));
+    let events = view.events.iter().map(|event| (format!("{}\0", event.uid), event.etag.clone()));
     let bookings = view.bookings.iter();
-    let bookings = bookings.map(|it| (format!("{}\0{}", it.uid, it.id), format!("{:?}", it.state)));
+    let bookings = bookings.map(|booking| {
+        (format!("{}\0{}", booking.uid, booking.id), format!("{:?}", booking.state))
+    });
     events.chain(bookings).collect()
 }
 
-/// Displaced bookings, and no others, are on the list of conflicts; but for those of offices that are gone.
+/// Checks that the list of conflicts has exactly the displaced bookings. It may omit those of former members.
 fn listed(view: &View) -> Result<(), Problem> {
-    let displaced = || view.bookings.iter().filter(|it| it.state == BookingState::Displaced);
-    let of_bookings = view.conflicts.iter().filter(|it| it.kind == ConflictKind::Booking);
-    let listed: BTreeSet<&String> = of_bookings.map(|it| &it.id).collect();
-    let is_gone = |it: &BookingView| view.former.iter().any(|former| former.office == it.office);
-    let all: BTreeSet<&String> = displaced().map(|it| &it.id).collect();
+    let displaced =
+        || view.bookings.iter().filter(|booking| booking.state == BookingState::Displaced);
+    let of_bookings =
+        view.conflicts.iter().filter(|conflict| conflict.kind == ConflictKind::Booking);
+    let listed: BTreeSet<&String> = of_bookings.map(|conflict| &conflict.id).collect();
+    let is_gone =
+        |booking: &BookingView| view.former.iter().any(|former| former.office == booking.office);
+    let all: BTreeSet<&String> = displaced().map(|booking| &booking.id).collect();
     let wanted: BTreeSet<&String> =
-        displaced().filter(|it| !is_gone(it)).map(|it| &it.id).collect();
-    // More than that are not shown at once.
-    let are_all = view.conflicts.len() < CONFLICTS_AT_ONCE;
-    let is_right = listed.is_subset(&all) && (!are_all || wanted.is_subset(&listed));
+        displaced().filter(|booking| !is_gone(booking)).map(|booking| &booking.id).collect();
+    // A full page may omit some.
+    let may_omit = view.conflicts.len() >= CONFLICTS_AT_ONCE;
+    let is_complete = may_omit || wanted.is_subset(&listed);
+    let is_right = listed.is_subset(&all) && is_complete;
     expect(is_right, || format!("{all:?} are displaced, and {listed:?} listed"))
 }
 
@@ -170,22 +179,23 @@ fn shows_approved(reader: Reader<'_>, view: &View) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Apps are shown that a resource has accepted exactly where it is settled for the time that the event has.
+/// Checks that an invited resource accepts exactly if it has a settled booking for the event's time.
 fn answered(reader: Reader<'_>, view: &View) -> Result<(), Problem> {
     for EventView { uid, event, .. } in &view.events {
-        let is_off = event.get("status").is_some_and(|it| it == "cancelled");
-        // Those who invite plan in UTC.
+        let is_off = event.get("status").is_some_and(|status| status == "cancelled");
+        // The simulated invitations are in UTC.
         let time =
             event::local_span(event).map(|(from, to)| (format!("{from}Z"), format!("{to}Z")));
         for (address, _) in address::participants(event) {
-            let resource = view.resources.iter().find(|it| it.address == address);
+            let resource = view.resources.iter().find(|resource| resource.address == address);
             let Some((resource, item)) = resource.zip(reader.item_of(uid)?) else { continue };
-            let is_settled = view.bookings.iter().any(|it| {
-                (&it.uid, it.resource, it.state) == (uid, resource.id, BookingState::Settled)
-                    && time == Some((it.start.clone(), it.end.clone()))
+            let is_settled = view.bookings.iter().any(|booking| {
+                (&booking.uid, booking.resource, booking.state)
+                    == (uid, resource.id, BookingState::Settled)
+                    && time == Some((booking.start.clone(), booking.end.clone()))
             });
-            let rsvp = item.rsvps.iter().find(|it| it.address == address);
-            let accepts = rsvp.map(|it| it.attendance == Attendance::Accepted);
+            let rsvp = item.rsvps.iter().find(|rsvp| rsvp.address == address);
+            let accepts = rsvp.map(|rsvp| rsvp.attendance == Attendance::Accepted);
             expect(accepts == Some(is_settled && !is_off), || {
                 format!("{uid:?} is answered {rsvp:?}, and settled: {is_settled}")
             })?;
@@ -195,7 +205,8 @@ fn answered(reader: Reader<'_>, view: &View) -> Result<(), Problem> {
 }
 
 impl Follower {
-    fn begin_anew(&mut self, reader: Reader<'_>) -> Result<(), Problem> {
+    /// Discards its copy if the change feed is a new one.
+    fn reset_if_renumbered(&mut self, reader: Reader<'_>) -> Result<(), Problem> {
         let numbering = reader.numbering()?;
         if self.numbering != numbering {
             *self = Self { numbering, ..Self::default() };
@@ -203,9 +214,9 @@ impl Follower {
         Ok(())
     }
 
-    /// Asks for what has changed of each calendar, so many changes at a time, and compares its copy with what is there.
+    /// Reads each calendar's changes in pages of `limit`, and compares the resulting copy with the calendar.
     fn sync(&mut self, reader: Reader<'_>, limit: usize) -> Result<(), Problem> {
-        self.begin_anew(reader)?;
+        self.reset_if_renumbered(reader)?;
         let last = reader.last_number()?;
         for calendar in reader.calendars()?.into_keys() {
             self.calendars.entry(calendar).or_default();
@@ -213,9 +224,9 @@ impl Follower {
         for (calendar, (until, copy)) in &mut self.calendars {
             while *until < last {
                 let (news, end) = reader.news(calendar, *until, last, limit)?;
-                for (_, it) in news {
-                    match it {
-                        News::Changed(it) => drop(copy.insert(it.name, it.etag)),
+                for (_, change) in news {
+                    match change {
+                        News::Changed(item) => drop(copy.insert(item.name, item.etag)),
                         News::Departed(name) => drop(copy.remove(&name)),
                     }
                 }
@@ -223,7 +234,8 @@ impl Follower {
                 *until = end;
             }
             let items = items(reader, calendar, limit)?.into_iter();
-            let items: BTreeMap<String, String> = items.map(|it| (it.name, it.etag)).collect();
+            let items: BTreeMap<String, String> =
+                items.map(|item| (item.name, item.etag)).collect();
             expect(*copy == items, || {
                 format!("{calendar:?} has {items:?}, and who followed it until {last} {copy:?}")
             })?;
@@ -231,18 +243,18 @@ impl Follower {
         Ok(())
     }
 
-    /// What is shown now is what was shown before, but for what some change since then names.
+    /// Checks that a change since the previous call names each event whose state differs.
     fn compare(
         &mut self,
         reader: Reader<'_>,
         shown: BTreeMap<String, String>,
     ) -> Result<(), Problem> {
-        self.begin_anew(reader)?;
+        self.reset_if_renumbered(reader)?;
         let last = reader.last_number()?;
         if let Some((until, before)) = self.all.take() {
             let news = reader.changes(until, usize::MAX)?;
             let news: BTreeSet<&str> =
-                news.iter().flat_map(|it| &it.uids).map(String::as_str).collect();
+                news.iter().flat_map(|change| &change.uids).map(String::as_str).collect();
             let is_known =
                 |key: &&String| news.contains(key.split('\0').next().unwrap_or_default());
             let differs = |key: &&String| shown.get(*key) != before.get(*key);
@@ -260,11 +272,11 @@ impl Follower {
     }
 }
 
-/// All that is in a calendar, page by page.
+/// A calendar's items, read page by page.
 fn items(reader: Reader<'_>, calendar: &str, limit: usize) -> Result<Vec<ItemHead>, Problem> {
     let mut all: Vec<ItemHead> = Vec::new();
     loop {
-        let after = all.last().map_or("", |it| &it.name).to_owned();
+        let after = all.last().map_or("", |item| &item.name).to_owned();
         let page = reader.items(calendar, &after, limit)?;
         if page.is_empty() {
             return Ok(all);
@@ -273,7 +285,7 @@ fn items(reader: Reader<'_>, calendar: &str, limit: usize) -> Result<Vec<ItemHea
     }
 }
 
-/// Reads the same in every way in which it can be read.
+/// Checks that the list of events, the calendars, single events and the agenda all agree.
 fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
     let query = EventsQuery { limit: LIMIT, ..EventsQuery::default() };
     let (events, more) = reader.events(&query)?;
@@ -285,7 +297,7 @@ fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
     for calendar in reader.calendars()?.into_keys() {
         for ItemHead { uid, name, etag, .. } in items(reader, &calendar, LIMIT)? {
             let item = reader.item(&calendar, &name)?;
-            let found = item.as_ref().map(|it| (&it.uid, &it.place.name, &it.etag));
+            let found = item.as_ref().map(|item| (&item.uid, &item.place.name, &item.etag));
             expect(found == Some((&uid, &name, &etag)), || {
                 format!("{calendar:?} lists {uid:?} as {name:?}, and has {item:?} there")
             })?;
@@ -295,7 +307,7 @@ fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
         }
     }
     for EventView { uid, etag, .. } in &events {
-        let alone = reader.event(uid)?.map(|it| it.etag);
+        let alone = reader.event(uid)?.map(|view| view.etag);
         expect(alone.as_ref() == Some(etag), || {
             format!("{uid:?} is listed as {etag}, and is {alone:?}")
         })?;
@@ -303,7 +315,7 @@ fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
         let shown = reader.event_in(uid, Version::Effective)?;
         let expected =
             shown.and_then(|view| Some((Place::of(uid, &view.event)?.calendar, view.etag)));
-        let found = place.as_ref().map(|it| (it.0.calendar.clone(), it.1.clone()));
+        let found = place.as_ref().map(|(place, etag)| (place.calendar.clone(), etag.clone()));
         expect(found == expected, || format!("{uid:?} says that it is elsewhere than {place:?}"))?;
     }
     expect(placed.is_empty(), || format!("{placed:?} are in calendars, and nowhere else"))?;
@@ -312,7 +324,7 @@ fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
     agenda(reader, &Vec::from_iter(effective.into_iter().map(EventView::read)), Version::Effective)
 }
 
-/// The agenda, for which few events are looked at, is as if all had been.
+/// Checks that the agenda, which reads only some events, equals the expansion of all of them.
 fn agenda(reader: Reader<'_>, events: &[EventView], version: Version) -> Result<(), Problem> {
     let query = AgendaQuery {
         from: "2024-04-05T00:00:00".into(),
@@ -339,9 +351,12 @@ fn agenda(reader: Reader<'_>, events: &[EventView], version: Version) -> Result<
         .finish()
         .items
         .iter()
-        .map(|it| (it.uid.to_string(), it.occurrence.starts_at.to_string()))
+        .map(|item| (item.uid.to_string(), item.occurrence.starts_at.to_string()))
         .collect();
-    let found = shown.occurrences.iter().map(|it| (it.uid.clone(), it.starts_at.clone()));
+    let found = shown
+        .occurrences
+        .iter()
+        .map(|occurrence| (occurrence.uid.clone(), occurrence.starts_at.clone()));
     let found: Vec<(String, String)> = found.collect();
     expect(found == expected, || format!("its agenda has {found:?}, not {expected:?}"))?;
     for view in shown.events.into_iter().map(EventView::read) {

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use super::accepted;
 use super::quiet::is_named;
 use crate::world::World;
-use crate::world::disk::Kept;
+use crate::world::disk::StoredEntry;
 
 /// The design's limit on batching, in milliseconds.
 const RECEIPT_DELAY_MAX: i64 = 5_000;
@@ -96,7 +96,8 @@ impl Receipts {
                     self.check_true(&row)
                         .and_then(|()| if is_final { self.check_complete(&row) } else { Ok(()) })
                         .map_err(|problem| {
-                            let (uid, version) = (&policy.policy.uid, &version.version);
+                            let uid = &policy.policy.uid;
+                            let version = &version.version;
                             format!(
                                 "office {at} reports {problem} for {uid} {version}: {evidence:?}"
                             )
@@ -121,6 +122,7 @@ impl Receipts {
         Ok(checked)
     }
 
+    /// Checks that each piece of evidence in a row really happened.
     fn check_true(&self, row: &Row<'_>) -> Result<(), &'static str> {
         let OfficeEvidence { office, received, confirmed, signed_off, .. } = row.evidence;
         if let Some(received) = received
@@ -151,6 +153,7 @@ impl Receipts {
         Ok(())
     }
 
+    /// Checks that a row of the final report has a timely receipt, and a confirmation if a system must have given one.
     fn check_complete(&self, row: &Row<'_>) -> Result<(), &'static str> {
         let Some(received) = &row.evidence.received else { return Err("no receipt") };
         let is_original = row.at < row.world.scenario.offices;
@@ -186,6 +189,7 @@ impl Receipts {
         Ok(())
     }
 
+    /// Checks that a repeated report for a past time has all of the first one's evidence, and none of it later.
     fn check_lasting(
         &mut self,
         world: &World,
@@ -210,6 +214,7 @@ impl Receipts {
         Ok(())
     }
 
+    /// Checks that a report has every sign-off that was acknowledged to its user.
     fn check_sign_offs(&self, world: &World, at: usize, report: &ReportView) -> Result<(), String> {
         // A removal can void the edits or the approval that was signed off.
         if world.stats.removals > 0 {
@@ -275,13 +280,13 @@ struct Row<'a> {
 }
 
 impl Row<'_> {
-    fn is_approved_by(&self, entry: &Kept) -> bool {
+    fn is_approved_by(&self, entry: &StoredEntry) -> bool {
         approves(entry, &self.policy.policy.uid, &self.version.version)
     }
 }
 
-fn approves(entry: &Kept, uid: &str, version: &str) -> bool {
-    match &*entry.said {
+fn approves(entry: &StoredEntry, uid: &str, version: &str) -> bool {
+    match &*entry.statement {
         Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid => {
             serde_json::from_slice(&approval.content)
                 .is_ok_and(|event| accepted::is_version(event, version))
@@ -308,11 +313,9 @@ fn times(report: &ReportView) -> Times {
                 for (earliest, found) in
                     earliest.iter_mut().zip([&row.received, &row.confirmed, &row.signed_off])
                 {
-                    *earliest = earliest
-                        .iter()
-                        .copied()
-                        .chain(found.as_ref().map(|found| found.time))
-                        .min();
+                    if let Some(found) = found {
+                        *earliest = Some(earliest.map_or(found.time, |time| time.min(found.time)));
+                    }
                 }
             }
         }

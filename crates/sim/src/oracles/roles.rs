@@ -1,5 +1,8 @@
 //! Role changes (invariant 7), computed from the entries on a disk as docs/protocol.md specifies them. The core's
 //! verdicts are trusted only for which admissions and demotions are effective.
+//!
+//! A demotion revokes the grants that it descends from. An entry's author has a role if the entry descends from a grant, and
+//! every demotion of that grant descends from the entry. So a demotion also voids the entries that are concurrent with it.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -12,25 +15,28 @@ use fasti_core::statement::{Role, Statement};
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
-use crate::world::disk::{Kept, Shelf};
+use crate::world::disk::{EntryIndex, StoredEntry};
 
 const WRITERS: [Role; 3] = [Role::Admin, Role::Approver, Role::Office];
 
 /// For each office and role, the rows that grant it and the rows that revoke it.
 struct Ledger<'a> {
-    rows: &'a [Rc<Kept>],
-    shelf: &'a Shelf,
+    rows: &'a [Rc<StoredEntry>],
+    entry_index: &'a EntryIndex,
     grants: BTreeMap<(OfficeId, Role), Vec<usize>>,
     demotions: BTreeMap<(OfficeId, Role), Vec<usize>>,
 }
 
 impl<'a> Ledger<'a> {
-    fn new(rows: &'a [Rc<Kept>], shelf: &'a Shelf) -> Self {
-        let mut ledger = Self { rows, shelf, grants: BTreeMap::new(), demotions: BTreeMap::new() };
+    fn new(rows: &'a [Rc<StoredEntry>], entry_index: &'a EntryIndex) -> Self {
+        let mut ledger =
+            Self { rows, entry_index, grants: BTreeMap::new(), demotions: BTreeMap::new() };
         let accepted = || {
             let accepted =
                 rows.iter().enumerate().filter(|(_, row)| row.verdict == Verdict::Accepted);
-            accepted.filter_map(|(at, row)| Some((at, row.entry.log.author, (*row.said).as_ref()?)))
+            accepted.filter_map(|(at, row)| {
+                Some((at, row.entry.log.author, (*row.statement).as_ref()?))
+            })
         };
         for (at, _, statement) in accepted() {
             if let Statement::Amend(amend) = statement {
@@ -74,7 +80,8 @@ impl<'a> Ledger<'a> {
     }
 
     fn precedes(&self, earlier: usize, later: usize) -> bool {
-        earlier != later && self.shelf.under(self.rows[later].number).has(self.rows[earlier].number)
+        earlier != later
+            && self.entry_index.ancestors(self.rows[later].number).has(self.rows[earlier].number)
     }
 
     /// Each grant of a role, with the demotions that revoke it.
@@ -85,6 +92,7 @@ impl<'a> Ledger<'a> {
         })
     }
 
+    /// Whether an office had a role for the entry at this index.
     fn has(&self, office: OfficeId, role: Role, at: usize) -> bool {
         self.grants(office, role).any(|(grant, demotions)| {
             self.precedes(grant, at)
@@ -94,7 +102,7 @@ impl<'a> Ledger<'a> {
 
     /// The rows that remove an office or revoke its admin role, whether they are effective or not.
     fn challenges(&self) -> impl Iterator<Item = (usize, OfficeId)> {
-        self.rows.iter().enumerate().filter_map(|(at, row)| match &*row.said {
+        self.rows.iter().enumerate().filter_map(|(at, row)| match &*row.statement {
             Some(Statement::Remove(remove)) => Some((at, remove.office)),
             Some(Statement::Amend(amend)) if amend.revoke.contains(&Role::Admin) => {
                 Some((at, amend.office))
@@ -108,8 +116,8 @@ impl<'a> Ledger<'a> {
         let founder = self.rows[0].entry.log.author;
         let own = || (0..self.rows.len()).filter(|at| self.rows[*at].entry.log.author == founder);
         let has_rotated =
-            own().any(|at| matches!(&*self.rows[at].said, Some(Statement::Succeed(_))));
-        let is_decided = |at: &usize| match &*self.rows[*at].said {
+            own().any(|at| matches!(&*self.rows[at].statement, Some(Statement::Succeed(_))));
+        let is_decided = |at: &usize| match &*self.rows[*at].statement {
             Some(Statement::Amend(amend)) => !amend.revoke.is_empty(),
             other => matches!(other, Some(Statement::Remove(_))),
         };
@@ -136,11 +144,13 @@ impl Oracles {
             Err(Broken::new(Invariant::RemovedCountsForNothing, format!("office {at} {detail}")))
         };
         let rows = &world.offices[at].disk.rows;
-        let ledger = Ledger::new(&rows[..rows.len().min(status.entries as usize)], &world.shelf);
+        let ledger =
+            Ledger::new(&rows[..rows.len().min(status.entries as usize)], &world.entry_index);
         let mut voided = 0;
         for (place, row) in ledger.rows.iter().enumerate() {
-            let (author, hash) = (row.entry.log.author, row.hash);
-            let role = match &*row.said {
+            let author = row.entry.log.author;
+            let hash = row.hash;
+            let role = match &*row.statement {
                 Some(Statement::Amend(amend)) if !amend.revoke.is_empty() => {
                     let has_lost = matches!(
                         row.verdict,

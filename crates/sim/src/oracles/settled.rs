@@ -8,7 +8,7 @@ use fasti_core::statement::Statement;
 use crate::oracles::{Broken, Invariant};
 use crate::scenario::Scenario;
 use crate::world::World;
-use crate::world::disk::Kept;
+use crate::world::disk::StoredEntry;
 
 /// The checks need ordinary events, and a fixed set of honest offices that keep their disks.
 pub(crate) fn applies(scenario: &Scenario) -> bool {
@@ -25,12 +25,14 @@ pub(crate) fn check_delivery(world: &World, at: usize, attempt: &Attempt) -> Res
     if !applies(&world.scenario) || attempt.delivery.state != DeliveryState::Settled {
         return Ok(());
     }
-    let (uid, disk) = (&attempt.delivery.uid, &world.offices[at].disk);
-    let is_edit =
-        |row: &Kept| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.uid == *uid);
+    let uid = &attempt.delivery.uid;
+    let disk = &world.offices[at].disk;
+    let is_edit = |row: &StoredEntry| matches!(&*row.statement, Some(Statement::Edit(edit)) if edit.uid == *uid);
     let Some(last) = disk.rows.iter().rfind(|row| is_edit(row)) else { return Ok(()) };
-    let is_unknown_rival = |row: &Kept| {
-        is_edit(row) && !disk.holds(row.number) && !world.shelf.under(row.number).has(last.number)
+    let is_unknown_rival = |row: &StoredEntry| {
+        is_edit(row)
+            && !disk.holds(row.number)
+            && !world.entry_index.ancestors(row.number).has(last.number)
     };
     for (other, office) in world.offices.iter().enumerate() {
         if !office.disk.holds(last.number)
@@ -47,11 +49,15 @@ pub(crate) fn check_delivery(world: &World, at: usize, attempt: &Attempt) -> Res
 
 /// An office that is shown to hold an edit has it, and a system that is shown as confirmed has accepted it.
 pub(crate) fn check_reach(world: &World, at: usize, reach: &ReachView) -> Result<(), Broken> {
-    let Some(entry) = world.shelf.known(&reach.entry).filter(|_| applies(&world.scenario)) else {
+    if !applies(&world.scenario) {
         return Ok(());
-    };
+    }
+    let Some(entry) = world.entry_index.known(&reach.entry) else { return Ok(()) };
     let covers = |head: &EntryHash| {
-        world.shelf.known(head).is_some_and(|head| world.shelf.under(head).has(entry))
+        world
+            .entry_index
+            .known(head)
+            .is_some_and(|head| world.entry_index.ancestors(head).has(entry))
     };
     for shown in &reach.offices {
         let disk = &world.offices[world.places[&shown.office]].disk;
@@ -60,7 +66,8 @@ pub(crate) fn check_reach(world: &World, at: usize, reach: &ReachView) -> Result
         let accepted = accepted.filter(|attempt| attempt.heads.iter().any(covers)).count();
         let confirmed =
             shown.systems.iter().filter(|system| system.status == SystemStatus::Confirmed);
-        if shown.holds && !disk.holds(entry) || confirmed.count() > accepted {
+        let wrongly_holds = shown.holds && !disk.holds(entry);
+        if wrongly_holds || confirmed.count() > accepted {
             let detail = format!("office {at} wrongly shows {} as {shown:?}", reach.uid);
             return Err(Broken::new(Invariant::AnsweredIsKept, detail));
         }

@@ -1,4 +1,4 @@
-//! All that an office shows, as the oracles ask for it.
+//! A *view*: an office's whole visible state, which the oracles collect with several requests.
 
 use fasti_core::command::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, EventView, EventsQuery,
@@ -8,7 +8,7 @@ use fasti_core::command::{
 use fasti_core::{Answer, Command, ResourceId};
 use serde_json::json;
 
-/// Answers that a node gave one after the other.
+/// The responses so far. `status` is the first, and `after` is the last.
 #[derive(Default)]
 pub(crate) struct View {
     pub(crate) status: Option<StatusView>,
@@ -21,7 +21,7 @@ pub(crate) struct View {
     pub(crate) after: Option<StatusView>,
 }
 
-/// What is asked for all that a node shows. What was written while it was asked is seen by the last answer.
+/// The requests for a view. The status is requested twice, which reveals any write in between.
 pub(crate) fn questions() -> [(Part, Command); 8] {
     let events = EventsQuery { limit: 1000, ..EventsQuery::default() };
     [
@@ -56,7 +56,7 @@ impl View {
         }
     }
 
-    /// What it shows of events and people, without what it says of itself.
+    /// The state that offices must agree on, as JSON. It omits the policies and the office's facts about itself.
     pub(crate) fn text(&self, status: &StatusView) -> String {
         let members: Vec<_> = status
             .members
@@ -94,12 +94,12 @@ pub(crate) enum Part {
     Policies,
     Resources,
     Bookings,
-    /// The status once more: whether nothing was written while the others were asked for.
+    /// The status again, to check that nothing was written in between.
     StatusAfter,
 }
 
 /// The query for all bookings, of one resource or of all.
 pub(crate) fn all_bookings(resource: Option<ResourceId>) -> BookingsQuery {
-    let resource = resource.map(|it| it.to_string());
+    let resource = resource.map(|id| id.to_string());
     BookingsQuery { resource, limit: 1000, ..BookingsQuery::default() }
 }

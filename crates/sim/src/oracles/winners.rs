@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::oracles::{Broken, Invariant};
 use crate::world::World;
-use crate::world::disk::Kept;
+use crate::world::disk::StoredEntry;
 
 /// Fields that clients edit, and that no other merge rule combines.
 const FIELDS: [&str; 5] =
@@ -18,7 +18,7 @@ const LEAD_MAX: i64 = 5 * 60 * 1000;
 
 /// An edit of one field.
 struct Write<'a> {
-    row: &'a Kept,
+    row: &'a StoredEntry,
     level: Level,
     author_time: i64,
     /// `None` for a removal.
@@ -36,12 +36,14 @@ pub(super) fn check(
         return Ok(());
     }
     let rows = || world.offices[at].disk.rows.iter().take(status.entries as usize);
-    let knows = |new: &Kept, old: &Kept| world.shelf.under(new.number).has(old.number);
-    let activations = Vec::from_iter(rows().filter_map(|row| match &*row.said {
+    let knows = |new: &StoredEntry, old: &StoredEntry| {
+        world.entry_index.ancestors(new.number).has(old.number)
+    };
+    let activations = Vec::from_iter(rows().filter_map(|row| match &*row.statement {
         Some(Statement::Activate(new)) => Some((row, new.level)),
         _ => None,
     }));
-    let level = |row: &Kept| {
+    let level = |row: &StoredEntry| {
         let known = activations.iter().filter(|(old, _)| knows(row, old));
         known.map(|(_, level)| *level).max().unwrap_or_default()
     };
@@ -49,7 +51,7 @@ pub(super) fn check(
         let live = |path: &str| {
             let mut writes: Vec<Write<'_>> = Vec::new();
             for row in rows() {
-                if let Some(Statement::Edit(edit)) = &*row.said
+                if let Some(Statement::Edit(edit)) = &*row.statement
                     && edit.uid == *uid
                     && let Some((_, leaf)) = edit.fields.iter().find(|(other, _)| other == path)
                 {
@@ -70,7 +72,8 @@ pub(super) fn check(
         for path in FIELDS {
             let values = live(path);
             let times = || values.iter().map(|(time, _)| *time);
-            let (oldest, newest) = (times().min().flatten(), times().max().flatten());
+            let oldest = times().min().flatten();
+            let newest = times().max().flatten();
             if !values.is_empty() && !values.contains(&(newest, shown(path))) {
                 return broken(path);
             }
@@ -88,7 +91,7 @@ pub(super) fn check(
 }
 
 /// From level 4, a value's time is never earlier than that of a value that it replaces.
-fn author_time(row: &Kept, level: Level, replaced: &[&Write<'_>]) -> i64 {
+fn author_time(row: &StoredEntry, level: Level, replaced: &[&Write<'_>]) -> i64 {
     let own = row.entry.link.time;
     let times = replaced.iter().map(|old| old.author_time);
     times.filter(|time| level >= Level(4) && *time <= own + LEAD_MAX).fold(own, i64::max)
@@ -97,7 +100,7 @@ fn author_time(row: &Kept, level: Level, replaced: &[&Write<'_>]) -> i64 {
 /// The values that none of the other writes replaces. Ancestors come first in `writes`.
 fn unreplaced<'a, 'b>(
     writes: impl DoubleEndedIterator<Item = &'a Write<'b>>,
-    knows: &impl Fn(&Kept, &Kept) -> bool,
+    knows: &impl Fn(&StoredEntry, &StoredEntry) -> bool,
 ) -> Vec<&'a Write<'b>> {
     let mut latest: Vec<&Write<'_>> = Vec::new();
     for write in writes.rev() {

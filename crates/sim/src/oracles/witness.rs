@@ -1,5 +1,5 @@
-//! However an office came by its entries, it shows the same (invariant 8): so does a witness, a node that is told the same
-//! entries one by one, in another order, and is stopped in between.
+//! An office's state does not depend on the order of its entries (invariant 8). A *witness* is a fresh node that receives the
+//! same entries one at a time, in another order and with restarts. It must show the same state.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,10 +18,10 @@ use crate::oracles::views::{View, difference, questions};
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::rng::Rng;
 use crate::world::World;
-use crate::world::disk::Kept;
+use crate::world::disk::StoredEntry;
 
 impl Oracles {
-    /// Somebody who hears of an office's entries in another order shows the same.
+    /// Checks that a witness with an office's first `entries` has the state `shown`.
     pub(crate) fn check_witness(
         &mut self,
         world: &mut World,
@@ -34,8 +34,8 @@ impl Oracles {
         let now = Now { wall: world.clocks(at).wall, ..Now::default() };
         let rng = Rng::new(world.rng.roll());
         let witness = Witness::new(world.network, world.memo.clone(), now, rng);
-        let told = catch_unwind(AssertUnwindSafe(|| witness.hear(rows)));
-        let text = told.map_err(|panic| Broken::panic(at, &*panic))?;
+        let result = catch_unwind(AssertUnwindSafe(|| witness.hear(rows)));
+        let text = result.map_err(|panic| Broken::panic(at, &*panic))?;
         world.stats.witnesses += 1;
         let problem = match text {
             Ok(text) if text == shown => return Ok(()),
@@ -48,7 +48,7 @@ impl Oracles {
     }
 }
 
-/// The witness's own signature under what it is told: others have checked that.
+/// A placeholder signature that the witness accepts, because the office has already verified its entries.
 const CHECKED: [u8; 64] = [0; 64];
 
 struct Checked(Arc<Memo>);
@@ -59,7 +59,7 @@ impl Verifier for Checked {
     }
 }
 
-/// A node of nobody's.
+/// A node that is not a member.
 struct Witness {
     network: NetworkId,
     verifier: Arc<dyn Verifier>,
@@ -79,7 +79,7 @@ impl Witness {
         config.verifier = Arc::clone(&self.verifier);
         let core = Core::open(config, self.store.clone(), self.now);
         let mut core = core.map_err(|error| error.to_string())?;
-        core.handle(self.now, Input::Connected(TELLER));
+        core.handle(self.now, Input::Connected(SENDER));
         Ok(core)
     }
 
@@ -91,14 +91,14 @@ impl Witness {
         effects.map_err(|error| format!("{:?}", error.0))
     }
 
-    /// Takes these entries, and gives all that it shows then.
-    fn hear(mut self, rows: &[Rc<Kept>]) -> Result<String, String> {
+    /// Receives these entries, and returns its resulting state as text.
+    fn hear(mut self, rows: &[Rc<StoredEntry>]) -> Result<String, String> {
         let mut core = self.open()?;
         let order = shuffled(rows, &mut self.rng);
         while core.entries() < rows.len() as u64 {
             let before = core.entries();
             for row in &order {
-                core.handle(self.now, Input::Received(TELLER, alone(row)));
+                core.handle(self.now, Input::Received(SENDER, alone(row)));
                 match self.rng.below(40) {
                     0 => {
                         self.step(&mut core)?;
@@ -108,7 +108,7 @@ impl Witness {
                     _ => {}
                 }
             }
-            // Whose admission came later than what it wrote is heard now.
+            // An entry that came before its author's admission is taken in the next round.
             if core.entries() == before {
                 return Err(format!("it takes {before} of {} entries", rows.len()));
             }
@@ -132,11 +132,11 @@ impl Witness {
     }
 }
 
-/// Who tells the witness: somebody whom no entry can remove.
-const TELLER: OfficeId = OfficeId([0xee; 32]);
+/// The witness's only peer. No entry can remove it.
+const SENDER: OfficeId = OfficeId([0xee; 32]);
 
-/// An entry by itself.
-fn alone(row: &Kept) -> Vec<u8> {
+/// A frame with only this entry.
+fn alone(row: &StoredEntry) -> Vec<u8> {
     let entry = row.entry.clone();
     let run = Run {
         log: entry.log,
@@ -149,7 +149,7 @@ fn alone(row: &Kept) -> Vec<u8> {
 }
 
 /// Another order in which parents come before their children.
-fn shuffled(rows: &[Rc<Kept>], rng: &mut Rng) -> Vec<Rc<Kept>> {
+fn shuffled(rows: &[Rc<StoredEntry>], rng: &mut Rng) -> Vec<Rc<StoredEntry>> {
     let places: BTreeMap<EntryHash, usize> =
         rows.iter().enumerate().map(|(at, row)| (row.hash, at)).collect();
     let mut children: Vec<Vec<usize>> = vec![Vec::new(); rows.len()];

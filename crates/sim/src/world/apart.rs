@@ -1,16 +1,16 @@
-//! Links that can never be: offices behind NAT or firewalls, which hear each other only through others. The links that
-//! can be always connect all offices that want to be in touch.
+//! Pairs of offices that can never connect directly, because of NAT or firewalls. They communicate through others.
+//! [`World::keep_connected`] ensures that the possible links still connect all honest offices.
 
 use std::collections::BTreeSet;
 
 use crate::world::World;
 
-/// Who can't be linked.
+/// The impossible links.
 #[derive(Default)]
 pub(crate) struct Apart {
     /// The lower office first.
     pairs: BTreeSet<(usize, usize)>,
-    /// Those behind NAT, whom nobody can dial.
+    /// The offices behind NAT, which accept no connections.
     hidden: BTreeSet<usize>,
 }
 
@@ -31,7 +31,7 @@ impl Apart {
         self.pairs.is_empty()
     }
 
-    /// An office goes on under another key, on the same machine.
+    /// Gives an office's new key the restrictions of its old one, because it stays on the same machine.
     pub(crate) fn moved(&mut self, old: usize, new: usize) {
         let others = self.pairs.iter().filter(|(a, b)| *a == old || *b == old);
         let others: Vec<usize> = others.map(|(a, b)| if *a == old { *b } else { *a }).collect();
@@ -43,7 +43,7 @@ impl Apart {
 }
 
 impl World {
-    /// Whether a link between two offices can never be.
+    /// Whether two offices can never connect directly.
     pub(crate) fn is_apart(&self, a: usize, b: usize) -> bool {
         self.apart.has(a, b)
     }
@@ -53,28 +53,35 @@ impl World {
         !self.scenario.network.hub || at == 0
     }
 
-    /// Draws with whom of those before it an office can't be linked.
+    /// Decides at random which of the earlier offices this one can never connect to.
     pub(crate) fn set_apart(&mut self, at: usize) {
-        let (pairs, hidden) = (self.scenario.faults.apart, self.scenario.faults.hidden);
-        // The founder let all others in, so that they could dial it.
-        if !self.is_listening(at) || at > 0 && self.rng.chance(hidden) {
+        let pair_chance = self.scenario.faults.apart;
+        let hidden_chance = self.scenario.faults.hidden;
+        // The founder is never hidden: all others dialed it to join.
+        let is_hidden = match at {
+            _ if !self.is_listening(at) => true,
+            0 => false,
+            _ => self.rng.chance(hidden_chance),
+        };
+        if is_hidden {
             self.apart.hidden.insert(at);
         }
         for other in 0..at {
-            let both_hidden = [at, other].iter().all(|it| self.apart.hidden.contains(it));
-            if both_hidden || self.rng.chance(pairs) {
+            let both_hidden = self.apart.hidden.contains(&at) && self.apart.hidden.contains(&other);
+            if both_hidden || self.rng.chance(pair_chance) {
                 self.apart.put(at, other);
             }
         }
     }
 
-    /// Makes links possible where honest offices would else be cut off for ever: at the start, and when those that connected
-    /// them were removed. `wanted` says who would be linked if they could.
+    /// Allows further links until no honest office is cut off permanently. That is needed at the start, and after the
+    /// removal of an office that connected others. `wanted` says which offices would connect if they could.
     pub(crate) fn keep_connected(&mut self, wanted: impl Fn(&Self, usize, usize) -> bool) {
         while !self.apart.is_empty() {
             let honest = (0..self.offices.len()).filter(|at| self.is_honest(*at));
             let honest: BTreeSet<usize> = honest.filter(|at| !self.offices[*at].retired).collect();
             let parts = components(honest, |a, b| wanted(self, a, b) && !self.is_apart(a, b));
+            // Find a wanted link between two components.
             let missing = parts.iter().enumerate().find_map(|(at, part)| {
                 let others = || parts[at + 1..].iter().flatten();
                 part.iter().find_map(|a| Some((*a, *others().find(|b| wanted(self, *a, **b))?)))
@@ -85,7 +92,7 @@ impl World {
     }
 }
 
-/// Groups of those that are connected, directly or not.
+/// The connected components of a graph.
 pub(crate) fn components(
     mut rest: BTreeSet<usize>,
     connected: impl Fn(usize, usize) -> bool,

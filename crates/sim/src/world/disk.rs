@@ -1,5 +1,8 @@
-//! A simulated disk: what survives a crash. Beside what the core wrote it keeps what the oracles want to know of that;
-//! what is known of each entry is there once for all offices, as a thousand of them hold the same ones.
+//! A simulated disk, which holds what survives a crash. Besides the core's rows, it keeps a decoded copy of the log and the
+//! outbox for the oracles. The facts about each entry are in one [`EntryIndex`], because a thousand offices have the same
+//! entries.
+//!
+//! An entry's *verdict* says whether an office accepts it. That can differ between offices, and change later.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -20,22 +23,22 @@ use crate::mutation::Mutation;
 use crate::world::reserved::Reserved;
 
 /// An entry on a disk.
-pub(crate) struct Kept {
+pub(crate) struct StoredEntry {
     row: Row,
-    /// The same on all disks.
+    /// Its number in the [`EntryIndex`], which is the same on all disks.
     pub(crate) number: u32,
-    /// What it says, if that can be read.
-    pub(crate) said: Rc<Option<Statement>>,
+    /// Its decoded content, if that is readable.
+    pub(crate) statement: Rc<Option<Statement>>,
 }
 
-impl Kept {
-    /// Whether it is an edit or an approval: what can be erased.
+impl StoredEntry {
+    /// Whether it is about an event, like an edit or an approval. Only such entries can be erased.
     pub(crate) fn is_of_event(&self) -> bool {
         matches!(self.row.entry.link.kind, EDIT | 11..=13 | 22 | 23 | SIGN_OFF | 27 | 28)
     }
 }
 
-impl Deref for Kept {
+impl Deref for StoredEntry {
     type Target = Row;
 
     fn deref(&self) -> &Row {
@@ -43,127 +46,131 @@ impl Deref for Kept {
     }
 }
 
-/// What is known of an entry, wherever it is held.
+/// The facts about an entry that hold on every disk.
 struct Known {
     number: u32,
-    said: Rc<Option<Statement>>,
-    /// As it lies on disks: what became of it may differ.
-    kept: Vec<Rc<Kept>>,
+    statement: Rc<Option<Statement>>,
+    /// Its stored forms, one for each verdict.
+    kept: Vec<Rc<StoredEntry>>,
 }
 
 /// All entries that any office ever stored, with a number for each.
 #[derive(Default)]
-pub(crate) struct Shelf {
+pub(crate) struct EntryIndex {
     known: BTreeMap<EntryHash, Known>,
-    /// What lies under each, itself among it.
-    under: Vec<Entries>,
-    /// The edits of each event, with the highest numbers of their operations.
+    /// Each entry's ancestors, including itself.
+    ancestors: Vec<Entries>,
+    /// For each event: each edit's number, and its highest operation counter.
     edits: BTreeMap<About, Vec<(u32, u32)>>,
-    /// Edits whose operations have numbers that they can't have, or for which there is no room below theirs.
+    /// The edits whose counter is out of range, or leaves too few numbers for their operations.
     pub(crate) misnumbered: Entries,
-    /// What they say of resources.
+    /// The entries' statements about resources.
     pub(crate) reserved: Reserved,
 }
 
-impl Shelf {
+impl EntryIndex {
     /// The number of an entry that some office has stored.
     pub(crate) fn known(&self, hash: &EntryHash) -> Option<u32> {
-        self.known.get(hash).map(|it| it.number)
+        self.known.get(hash).map(|known| known.number)
     }
 
     /// The entry that has this number.
     pub(crate) fn hash(&self, number: u32) -> Option<EntryHash> {
-        self.known.iter().find(|(_, it)| it.number == number).map(|it| *it.0)
+        self.known.iter().find(|(_, known)| known.number == number).map(|(hash, _)| *hash)
     }
 
-    /// What lies under an entry, itself among it.
-    pub(crate) fn under(&self, number: u32) -> &Entries {
-        &self.under[number as usize]
+    /// An entry's ancestors, including itself.
+    pub(crate) fn ancestors(&self, number: u32) -> &Entries {
+        &self.ancestors[number as usize]
     }
 
-    /// The highest number of operations that edits of an event have which lie under these.
-    pub(crate) fn highest_under(&self, about: &About, parents: &[EntryHash]) -> u32 {
+    /// The highest operation counter among an event's edits that these parents are or descend from.
+    pub(crate) fn highest_counter(&self, about: &About, parents: &[EntryHash]) -> u32 {
         let parents: Vec<u32> = parents.iter().filter_map(|hash| self.known(hash)).collect();
-        let is_ancestor = |edit: u32| parents.iter().any(|it| self.under(*it).has(edit));
+        let is_ancestor =
+            |edit: u32| parents.iter().any(|parent| self.ancestors(*parent).has(edit));
         let edits = self.edits.get(about).into_iter().flatten();
-        edits.filter(|it| is_ancestor(it.0)).map(|it| it.1).max().unwrap_or(0)
+        edits.filter(|(edit, _)| is_ancestor(*edit)).map(|(_, counter)| *counter).max().unwrap_or(0)
     }
 
-    /// The row as all disks share it.
-    fn keep(&mut self, row: Row) -> Rc<Kept> {
+    /// Adds a row, and returns the copy that all disks share.
+    fn keep(&mut self, row: Row) -> Rc<StoredEntry> {
         match self.known.get(&row.hash) {
             None => self.note(&row),
-            // A liar held back what it says, until somebody else was asked.
-            Some(known) if known.said.is_none() && row.entry.link.body.is_ok() => self.read(&row),
+            // A liar withheld its content, which another office has now supplied.
+            Some(known) if known.statement.is_none() && row.entry.link.body.is_ok() => {
+                self.read(&row)
+            }
             Some(_) => {}
         }
         let Some(known) = self.known.get_mut(&row.hash) else { unreachable!("it was noted") };
-        let kept = Kept { row, number: known.number, said: known.said.clone() };
+        let kept = StoredEntry { row, number: known.number, statement: known.statement.clone() };
         let kept = Rc::new(kept);
         known.kept.push(kept.clone());
         kept
     }
 
-    /// The same without a look at what it says, if some disk had it like this.
-    fn kept(&self, hash: &EntryHash, verdict: Verdict) -> Option<Rc<Kept>> {
-        self.known.get(hash)?.kept.iter().find(|it| it.verdict == verdict).cloned()
+    /// The shared copy, if some disk already has this entry with this verdict.
+    fn kept(&self, hash: &EntryHash, verdict: Verdict) -> Option<Rc<StoredEntry>> {
+        self.known.get(hash)?.kept.iter().find(|stored| stored.verdict == verdict).cloned()
     }
 
-    /// Finds out all about an entry that is new.
+    /// Numbers a new entry, and computes its ancestors.
     fn note(&mut self, row: &Row) {
-        let number = self.under.len() as u32;
+        let number = self.ancestors.len() as u32;
         let link = &row.entry.link;
         let parents: Vec<EntryHash> =
             link.parents.iter().copied().chain([row.entry.prev]).collect();
-        let mut under = Entries::default();
+        let mut ancestors = Entries::default();
         for parent in parents.iter().filter_map(|hash| self.known(hash)) {
-            under.add(&self.under[parent as usize]);
+            ancestors.add(&self.ancestors[parent as usize]);
         }
-        under.insert(number);
-        self.under.push(under);
+        ancestors.insert(number);
+        self.ancestors.push(ancestors);
         if link.kind == EDIT {
-            let room = link.counter.saturating_sub(self.highest_under(&link.about, &parents));
+            let room = link.counter.saturating_sub(self.highest_counter(&link.about, &parents));
             match (1..=LARGE_COUNTER_STEP_MAX).contains(&room) {
                 true => self.edits.entry(link.about).or_default().push((number, link.counter)),
                 false => self.misnumbered.insert(number),
             }
         }
-        self.known.insert(row.hash, Known { number, said: Rc::new(None), kept: Vec::new() });
+        self.known.insert(row.hash, Known { number, statement: Rc::new(None), kept: Vec::new() });
         self.read(row);
     }
 
-    /// Finds out what an entry says.
+    /// Decodes an entry's content, if it has any.
     fn read(&mut self, row: &Row) {
         let link = &row.entry.link;
-        let (Some(number), Ok(said)) = (self.known(&row.hash), Statement::of(link)) else { return };
-        if let Statement::Edit(edit) = &said {
+        let Some(number) = self.known(&row.hash) else { return };
+        let Ok(statement) = Statement::of(link) else { return };
+        if let Statement::Edit(edit) = &statement {
             let parents: Vec<EntryHash> =
                 link.parents.iter().copied().chain([row.entry.prev]).collect();
-            let room = link.counter.saturating_sub(self.highest_under(&link.about, &parents));
+            let room = link.counter.saturating_sub(self.highest_counter(&link.about, &parents));
             if edit.fields.len() > room as usize {
                 self.misnumbered.insert(number);
             }
         }
-        if let Statement::Reservation(said) = &said {
-            self.reserved.note(number, row, said);
+        if let Statement::Reservation(reservation) = &statement {
+            self.reserved.note(number, row, reservation);
         }
         if let Some(known) = self.known.get_mut(&row.hash) {
-            known.said = Rc::new(Some(said));
+            known.statement = Rc::new(Some(statement));
         }
     }
 }
 
-/// What is owed of an event to a system.
+/// Identifies the deliveries of one event to one system: the subscription and the UID.
 pub(crate) type Key = (SubscriptionId, String);
 
-/// Subscriptions, and what is owed to them.
+/// The subscriptions, and their outstanding deliveries.
 #[derive(Clone, Default)]
 pub(crate) struct Outbox {
     pub(crate) subscriptions: BTreeMap<SubscriptionId, Subscription>,
     pub(crate) owed: BTreeMap<Key, Owed>,
 }
 
-/// What the key of a row of [`Table::Owed`] or [`Table::Confirmed`] says.
+/// Decodes the key of a row of [`Table::Owed`] or [`Table::Confirmed`].
 pub(crate) fn subscription_and_event(key: &[u8]) -> Key {
     let (id, uid) = key.split_first_chunk().unwrap_or((&[0; 8], &[]));
     (SubscriptionId(u64::from_be_bytes(*id)), String::from_utf8_lossy(uid).into_owned())
@@ -172,22 +179,22 @@ pub(crate) fn subscription_and_event(key: &[u8]) -> Key {
 /// What an office has made durable.
 #[derive(Default)]
 pub(crate) struct Disk {
-    /// All of it, as the core reads it.
+    /// All rows, as the core reads them.
     pub(crate) store: Arc<Memory>,
     /// The local log.
-    pub(crate) rows: Vec<Rc<Kept>>,
-    /// Which entries are there.
+    pub(crate) rows: Vec<Rc<StoredEntry>>,
+    /// The entries in that log.
     pub(crate) held: Entries,
-    /// Which were there before the latest transaction.
+    /// The same before the latest transaction.
     pub(crate) before: Entries,
-    /// Which of them count for nothing.
+    /// Those that are not accepted.
     pub(crate) rejected: Entries,
     pub(crate) outbox: Outbox,
-    /// Of the latest transaction, with [`Mutation::Torn`]: what shows only with the next one.
+    /// With [`Mutation::Torn`]: the latest transaction's rows that appear only with the next one.
     late: Vec<Write>,
 }
 
-/// Another disk with the same on it.
+/// A deep copy, which shares no rows with the original.
 impl Clone for Disk {
     fn clone(&self) -> Self {
         let Self { store, rows, held, before, rejected, outbox, late } = self;
@@ -210,7 +217,7 @@ impl Disk {
     /// An entry that leaves a gap, or a row that can't be read.
     pub(crate) fn commit(
         &mut self,
-        shelf: &mut Shelf,
+        entry_index: &mut EntryIndex,
         writes: &[Write],
         mutation: Mutation,
     ) -> Result<(), String> {
@@ -219,23 +226,27 @@ impl Disk {
         match mutation {
             Mutation::None => self.store.commit(writes),
             _ => {
-                let writes = writes.iter().filter(|it| !mutation.loses(it)).cloned();
+                let writes = writes.iter().filter(|write| !mutation.loses(write)).cloned();
                 let (late, writes): (Vec<Write>, Vec<Write>) =
-                    writes.partition(|it| mutation.delays(it));
+                    writes.partition(|write| mutation.delays(write));
                 self.store.commit(&writes);
                 self.late = late;
             }
         }
         for write in writes {
             match write.table {
-                Table::Entries => self.take_entries(shelf, write)?,
+                Table::Entries => self.take_entries(entry_index, write)?,
                 Table::Subscriptions => {
-                    let all = outbox::subscriptions(&*self.store).map_err(|it| it.to_string())?;
-                    self.outbox.subscriptions = all.into_iter().map(|it| (it.id, it)).collect();
+                    let all =
+                        outbox::subscriptions(&*self.store).map_err(|error| error.to_string())?;
+                    self.outbox.subscriptions = all
+                        .into_iter()
+                        .map(|subscription| (subscription.id, subscription))
+                        .collect();
                 }
                 Table::Owed => {
                     let (id, uid) = subscription_and_event(&write.key);
-                    match outbox::owed(&*self.store, id, &uid).map_err(|it| it.to_string())? {
+                    match outbox::owed(&*self.store, id, &uid).map_err(|error| error.to_string())? {
                         Some(owed) => drop(self.outbox.owed.insert((id, uid), owed)),
                         None => drop(self.outbox.owed.remove(&(id, uid))),
                     }
@@ -246,8 +257,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Notes what is new in a row, or counts for something else.
-    fn take_entries(&mut self, shelf: &mut Shelf, write: &Write) -> Result<(), String> {
+    /// Updates the copy of the log from a row of up to 64 entries, which may be new or have new verdicts.
+    fn take_entries(&mut self, entry_index: &mut EntryIndex, write: &Write) -> Result<(), String> {
         if write.value.is_none() {
             return Err("entries are deleted".into());
         }
@@ -258,16 +269,17 @@ impl Disk {
         let failed = |error: DiskError| format!("{:?}", error.0);
         for at in first..first.saturating_add(64) {
             let Some((hash, verdict)) = entries.verdict(at).map_err(failed)? else { break };
-            let (index, count) = (at as usize, self.rows.len());
-            if self.rows.get(index).is_some_and(|it| (it.hash, it.verdict) == (hash, verdict)) {
+            let index = at as usize;
+            let count = self.rows.len();
+            if self.rows.get(index).is_some_and(|row| (row.hash, row.verdict) == (hash, verdict)) {
                 continue;
             }
             if index > count {
                 return Err(format!("entry {index} is written where {count} is the next"));
             }
-            let kept = match shelf.kept(&hash, verdict) {
+            let kept = match entry_index.kept(&hash, verdict) {
                 Some(kept) => kept,
-                None => shelf.keep(entries.row(at).map_err(failed)?),
+                None => entry_index.keep(entries.row(at).map_err(failed)?),
             };
             self.held.insert(kept.number);
             match kept.verdict {
@@ -287,27 +299,27 @@ impl Disk {
         self.held.has(number)
     }
 
-    /// Whether what an entry says is there.
+    /// Whether the entry at this index in the local log still has its content.
     pub(crate) fn has_body(&self, place: usize) -> bool {
         log::row(&*self.store, place as u32).is_ok_and(|row| row.entry.link.body.is_ok())
     }
 
-    /// Whether some events have yet to be merged anew, as other entries count than before.
-    pub(crate) fn owes_refolds(&self) -> bool {
-        let mut owes = false;
+    /// Whether some events must still be merged again, because their entries' verdicts have changed.
+    pub(crate) fn has_pending_merges(&self) -> bool {
+        let mut found = false;
         let _ = self.store.range(Table::Refolds, &[], &mut |_, _| {
-            owes = true;
+            found = true;
             false
         });
-        owes
+        found
     }
 
-    /// The node can't know any more which log it was writing.
+    /// Makes the node start a new log of its own, as it does on a copied disk.
     pub(crate) fn forget_own_log(&self) {
         self.store.commit(&begin_anew());
     }
 
-    /// All rows of a table are gone.
+    /// Deletes all rows of a table.
     fn forget(&self, table: Table) {
         let mut lost = Vec::new();
         let _ = self.store.range(table, &[], &mut |key, _| {
@@ -317,7 +329,7 @@ impl Disk {
         self.store.commit(&lost);
     }
 
-    /// What a core with this bug doesn't find here when it is opened.
+    /// Deletes the rows that a core with this bug loses in a restart.
     pub(crate) fn forget_by(&self, mutation: Mutation) {
         match mutation {
             Mutation::ForgetOwed => self.forget(Table::Owed),
@@ -330,13 +342,17 @@ impl Disk {
         }
     }
 
-    /// What is restored of it from a backup that the program made.
+    /// The disk that results from making a backup with the program, and restoring it.
     pub(crate) fn backed_up(&self) -> Self {
         let mut rows = Vec::new();
         for table in Table::ALL {
             let _ = self.store.range(table, &[], &mut |key, value| {
                 let value = backup::row(table, key, value).ok().flatten();
-                rows.extend(value.map(|it| Write { table, key: key.into(), value: Some(it) }));
+                rows.extend(value.map(|bytes| Write {
+                    table,
+                    key: key.into(),
+                    value: Some(bytes),
+                }));
                 true
             });
         }
@@ -344,7 +360,8 @@ impl Disk {
         rows.push(backup::require_catch_up());
         copy.store.commit(&rows);
         let subscriptions = outbox::subscriptions(&*copy.store).unwrap_or_default();
-        let subscriptions = subscriptions.into_iter().map(|it| (it.id, it)).collect();
+        let subscriptions =
+            subscriptions.into_iter().map(|subscription| (subscription.id, subscription)).collect();
         Self { outbox: Outbox { subscriptions, owed: BTreeMap::new() }, ..copy }
     }
 }

@@ -1,5 +1,5 @@
-//! What liars make of what their own nodes send. They run the real core, with keys that everyone has admitted, and this stands
-//! between it and the network. Leaves what they say beyond that to `life`.
+//! How a *liar*, a malicious member, falsifies its node's frames. It runs the real core with an admitted key, and this
+//! module stands between that core and the network. `life::liars` has the attacks that it starts itself.
 
 use fasti_core::message::Message;
 
@@ -8,11 +8,11 @@ use crate::world::{Happening, SECOND, World};
 
 impl World {
     /// Whether an office drops a frame of its own node's.
-    pub(crate) fn keeps_back(&mut self, at: usize) -> bool {
+    pub(crate) fn drops_own_frame(&mut self, at: usize) -> bool {
         !self.is_honest(at) && self.rng.chance(0.2)
     }
 
-    /// What a liar makes of an answer to a fetch.
+    /// Falsifies a liar's response to a fetch, by dropping all or some of it.
     pub(crate) fn withhold(
         &mut self,
         at: usize,
@@ -28,7 +28,7 @@ impl World {
                 messages.truncate(messages.len() / 2);
                 messages.push(end());
             }
-            // All but some logs.
+            // Omit some logs.
             3 | 4 => {
                 for message in messages {
                     if let Message::Chunk { bundle, .. } = message {
@@ -47,7 +47,7 @@ impl World {
         }
     }
 
-    /// Sends a chunk without anything in it, and goes on doing so.
+    /// Sends an empty chunk every five seconds, so that the peer's fetch never ends.
     pub(crate) fn drip(&mut self, from: usize, to: usize, fetch: u32) {
         let current = self.offices[from].lies.as_ref().and_then(|lies| lies.drips.get(&to));
         if current != Some(&fetch) || !self.is_up(from, to) {
@@ -60,5 +60,5 @@ impl World {
     }
 }
 
-/// What a forged value begins with; a number follows.
+/// The prefix of a forged value. A number follows.
 pub(crate) const MARK: &str = "forged-";

@@ -1,6 +1,6 @@
-//! Links between offices. A link has two ends, and each believes for itself whether it stands: after a
-//! crash or a partition one end may talk into the void for seconds before a ping fails. Frames on one
-//! connection keep their order and arrive once, unless the scenario is worse than TCP and QUIC are.
+//! Links between offices. Each of a link's two ends has its own view of whether it is up: after a crash or a partition, one
+//! end may keep sending for seconds before a ping fails. Frames on one connection arrive once and in order, unless the
+//! scenario is less reliable than TCP and QUIC.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -16,10 +16,10 @@ pub(crate) const TAG_HELLO: u8 = 0;
 const TAG_PUSH: u8 = 2;
 pub(crate) const TAG_NOTICES: u8 = 5;
 
-/// How long until an end notices that it hears nothing: a ping every few seconds, and its patience.
+/// The time until an end notices silence: the interval of pings, plus their timeout.
 const SILENCE_US: [u64; 2] = [2 * SECOND, 8 * SECOND];
-/// How long until an end learns that the other one crashed: at once where the machine still answers for
-/// it, as for a partition where it doesn't.
+/// The time until an end learns that the other has crashed. It is short if the machine still responds, and otherwise as
+/// long as for a partition.
 pub(crate) const GONE_US: [u64; 2] = [MILLISECOND, 8 * SECOND];
 /// When a failed dial is tried again.
 pub(crate) const REDIAL_US: [u64; 2] = [300 * MILLISECOND, 4 * SECOND];
@@ -27,16 +27,16 @@ pub(crate) const REDIAL_US: [u64; 2] = [300 * MILLISECOND, 4 * SECOND];
 /// Which lane a frame takes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lane {
-    /// At once or not at all.
+    /// Sent at once, or dropped.
     Push,
     /// Waits for its turn.
     Sync,
 }
 
-/// A frame under way.
+/// A frame in transit.
 pub(crate) struct Frame {
     pub(crate) bytes: Vec<u8>,
-    /// The entries that it pushes, if somebody counts.
+    /// The entries that it pushes. Empty unless the run is measured.
     pub(crate) pushed: Vec<EntryHash>,
 }
 
@@ -67,14 +67,15 @@ impl Frame {
 pub(crate) struct Link {
     /// Counts connections.
     pub(crate) epoch: u32,
-    /// Whether each end believes that it stands.
+    /// Whether each end considers it up.
     pub(crate) up: [bool; 2],
     /// Whether each end has a dial planned.
-    pub(crate) dialling: [bool; 2],
+    pub(crate) dialing: [bool; 2],
     /// One way, in microseconds.
     pub(crate) latency: u64,
-    /// From each end: when its line is free, and the latest arrival of what it sent.
+    /// For each end: when it has finished transmitting.
     pub(crate) line_free: [u64; 2],
+    /// For each end: when its last frame arrives.
     pub(crate) last_arrival: [u64; 2],
 }
 
@@ -97,24 +98,23 @@ impl World {
         })
     }
 
-    /// Whether an office believes to be linked with a peer.
+    /// Whether an office considers its link with a peer up.
     pub(crate) fn is_up(&self, at: usize, peer: usize) -> bool {
         self.links.get(&key(at, peer)).is_some_and(|link| link.up[end(at, peer)])
     }
 
-    /// Whom an office believes itself linked with.
+    /// The peers whose links an office considers up.
     pub(crate) fn linked_with(&self, at: usize) -> Vec<usize> {
         (0..self.offices.len()).filter(|peer| *peer != at && self.is_up(at, *peer)).collect()
     }
 
     /// Whether frames from one to the other vanish now.
     pub(crate) fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.is_apart(from, to) || self.partitions.values().any(|it| it.cuts(from, to))
+        self.is_apart(from, to)
+            || self.partitions.values().any(|partition| partition.cuts(from, to))
     }
 
-    // ---- Frames ----
-
-    /// Sends a frame, if the office believes that the link stands.
+    /// Sends a frame, if the sender considers the link up.
     pub(crate) fn send(&mut self, from: usize, to: usize, lane: Lane, frame: &Rc<Frame>) {
         if !self.is_up(from, to) {
             return;
@@ -134,17 +134,17 @@ impl World {
         self.note(from, "send", &frame.bytes, || {
             format!("{} of {} bytes to {to}", frame.kind(), frame.bytes.len())
         });
-        let (loss, congestion, duplicate, reorder) = match self.unkind {
-            true => {
-                let network = &self.scenario.network;
-                (network.loss, network.congestion, network.duplicate, network.reorder)
-            }
-            false => (0.0, 0.0, 0.0, 0.0),
-        };
+
+        let network = &self.scenario.network;
+        let rate = |probability: f64| if self.injects_faults { probability } else { 0.0 };
+        let loss = rate(network.loss);
+        let congestion = rate(network.congestion);
+        let duplicate = rate(network.duplicate);
+        let reorder = rate(network.reorder);
         if lane == Lane::Push && self.rng.chance(congestion) {
             let peer = self.offices[to].id;
             self.offices[from].inbox.push(Input::Congested(peer));
-            // Taken with whatever comes next, or by the tick that this plans.
+            // The core handles it with its next input, or else with this tick.
             let life = self.offices[from].life;
             self.after(MILLISECOND, Happening::Due { at: from, life });
             return;
@@ -162,7 +162,7 @@ impl World {
         }
     }
 
-    /// When a frame that is sent now arrives.
+    /// When a frame that is sent now arrives, and the link's epoch. A frame with a `late` delay can be overtaken.
     fn arrival(&mut self, from: usize, to: usize, bytes: u64, late: u64) -> (u64, u32) {
         let jitter = self.scenario.network.jitter_ms * MILLISECOND;
         let jitter = if jitter > 0 { self.rng.below(jitter) } else { 0 };
@@ -179,7 +179,7 @@ impl World {
         (arrival + late, link.epoch)
     }
 
-    /// The entries that a frame pushes, if somebody counts.
+    /// Wraps bytes as a frame. In a measured run, it also lists the entries that they push.
     pub(crate) fn frame(&self, bytes: Vec<u8>) -> Rc<Frame> {
         let mut frame = Frame { bytes, pushed: Vec::new() };
         if self.meter.is_some()
@@ -191,9 +191,7 @@ impl World {
         Rc::new(frame)
     }
 
-    // ---- Connections ----
-
-    /// An office wants to be linked with others than before.
+    /// Sets the peers that an office wants links with. Dials them, and closes the links that neither end wants any more.
     pub(crate) fn want(&mut self, at: usize, wanted: Vec<OfficeId>) {
         let wanted = wanted.iter().filter_map(|id| self.places.get(id).copied()).collect();
         let before = std::mem::replace(&mut self.offices[at].wanted, wanted);
@@ -210,12 +208,12 @@ impl World {
         }
     }
 
-    /// Whether an office lets another connect. Liars talk to anybody.
+    /// Whether an office lets another connect. Liars admit every office.
     pub(crate) fn admits(&self, at: usize, peer: usize) -> bool {
         !self.is_honest(at) || self.offices[at].admits.contains(&self.offices[peer].id)
     }
 
-    /// Whom an office lets connect has changed: links with others go down at once.
+    /// Sets the offices that may connect to one, and closes its links with all others at once.
     pub(crate) fn admit(&mut self, at: usize, members: BTreeSet<OfficeId>) {
         self.offices[at].admits = members;
         for peer in self.linked_with(at) {
@@ -229,14 +227,14 @@ impl World {
     pub(crate) fn plan_dial(&mut self, from: usize, to: usize, within: [u64; 2]) {
         let side = end(from, to);
         let link = self.link(from, to);
-        if !link.up[side] && !link.dialling[side] {
-            link.dialling[side] = true;
+        if !link.up[side] && !link.dialing[side] {
+            link.dialing[side] = true;
             let delay = self.rng.within(within);
             self.after(delay, Happening::Dial { from, to });
         }
     }
 
-    /// Plans that both ends of a cut link find out.
+    /// Schedules a timeout at both ends of each link that is cut.
     pub(crate) fn fall_silent(&mut self) {
         let cut: Vec<_> = self
             .links
@@ -253,7 +251,7 @@ impl World {
         }
     }
 
-    /// An office has crashed: its ends are gone with it, and the others find out.
+    /// Takes a crashed office's ends down, and schedules the moments at which its peers notice.
     pub(crate) fn drop_links(&mut self, crashed: usize) {
         let peers: Vec<usize> = self
             .links
@@ -277,7 +275,7 @@ impl World {
     }
 }
 
-/// Part of the offices on one side, the rest on the other.
+/// Separates some offices from the rest.
 pub(crate) struct Partition {
     pub(crate) one_side: BTreeSet<usize>,
     /// Frames still get through from the rest to the one side.

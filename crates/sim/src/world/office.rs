@@ -1,4 +1,6 @@
-//! One simulated node: a core with its disk, its clocks and what waits for it. Leaves how it is driven to `life`.
+//! One simulated node: a core with its disk, its clocks and its queued inputs. `life::steps` drives it.
+//!
+//! Each office here has one key. After a key rotation, the old office is *retired*, and a new one has its disk.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -23,22 +25,22 @@ const HEARD_MAX: usize = 64;
 pub(crate) struct Commit {
     pub(crate) writes: Vec<Write>,
     pub(crate) effects: Vec<Effect>,
-    /// What followers will hear of it.
+    /// The changes that it adds to the change feed.
     pub(crate) appended: Vec<Appended>,
 }
 
-/// What a liar has besides its node.
+/// The extra state of a liar, which is a malicious member.
 #[derive(Default)]
 pub(crate) struct Lies {
-    /// Frames that it sent or got, to be sent again.
+    /// Frames that it has sent or received, for replay attacks.
     pub(crate) heard: VecDeque<Rc<Frame>>,
-    /// What it wrote past its node, by incarnation.
+    /// The entries that it has signed without its node, by the incarnation of their log.
     pub(crate) forged: BTreeMap<u64, Vec<Row>>,
-    /// The highest numbers that it gave to operations on events.
+    /// The highest operation counter that it has used for each event.
     pub(crate) numbers: BTreeMap<String, u32>,
-    /// Fetches that it keeps going: the latest of each peer.
+    /// The fetch that it keeps open for each peer.
     pub(crate) drips: BTreeMap<usize, u32>,
-    /// Of the notices that it makes up.
+    /// The counter of its last forged notice.
     pub(crate) counter: u64,
 }
 
@@ -48,14 +50,14 @@ pub(crate) struct Office {
     pub(crate) signer: Signer,
     /// None while it is down.
     pub(crate) core: Option<Core>,
-    /// Counts crashes: what was on its way from an earlier process hears of it no more.
+    /// Counts crashes, so that responses to an earlier process are dropped.
     pub(crate) process: u32,
-    /// Counts starts and crashes, so that what was planned for an earlier life is void.
+    /// Counts starts and crashes, so that events that were scheduled before them are ignored.
     pub(crate) life: u32,
     pub(crate) disk: Disk,
-    /// For a lying disk: as it was before the latest transaction.
+    /// With `Mutation::LyingDisk`: the disk before the latest transaction.
     pub(crate) disk_before: Disk,
-    /// As it was some time ago.
+    /// An earlier copy of the disk, for a restore.
     pub(crate) backup: Disk,
     pub(crate) inbox: Vec<Input>,
     pub(crate) commit: Option<Commit>,
@@ -64,42 +66,42 @@ pub(crate) struct Office {
     pub(crate) slow: bool,
     /// How far the wall clock is off, in milliseconds.
     pub(crate) clock_off: i64,
-    /// Whom it wants to be linked with.
+    /// The peers that it wants links with.
     pub(crate) wanted: BTreeSet<usize>,
-    /// Whom it lets connect.
+    /// The offices that may connect to it.
     pub(crate) admits: BTreeSet<OfficeId>,
     pub(crate) tickets: BTreeSet<TicketId>,
-    /// Admitted as an admin, as far as people know.
+    /// Whether the simulated users take it for an admin. It may have lost the role.
     pub(crate) admin: bool,
-    /// What it needs to lie, if it does.
+    /// `None` if it is honest.
     pub(crate) lies: Option<Lies>,
-    /// For a mutation.
+    /// For `Mutation::TrustLast`.
     pub(crate) trust: Trust,
-    /// It goes on under another key, and never starts again.
+    /// Whether it has moved to another key. It then never starts again.
     pub(crate) retired: bool,
-    /// Whom a newcomer knows from its sponsor.
+    /// The members that a newcomer learned from its sponsor.
     pub(crate) bootstrap: BTreeSet<OfficeId>,
     /// It has been started once.
     pub(crate) started: bool,
 }
 
 impl Office {
-    /// Whether people know it: it was started once, and goes on under this key.
+    /// Whether it has been started, and still has this key.
     pub(crate) fn is_in_use(&self) -> bool {
         self.started && !self.retired
     }
 
-    /// Whether all that it was told has come to what it comes to, and lies on its disk.
+    /// Whether it is running, and has processed and stored all of its inputs.
     pub(crate) fn is_idle(&self) -> bool {
         self.core.is_some()
             && self.commit.is_none()
             && self.inbox.is_empty()
-            && !self.disk.owes_refolds()
+            && !self.disk.has_pending_merges()
     }
 }
 
 impl World {
-    /// Puts an office into the world, switched off.
+    /// Adds an office that is not started yet, and returns its index.
     pub(crate) fn add_office(&mut self, signer: Signer, disk: Disk) -> usize {
         let place = self.offices.len();
         let id = signer.office();
@@ -140,13 +142,13 @@ impl World {
         Now { monotonic: Instant(self.now), wall }
     }
 
-    pub(crate) fn someone_up(&mut self) -> Option<usize> {
+    pub(crate) fn some_running_office(&mut self) -> Option<usize> {
         let up: Vec<usize> =
             (0..self.offices.len()).filter(|at| self.offices[*at].core.is_some()).collect();
         self.rng.pick(&up).copied()
     }
 
-    /// An admin that is up, as far as people know who is one.
+    /// A random running office that the users take for an admin.
     pub(crate) fn some_admin(&mut self) -> Option<usize> {
         let is_admin = |at: &usize| self.offices[*at].admin && self.offices[*at].core.is_some();
         let admins: Vec<usize> = (0..self.offices.len()).filter(is_admin).collect();

@@ -1,5 +1,7 @@
-//! What entries say of resources, taken apart without the core's help: what the oracle of bookings goes by. It knows of
-//! every entry that any office has stored, whether it counts there or not.
+//! The entries about resources, interpreted without the core's help, for the oracle of bookings. It covers every entry that
+//! any office has stored, accepted or not.
+//!
+//! A *claim* is one booked time slot. A *release* gives a claim up.
 
 use std::collections::BTreeMap;
 
@@ -12,18 +14,18 @@ use crate::entries::Entries;
 
 /// A resource.
 pub(crate) struct Resource {
-    /// Whose it is, may have been or may come to be: by the entries that say so.
+    /// Its past, present and possible owners, by the entries that name them.
     pub(crate) owners: BTreeMap<EntryHash, OfficeId>,
-    /// Never more bookings at a time than this,
+    /// The highest capacity that it has ever had.
     pub(crate) capacity_max: u32,
-    /// and each takes this much before and after it, or more.
+    /// The shortest buffers that it has ever had before and after a booking.
     pub(crate) before_min: u32,
     pub(crate) after_min: u32,
-    /// Entries about it.
+    /// The entries about it.
     pub(crate) about: Entries,
-    /// By whom.
+    /// The same, by author.
     pub(crate) by: BTreeMap<OfficeId, Entries>,
-    /// Entries that give it to another owner: which, by whom, and whose it was as far as he knew.
+    /// The entries that change its owner: each one's number, its author, and the owner that the author knew.
     pub(crate) given: Vec<(u32, OfficeId, OfficeId)>,
 }
 
@@ -37,7 +39,7 @@ pub(crate) struct Claim {
     pub(crate) releases: Vec<Release>,
 }
 
-/// That a claim is given up.
+/// An entry that gives up a claim.
 #[derive(Clone)]
 pub(crate) struct Release {
     pub(crate) number: u32,
@@ -45,7 +47,7 @@ pub(crate) struct Release {
     pub(crate) author: OfficeId,
 }
 
-/// All of them.
+/// All resources and claims.
 #[derive(Default)]
 pub(crate) struct Reserved {
     pub(crate) resources: BTreeMap<ResourceId, Resource>,
@@ -54,10 +56,10 @@ pub(crate) struct Reserved {
 }
 
 impl Reserved {
-    /// Takes an entry that is new.
-    pub(crate) fn note(&mut self, number: u32, row: &Row, said: &Reservation) {
+    /// Records a new entry.
+    pub(crate) fn note(&mut self, number: u32, row: &Row, reservation: &Reservation) {
         let author = row.entry.log.author;
-        if let Reservation::Define(define) = said {
+        if let Reservation::Define(define) = reservation {
             let Terms { capacity, before, after } = define.description.terms;
             let resource = Resource {
                 owners: BTreeMap::from([(row.hash, define.owner)]),
@@ -70,32 +72,32 @@ impl Reserved {
             };
             self.resources.insert(ResourceId(row.hash.0), resource);
         }
-        let id = said.resource().unwrap_or(ResourceId(row.hash.0));
+        let id = reservation.resource().unwrap_or(ResourceId(row.hash.0));
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.about.insert(number);
         resource.by.entry(author).or_default().insert(number);
-        match said {
-            Reservation::Describe(it) => {
-                let Terms { capacity, before, after } = it.description.terms;
+        match reservation {
+            Reservation::Describe(describe) => {
+                let Terms { capacity, before, after } = describe.description.terms;
                 resource.capacity_max = resource.capacity_max.max(capacity);
                 resource.before_min = resource.before_min.min(before);
                 resource.after_min = resource.after_min.min(after);
             }
-            Reservation::Assign(it) => {
-                let before = resource.owners.get(&it.after).copied();
+            Reservation::Assign(assign) => {
+                let before = resource.owners.get(&assign.after).copied();
                 resource.given.extend(before.map(|before| (number, author, before)));
-                resource.owners.insert(row.hash, it.owner);
+                resource.owners.insert(row.hash, assign.owner);
             }
-            Reservation::Book(it) => {
-                for released in &it.releases {
+            Reservation::Book(book) => {
+                for released in &book.releases {
                     if let Some(claim) = self.claims.get_mut(&name(&released.entry, released.slot))
                     {
                         claim.releases.push(Release { number, hash: row.hash, author });
                     }
                 }
-                for (at, slot) in (0..).zip(&it.claims) {
-                    let (slot, releases) = (slot.clone(), Vec::new());
-                    let claim = Claim { resource: id, author, slot, releases };
+                for (at, slot) in (0..).zip(&book.claims) {
+                    let claim =
+                        Claim { resource: id, author, slot: slot.clone(), releases: Vec::new() };
                     self.claims.insert(name(&row.hash, at), claim);
                 }
             }
@@ -104,7 +106,7 @@ impl Reserved {
     }
 }
 
-/// How nodes call a claim: see "Merging" in docs/protocol.md for the names of conflicts.
+/// A claim's ID, as nodes compute it: see "Merging" in docs/protocol.md for the names of conflicts.
 fn name(entry: &EntryHash, slot: u32) -> String {
     let sha = Sha256::new().chain_update(entry.to_string()).chain_update([0]);
     hex::encode(&sha.chain_update(slot.to_string()).finalize()[..6])

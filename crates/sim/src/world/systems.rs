@@ -1,7 +1,7 @@
-//! External systems: what they are told and what they do about it. Each has moods: it is down, slow, full, refuses one
-//! event, says that it is gone, answers twice, forgets what it confirmed, or its answers are lost. It applies what it is
-//! told as a good receiver does: nothing that is older than what it has, and nothing twice. Leaves who subscribes them
-//! to `operators`, and what must follow to `deliveries`.
+//! Simulated external systems, which receive an office's deliveries. Each has a [`Mood`] that changes every few seconds,
+//! and decides how it fails. Like a correct receiver, it applies only versions that are newer than its own.
+//!
+//! `life::operators` subscribes the systems, and `oracles::deliveries` checks what they get.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -11,53 +11,53 @@ use fasti_core::outbox::{Attempt, Delivery, Outcome, SubscriptionId, Tried};
 use crate::world::disk::Key;
 use crate::world::{Happening, MILLISECOND, SECOND, World};
 
-/// How a system is for a while.
+/// A system's behavior for a while.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Mood {
     Well,
-    /// Nobody answers.
+    /// It refuses connections.
     Down,
-    /// It fails at everything.
+    /// It responds with an error.
     Failing,
-    /// It asks to be left alone.
+    /// It responds with 429 and a delay.
     Full,
     Slow,
     /// It refuses this event.
     Picky(String),
-    /// It says that it takes nothing any more, whatever it is told.
+    /// It responds with 410.
     Gone,
     /// It answers twice.
     Stutters,
-    /// It applies what it is told, and its answer is lost.
+    /// It applies the delivery, but its response is lost.
     Mute,
-    /// What was given up arrives after all.
+    /// The attempt times out, and arrives afterward.
     Late,
-    /// It confirms, and forgets.
+    /// It confirms the delivery without applying it.
     Forgets,
 }
 
-/// A system.
+/// One external system.
 pub(crate) struct System {
     mood: Mood,
+    /// When its mood ends.
     until: u64,
-    /// What it has of each event.
+    /// The delivery that it last applied for each event.
     pub(crate) copies: BTreeMap<String, Rc<Attempt>>,
-    /// Which versions it said that it has.
+    /// The deliveries that it has confirmed, by event and version.
     pub(crate) confirmed: BTreeMap<String, BTreeMap<u64, Rc<Attempt>>>,
 }
 
 impl Default for System {
     fn default() -> Self {
-        let (copies, confirmed) = (BTreeMap::new(), BTreeMap::new());
-        Self { mood: Mood::Well, until: 0, copies, confirmed }
+        Self { mood: Mood::Well, until: 0, copies: BTreeMap::new(), confirmed: BTreeMap::new() }
     }
 }
 
 impl System {
-    /// Takes what is newer than what it has; says whether it is.
+    /// Applies a delivery if it is newer than the system's copy, and returns whether it was.
     fn apply(&mut self, attempt: &Rc<Attempt>) -> bool {
         let Delivery { uid, version, .. } = &attempt.delivery;
-        let is_new = self.copies.get(uid).is_none_or(|it| it.delivery.version < *version);
+        let is_new = self.copies.get(uid).is_none_or(|copy| copy.delivery.version < *version);
         if is_new {
             self.copies.insert(uid.clone(), attempt.clone());
         }
@@ -69,28 +69,29 @@ impl System {
         self.confirmed.entry(uid.clone()).or_default().insert(*version, attempt.clone());
     }
 
-    /// The newest state that it said it has.
+    /// The newest version of an event that it has confirmed.
     pub(crate) fn newest_confirmed(&self, uid: &str) -> Option<&Rc<Attempt>> {
-        self.confirmed.get(uid)?.last_key_value().map(|it| it.1)
+        self.confirmed.get(uid)?.last_key_value().map(|(_, attempt)| attempt)
     }
 }
 
-/// An attempt that is under way.
+/// An attempt in transit, with the system's reaction to it.
 #[derive(Clone)]
-pub(crate) struct Reach {
+pub(crate) struct InFlight {
     at: usize,
-    /// Which start of the process it is of.
+    /// The office's process that sent it.
     process: u32,
     attempt: Rc<Attempt>,
-    /// Whether it is applied.
-    keeps: bool,
-    /// What the office hears of it.
-    says: Option<Outcome>,
+    /// Whether the system applies it.
+    is_applied: bool,
+    /// The response. `None` if the office gets none.
+    response: Option<Outcome>,
+    /// Whether the response arrives twice.
     twice: bool,
     slow: bool,
 }
 
-impl Reach {
+impl InFlight {
     pub(crate) fn subscription(&self) -> SubscriptionId {
         self.attempt.subscription.id
     }
@@ -100,14 +101,14 @@ impl Reach {
 #[derive(Default)]
 pub(crate) struct Systems {
     pub(crate) all: BTreeMap<SubscriptionId, System>,
-    /// Systems that confirmed something they forgot.
+    /// The systems that have confirmed a delivery without applying it.
     pub(crate) forgetful: BTreeSet<SubscriptionId>,
-    /// What arrived as older than what the system had.
+    /// The number of deliveries that were not newer than the system's copy.
     pub(crate) stale: u64,
 }
 
 impl Systems {
-    /// The attempt by which a system got a version of an event, if it said that it has it.
+    /// The attempt that delivered a version of an event, if the system has confirmed it.
     pub(crate) fn confirmed(&self, (id, uid): &Key, version: u64) -> Option<&Rc<Attempt>> {
         self.all.get(id)?.confirmed.get(uid)?.get(&version)
     }
@@ -118,7 +119,7 @@ fn failed(reason: &str) -> Outcome {
 }
 
 impl World {
-    /// An office tries to tell a system something.
+    /// Starts a delivery attempt. The system's current mood decides its outcome.
     pub(crate) fn attempt(&mut self, at: usize, attempt: Rc<Attempt>) {
         let id = attempt.subscription.id;
         let Delivery { uid, version, .. } = &attempt.delivery;
@@ -128,69 +129,70 @@ impl World {
         let process = self.offices[at].process;
         let receipt = serde_json::to_vec(&attempt.delivery.event).unwrap_or_default();
         let good = Outcome::Confirmed { applied: None, receipt };
-        let mut reach = Reach {
+        let mut flight = InFlight {
             at,
             process,
             attempt,
-            keeps: true,
-            says: Some(good),
+            is_applied: true,
+            response: Some(good),
             twice: false,
             slow: false,
         };
         let refused = |reason: &str| (false, Some(failed(reason)));
-        (reach.keeps, reach.says) = match &mood {
-            Mood::Well => (true, reach.says),
+        (flight.is_applied, flight.response) = match &mood {
+            Mood::Well => (true, flight.response),
             Mood::Down => refused("connection refused"),
             Mood::Failing => refused("500"),
             Mood::Full => {
                 let retry_after = Some(self.rng.within([SECOND, 20 * SECOND]));
                 (false, Some(Outcome::Failed { reason: "429".into(), retry_after }))
             }
-            Mood::Picky(event) if event == &reach.attempt.delivery.uid => refused("422"),
-            Mood::Picky(_) => (true, reach.says),
+            Mood::Picky(event) if event == &flight.attempt.delivery.uid => refused("422"),
+            Mood::Picky(_) => (true, flight.response),
             Mood::Gone => (false, Some(Outcome::Gone { reason: "410".into() })),
             Mood::Slow => {
-                reach.slow = true;
-                (true, reach.says)
+                flight.slow = true;
+                (true, flight.response)
             }
             Mood::Stutters => {
-                reach.twice = true;
+                flight.twice = true;
                 match self.rng.chance(0.5) {
                     true => refused("503"),
-                    false => (true, reach.says),
+                    false => (true, flight.response),
                 }
             }
             Mood::Mute => (true, Some(failed("timed out"))),
             Mood::Late => {
                 let patience = self.rng.within([SECOND, 3 * SECOND]);
-                self.after(patience, self.heard(&reach, failed("timed out")));
-                reach.slow = true;
+                self.after(patience, self.outcome_event(&flight, failed("timed out")));
+                flight.slow = true;
                 (true, None)
             }
-            Mood::Forgets => (false, reach.says),
+            Mood::Forgets => (false, flight.response),
         };
-        let takes = self.way(reach.slow);
-        self.after(takes, Happening::Arrives(Box::new(reach)));
+        let takes = self.travel_time(flight.slow);
+        self.after(takes, Happening::Arrives(Box::new(flight)));
     }
 
-    fn heard(&self, reach: &Reach, outcome: Outcome) -> Happening {
-        let Attempt { number, subscription, delivery, heads } = (*reach.attempt).clone();
-        let (subscription, uid) = (subscription.id, delivery.uid);
-        let tried = Tried { number, subscription, uid, heads, outcome };
-        Happening::Heard { at: reach.at, process: reach.process, tried: Box::new(tried) }
+    /// The event in which the office learns an attempt's outcome.
+    fn outcome_event(&self, flight: &InFlight, outcome: Outcome) -> Happening {
+        let Attempt { number, subscription, delivery, heads } = (*flight.attempt).clone();
+        let tried =
+            Tried { number, subscription: subscription.id, uid: delivery.uid, heads, outcome };
+        Happening::Heard { at: flight.at, process: flight.process, tried: Box::new(tried) }
     }
 
-    /// How long something takes to get to a system, or back.
-    fn way(&mut self, slow: bool) -> u64 {
+    /// A random time for a message to reach a system, or to return.
+    fn travel_time(&mut self, slow: bool) -> u64 {
         match slow {
             true => self.rng.within([SECOND, 10 * SECOND]),
             false => self.rng.within([MILLISECOND, 150 * MILLISECOND]),
         }
     }
 
-    /// How a system is now. All are well in the end.
+    /// A system's current mood. Once faults have ended, all are well.
     fn mood(&mut self, id: SubscriptionId, uid: &str) -> Mood {
-        if !self.unkind {
+        if !self.injects_faults {
             return Mood::Well;
         }
         if self.systems.all.entry(id).or_default().until > self.now {
@@ -218,34 +220,37 @@ impl World {
         mood
     }
 
-    /// An attempt gets to its system; if that was emptied since, as its office has an older disk, nothing of before does.
-    pub(crate) fn arrives(&mut self, mut reach: Reach, was_emptied: bool) {
-        // The process that sent it is gone: so may be what it had sent.
-        let id = reach.attempt.subscription.id;
-        let is_over = self.offices[reach.at].process != reach.process;
+    /// Lets an attempt reach its system, and schedules the response. `was_emptied` says that the system was reset because
+    /// its office restored a backup.
+    pub(crate) fn arrives(&mut self, mut flight: InFlight, was_emptied: bool) {
+        // An attempt of a crashed process may be lost. It always is if the system was reset.
+        let id = flight.attempt.subscription.id;
+        let is_over = self.offices[flight.at].process != flight.process;
         if is_over && (was_emptied || self.rng.chance(0.5)) {
             return;
         }
         let system = self.systems.all.entry(id).or_default();
-        let is_new = !reach.keeps || system.apply(&reach.attempt);
+        let is_new = !flight.is_applied || system.apply(&flight.attempt);
         self.systems.stale += u64::from(!is_new);
-        if matches!(reach.says, Some(Outcome::Confirmed { .. })) {
-            system.confirm(&reach.attempt);
-            if !reach.keeps {
+        if matches!(flight.response, Some(Outcome::Confirmed { .. })) {
+            system.confirm(&flight.attempt);
+            if !flight.is_applied {
                 self.systems.forgetful.insert(id);
             }
         }
-        let Delivery { uid, version, .. } = &reach.attempt.delivery;
-        let text = || format!("{id}: {uid} {version}: {:?}, {}", reach.says, reach.keeps && is_new);
-        self.note(reach.at, "arrives", text().as_bytes(), text);
-        let Some(says) = reach.says.take() else { return };
-        let heard = self.heard(&reach, says.clone());
-        let takes = self.way(reach.slow);
-        self.after(takes, heard);
-        if reach.twice {
-            let heard = self.heard(&reach, says);
+        let Delivery { uid, version, .. } = &flight.attempt.delivery;
+        let text = || {
+            format!("{id}: {uid} {version}: {:?}, {}", flight.response, flight.is_applied && is_new)
+        };
+        self.note(flight.at, "arrives", text().as_bytes(), text);
+        let Some(response) = flight.response.take() else { return };
+        let outcome_event = self.outcome_event(&flight, response.clone());
+        let takes = self.travel_time(flight.slow);
+        self.after(takes, outcome_event);
+        if flight.twice {
+            let outcome_event = self.outcome_event(&flight, response);
             let later = self.rng.within([0, 2 * SECOND]);
-            self.after(takes + later, heard);
+            self.after(takes + later, outcome_event);
         }
     }
 }
