@@ -99,8 +99,8 @@ impl Run {
         let clients =
             [1, 0xff].map(|actor| Automerge::new().with_actor(ActorId::from([actor; 16])));
         let mut machine = Machine { stored: Vec::new(), now: Instant::now(), ids: 0 };
-        let (node, owner) =
-            (Library::new(&mut machine).unwrap(), Owner { user: USER.into(), strings });
+        let node = Library::new(&mut machine).unwrap();
+        let owner = Owner { user: USER.into(), strings };
         let mut run = Self { node, machine, owner, clients, version: 0 };
         run.update();
         (0..2).for_each(|client| run.pull(client));
@@ -147,8 +147,8 @@ impl Run {
     }
 
     fn send(&mut self, client: usize, bytes: &[u8]) -> std::result::Result<(), Refusal> {
-        let (mut connection, shared) =
-            (Connection::new(""), self.node.shared.document().get_heads());
+        let mut connection = Connection::new("");
+        let shared = self.node.shared.document().get_heads();
         let hashes = connection.hold(bytes)?;
         let result = self.with(|editor, source| connection.admit(editor, source));
         assert_ne!(result, Err(Refusal::Inapplicable));
@@ -255,7 +255,7 @@ fn edit(client: &Automerge, input: &mut Unstructured<'_>) -> Result<Option<Chang
 }
 
 fn child(tx: &Transaction<'_>, object: &ObjId, prop: Prop) -> Option<ObjId> {
-    let (value, id) = tx.get(object, prop).ok()??;
+    let (value, id) = tx.get(object, prop).ok().flatten()?;
     matches!(value, Value::Object(_)).then_some(id)
 }
 
@@ -309,7 +309,8 @@ fn alter_operations(
     }));
     ids.extend((0..5).map(|offset| OpId(change.start_op.get() + offset, change.actor_id.clone())));
     for _ in 0..input.int_in_range(1..=3)? {
-        let (id, old) = (input.choose(&ids)?.clone(), input.choose(&history)?);
+        let id = input.choose(&ids)?.clone();
+        let old = input.choose(&history)?;
         let at = input.choose_index(change.operations.len())?;
         let op = &mut change.operations[at];
         match input.choose_index(16)? {
@@ -329,10 +330,8 @@ fn alter_operations(
                     NonZeroU64::MIN.saturating_add(id.0 << input.choose(&[0, 0, 1, 12, 24])?);
             }
             12 => {
-                (change.actor_id, change.seq) = (
-                    input.choose(&[id.1, ActorId::from([7])])?.clone(),
-                    input.int_in_range(0..=3)?,
-                );
+                change.actor_id = input.choose(&[id.1, ActorId::from([7])])?.clone();
+                change.seq = input.int_in_range(0..=3)?;
             }
             13 => {
                 change.deps =
@@ -340,10 +339,8 @@ fn alter_operations(
                         .concat();
             }
             14 => {
-                (change.time, change.extra_bytes) = (
-                    input.arbitrary::<i64>()? >> input.int_in_range(0..=32)?,
-                    input.bytes(3)?.to_vec(),
-                );
+                change.time = input.arbitrary::<i64>()? >> input.int_in_range(0..=32)?;
+                change.extra_bytes = input.bytes(3)?.to_vec();
             }
             _ => {
                 change.operations.truncate(at);

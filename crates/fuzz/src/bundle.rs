@@ -1,4 +1,4 @@
-//! Bundles: a report with all that proves it, of somebody who may have put anything into it.
+//! Fuzzes the verification of report bundles. A bundle is a report with the signed entries that prove it.
 
 use std::sync::LazyLock;
 
@@ -10,8 +10,8 @@ use fasti_store::check_bundle;
 use crate::network::{Network, signer};
 use crate::node::Node;
 
-/// As a file; and (after a number) as the records of a sound bundle, of which the one with that number has some of its
-/// bytes replaced, each given as place and value.
+/// Verifies the input as a file. Then uses it to alter a valid bundle: the first byte selects a record, and each further
+/// three bytes give a position in that record and its new value.
 pub(crate) fn bundle(bytes: &[u8]) {
     let _ = check_bundle(bytes);
     let Some((which, changes)) = bytes.split_first() else { return };
@@ -30,7 +30,7 @@ pub(crate) fn bundle(bytes: &[u8]) {
             return;
         }
     }
-    // What is taken says the same.
+    // An altered bundle that passes must yield the original report.
     if let Ok(found) = check.finish() {
         let mut check = Check::default();
         records.iter().for_each(|record| check.take(record.clone()).expect("it is sound"));
@@ -38,6 +38,7 @@ pub(crate) fn bundle(bytes: &[u8]) {
     }
 }
 
+/// The records of a valid bundle.
 fn sound() -> &'static [Record] {
     static RECORDS: LazyLock<Vec<Record>> = LazyLock::new(|| {
         let network = Network::get();

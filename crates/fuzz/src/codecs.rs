@@ -1,4 +1,4 @@
-//! Encodings: of what goes over the wire, of tickets, of `node.json`.
+//! Fuzzes the decoders of protocol messages, tickets and `node.json`.
 
 use std::fmt::Debug;
 
@@ -10,13 +10,13 @@ use fasti_core::statement::Statement;
 use fasti_core::ticket::Ticket;
 use sha2::{Digest as _, Sha256};
 
-/// The file that a node keeps for callers, without the program around it.
+/// The format of `node.json`, without the rest of the runtime.
 #[path = "../../runtime/src/folder/node_file.rs"]
 #[allow(dead_code, unreachable_pub)]
 mod node_file;
 
-/// What was read can be written and read again, and is malformed with anything behind it. (The bytes need not
-/// be the same: postcard reads a number that is written too long.)
+/// Checks that a decoded value survives a round trip, and that a trailing byte is rejected. The encoding can differ from the
+/// input, because postcard accepts overlong numbers.
 fn assert_same<T: Debug, E>(
     value: &T,
     encode: impl Fn(&T) -> Vec<u8>,
@@ -51,7 +51,7 @@ pub(crate) fn notice(bytes: &[u8]) {
     }
 }
 
-/// The kind, then the body.
+/// The input is the kind, followed by the body.
 pub(crate) fn statement(bytes: &[u8]) {
     let Some((kind, body)) = bytes.split_first() else { return };
     if let Ok(statement) = Statement::decode((*kind).into(), body) {
@@ -72,7 +72,7 @@ pub(crate) fn join(bytes: &[u8]) {
     }
 }
 
-/// As text; and with the checksum that mutations hardly ever hit upon.
+/// Tries the input as text, and then with a valid checksum, which mutations would hardly ever find.
 pub(crate) fn ticket(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
         is_ticket(text);

@@ -1,4 +1,6 @@
-//! Events and publications, as people and programs send them.
+//! Fuzzes events, patches and publications, as users and programs send them.
+//!
+//! The core stores an event *flat*: as a map from paths such as `locations/1/name` to values.
 
 use fasti_core::command::Object;
 use fasti_core::event::{FieldEdits, Flat, etag, flatten, local_span, merge_patch, replace};
@@ -6,12 +8,12 @@ use fasti_core::event::{unflatten, validate};
 use fasti_core::policy::PolicyEvent;
 use serde_json::Value;
 
-/// Two objects in JSON, with a line break between: an event, and a patch of it. Each may as well be a
-/// publication.
+/// The input is two lines of JSON: an event, and a patch for it. Each is also tried as a publication.
 pub(crate) fn event(bytes: &[u8]) {
     let mut parts = bytes.splitn(2, |byte| *byte == b'\n');
     let mut next = || serde_json::from_slice::<Value>(parts.next().unwrap_or_default()).ok();
-    let (event, patch) = (next(), next());
+    let event = next();
+    let patch = next();
     for value in [&event, &patch].into_iter().flatten() {
         publication(value);
     }

@@ -1,6 +1,6 @@
-//! Frames as bytes on a lane.
+//! Fuzzes the decoder that splits a peer's byte stream into frames.
 
-/// The decoder itself, without libp2p: built with a fuzzer's instrumentation, that alone takes minutes.
+/// The decoder without libp2p, whose instrumented build alone takes minutes.
 #[path = "../../net/src/wire.rs"]
 #[allow(dead_code, clippy::unwrap_used)]
 mod wire;
@@ -9,11 +9,11 @@ use fasti_core::message::Message;
 
 use wire::Decoder;
 
-/// Small limits, so that they are met.
+/// Small limits, so that inputs reach them.
 const FRAME_MAX: usize = 4 << 10;
 const INFLATED_MAX: usize = 64 << 10;
 
-/// The first byte says how long the pieces are in which the rest arrives.
+/// The first byte is the size of the pieces in which the rest arrives.
 pub(crate) fn frames(bytes: &[u8]) {
     let Some((step, stream)) = bytes.split_first() else { return };
     let whole = read(stream, stream.len().max(1));
@@ -28,7 +28,7 @@ pub(crate) fn frames(bytes: &[u8]) {
     }
 }
 
-/// The frames, and why there are no more.
+/// The frames, and the error that ended them, if any.
 fn read(stream: &[u8], step: usize) -> (Vec<Vec<u8>>, Option<String>) {
     let mut decoder = Decoder::new(FRAME_MAX, INFLATED_MAX);
     let mut frames = Vec::new();

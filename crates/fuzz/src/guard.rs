@@ -1,9 +1,10 @@
-//! The gate for entries: whatever members sign, on top of whatever, in whatever order it comes.
+//! Fuzzes the validation of log entries: any entries that members can sign, with any parents, in any order.
 //!
-//! An input is a plan: who writes what on top of what, properly signed, with forks, removals, admissions,
-//! and things that no program would write. Three nodes get it: one as it was written, one in another order and with
-//! restarts, and one from what the first one serves to newcomers. All must show the same, now and when they are
-//! opened again.
+//! An input is a [`Plan`] of correctly signed entries, including forks, removals, admissions, and entries that no node would
+//! write. One node gets them in order, another in a shuffled order with restarts, and a third from the first one. All must
+//! show the same state, also after a restart.
+//!
+//! A *run* is a signed sequence of entries from one log, and a *bundle* is a list of runs in one message.
 
 use arbitrary::{Arbitrary, Unstructured};
 use fasti_core::entry::{Body, Bundle, Run};
@@ -17,17 +18,18 @@ use crate::network::{MEMBERS, Network, office, signer};
 use crate::node::{Node, START, assert_same};
 use crate::rng::Rng;
 
-/// Entries of a plan: enough for a removal of a removal on top of a fork, and few enough for some hundred
-/// plans in a second.
+/// The limit on a plan's entries: enough for a removal of a removal on top of a fork, and few enough for several hundred
+/// plans a second.
 const ACTS_MAX: usize = 24;
 
 #[derive(Arbitrary, Debug)]
 struct Plan {
-    /// In which order the second node hears of it.
+    /// The seed for the second node's order.
     order: u64,
     acts: Vec<Act>,
 }
 
+/// One entry.
 #[derive(Arbitrary, Debug)]
 struct Act {
     author: u8,
@@ -35,10 +37,11 @@ struct Act {
     /// Entries to build upon, counted from the latest.
     parents: Vec<u8>,
     how: How,
-    /// What becomes of the first node afterwards.
+    /// What happens to the first node after this entry.
     then: Then,
 }
 
+/// An entry's statement.
 #[derive(Arbitrary, Debug)]
 enum Says {
     Edit(Edit),
@@ -81,7 +84,7 @@ enum How {
     UnderRules(u8),
     OnUnknown([u8; 32]),
     At(u64),
-    /// With other numbers for its operations.
+    /// With another operation counter.
     Numbered(u32),
 }
 
@@ -107,7 +110,7 @@ const PATHS: [&str; 10] = [
     "fasti:policy/start",
 ];
 
-/// Members, those who could become some, and nobody.
+/// The number of a key: one of the members, or one of five that a plan can admit.
 fn author(number: u8) -> u8 {
     match number % 10 {
         at @ 0..MEMBERS => at + 1,
@@ -115,11 +118,12 @@ fn author(number: u8) -> u8 {
     }
 }
 
+/// The statement, or else the kind and body of an arbitrary one.
 fn statement(says: Says, network: &Network, author: u8) -> Result<Statement, (u16, Vec<u8>)> {
     let ticket = |number: u8| signer(150 + number % 4);
     let newcomer = |number: u8| self::author(number);
     Ok(match says {
-        Says::Edit(it) => Statement::Edit(edit(it)),
+        Says::Edit(fields) => Statement::Edit(edit(fields)),
         Says::Invite { ticket: number, roles, expires } => {
             let all = [Role::Admin, Role::Approver, Role::Office, Role::Auditor];
             let roles = all.into_iter().enumerate().filter(|(at, _)| roles >> at & 1 == 1);
@@ -158,14 +162,14 @@ fn edit(edit: Edit) -> EventEdit {
     EventEdit { uid: UIDS[usize::from(edit.uid) % UIDS.len()].to_owned(), fields }
 }
 
-/// The bundles of a plan, each with what happens then.
+/// A plan's bundles, each with what happens to the first node after it.
 fn written(acts: Vec<Act>, network: &Network) -> Vec<(Bundle, Then)> {
     let mut history = History::of(network.id, &network.rows);
     let mut bundles: Vec<(Bundle, Then)> = Vec::new();
     for (at, act) in acts.into_iter().take(ACTS_MAX).enumerate() {
         let Act { author: number, says, parents, how, then } = act;
         let author = author(number);
-        let said = statement(says, network, author);
+        let statement_or_bytes = statement(says, network, author);
         let mut parents: Vec<EntryHash> =
             parents.iter().take(4).map(|back| history.known(usize::from(*back))).collect();
         if parents.is_empty() {
@@ -178,8 +182,8 @@ fn written(acts: Vec<Act>, network: &Network) -> Vec<(Bundle, Then)> {
         parents.dedup();
         let nothing = Statement::Remove(Remove { office: office(author) });
         let time = START + at as i64 * 1000;
-        let mut link = history.link(said.as_ref().unwrap_or(&nothing), parents, time);
-        if let Err((kind, body)) = said {
+        let mut link = history.link(statement_or_bytes.as_ref().unwrap_or(&nothing), parents, time);
+        if let Err((kind, body)) = statement_or_bytes {
             link.kind = kind;
             link.body = Ok(Body { salt: [0; 16], person: "".into(), statement: body });
         }
@@ -201,11 +205,11 @@ fn written(acts: Vec<Act>, network: &Network) -> Vec<(Bundle, Then)> {
         match (how, bundles.last_mut()) {
             (How::InOneRun, Some((bundle, after))) => {
                 *after = then;
-                let goes_on = bundle.last_mut().filter(|before| {
+                let continued = bundle.last_mut().filter(|before| {
                     before.log == run.log
                         && before.first.checked_add(before.links.len() as u64) == Some(run.first)
                 });
-                match goes_on {
+                match continued {
                     Some(before) => {
                         before.links.extend(run.links);
                         sign(before, author);
@@ -238,7 +242,7 @@ pub(crate) fn guard(bytes: &[u8]) {
             Then::Waits => first.pass(60),
         }
     }
-    settle(&mut first, bundles.iter().map(|it| &it.0));
+    settle(&mut first, bundles.iter().map(|(bundle, _)| bundle));
 
     rng.shuffle(&mut bundles);
     let mut second = network.observer();
@@ -250,11 +254,11 @@ pub(crate) fn guard(bytes: &[u8]) {
             _ => {}
         }
     }
-    settle(&mut second, bundles.iter().map(|it| &it.0));
+    settle(&mut second, bundles.iter().map(|(bundle, _)| bundle));
 
     let shown = first.shown();
     assert_same(&second.shown(), &shown, "the order of arrival decided something");
-    // One of them, as each costs as much as all the rest.
+    // Only one of these checks runs, because each costs as much as all the rest.
     match plan.order % 4 {
         0 => assert_serves(&mut first, network.observer()),
         _ => first.reopen(),
@@ -262,7 +266,7 @@ pub(crate) fn guard(bytes: &[u8]) {
     assert_same(&first.shown(), &shown, "opened again, it is something else");
 }
 
-/// Offers all until nothing of it is taken any more: what came too early, and from whom nobody had spoken of.
+/// Offers all bundles until the node takes no more. It may have dropped those that came too early, or from an unknown author.
 pub(crate) fn settle<'a>(node: &mut Node, bundles: impl Iterator<Item = &'a Bundle> + Clone) {
     loop {
         node.pass(60);
@@ -274,14 +278,14 @@ pub(crate) fn settle<'a>(node: &mut Node, bundles: impl Iterator<Item = &'a Bund
     }
 }
 
-/// What a node stored loads, and shows the same.
+/// Checks that a node shows the same state after a restart.
 pub(crate) fn assert_reloads(node: &mut Node) {
     let shown = node.shown();
     node.reopen();
     assert_same(&node.shown(), &shown, "opened again, it is something else");
 }
 
-/// A newcomer can take all that a node serves, and shows the same.
+/// Checks that a newcomer can take all entries that a node serves, and then shows the same state.
 pub(crate) fn assert_serves(node: &mut Node, mut newcomer: Node) {
     while newcomer.entries() < node.entries() {
         newcomer.pass(60);
@@ -294,7 +298,7 @@ pub(crate) fn assert_serves(node: &mut Node, mut newcomer: Node) {
     assert_same(&newcomer.shown(), &node.shown(), "a newcomer shows something else");
 }
 
-/// A frame, as it is; and, if it holds entries of members, properly signed.
+/// Delivers the input as a frame. If it has members' entries, delivers them again with valid signatures.
 pub(crate) fn frame_of_member(bytes: &[u8]) {
     let network = Network::get();
     let mut node = network.observer();

@@ -1,5 +1,7 @@
-//! Histories that members could sign: entries properly hashed, chained and signed, on top of whatever, with
-//! whatever in them.
+//! Builds histories that members could sign. The entries are correctly hashed, chained and signed, but can have any parents
+//! and any content.
+//!
+//! A [`Link`] is an entry's content and parents. A [`Run`] is a signed sequence of them in one log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,14 +12,15 @@ use fasti_core::{EntryHash, Incarnation, LogId, NetworkId};
 
 use crate::network::{office, signer};
 
-/// An entry, as far as its place among others goes.
+/// An entry's place in the history.
 struct Known {
+    /// Its parents, and its predecessor in its log.
     below: Vec<EntryHash>,
     about: About,
     counter: u32,
 }
 
-/// Entries that exist, whoever holds them.
+/// All entries that were built, whichever nodes have them.
 pub(crate) struct History {
     network: NetworkId,
     known: Vec<EntryHash>,
@@ -28,8 +31,8 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn of(network: NetworkId, rows: &[Row]) -> Self {
-        let (known, entries, logs) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-        let mut history = Self { network, known, entries, logs };
+        let mut history =
+            Self { network, known: Vec::new(), entries: BTreeMap::new(), logs: BTreeMap::new() };
         for row in rows {
             history.note(row.entry.log, row.hash, row.entry.prev, &row.entry.link);
         }
@@ -48,24 +51,29 @@ impl History {
         self.known[self.known.len() - 1 - back % self.known.len()]
     }
 
-    /// What somebody says on top of these. The numbers of an edit's operations count from those below it; see
-    /// [`History::run`].
-    pub(crate) fn link(&self, said: &Statement, parents: Vec<EntryHash>, time: i64) -> Link {
-        let (kind, statement) = said.encode();
-        let about = said.event().map(|uid| About::event(&self.network, uid)).unwrap_or_default();
-        let counter = match said {
+    /// A link with this statement. An edit's counter is only its number of operations, until [`History::run`] adds the
+    /// ancestors' highest one.
+    pub(crate) fn link(&self, statement: &Statement, parents: Vec<EntryHash>, time: i64) -> Link {
+        let (kind, encoded) = statement.encode();
+        let about =
+            statement.event().map(|uid| About::event(&self.network, uid)).unwrap_or_default();
+        let counter = match statement {
             Statement::Edit(edit) => edit.fields.len() as u32,
             _ => 0,
         };
-        let body = Ok(Body { salt: [0; 16], person: "".into(), statement });
+        let body = Ok(Body { salt: [0; 16], person: "".into(), statement: encoded });
         Link { rules: RULES, parents, time, kind, about, counter, body }
     }
 
-    /// The highest number that an edit of the event below these has, if none of them has an impossible one.
+    /// The highest counter of an event's edits among these entries and their ancestors, assuming that all are valid.
     fn highest_under(&self, about: About, below: Vec<EntryHash>) -> u32 {
-        let (mut highest, mut seen, mut walk) = (0, BTreeSet::new(), below);
+        let mut highest = 0;
+        let mut seen = BTreeSet::new();
+        let mut walk = below;
         while let Some(hash) = walk.pop() {
-            if let (true, Some(known)) = (seen.insert(hash), self.entries.get(&hash)) {
+            if seen.insert(hash)
+                && let Some(known) = self.entries.get(&hash)
+            {
                 if known.about == about {
                     highest = known.counter.max(highest);
                 }
@@ -75,7 +83,7 @@ impl History {
         highest
     }
 
-    /// A run that goes on with an author's log, or where it was some entries ago: a fork then.
+    /// A signed run that continues an author's log. With `back` above 0, it forks the log that many entries before its end.
     pub(crate) fn run(&self, author: u8, incarnation: u64, back: usize, mut link: Link) -> Run {
         let log = LogId { author: office(author), incarnation: Incarnation(incarnation) };
         let held = self.logs.get(&log).map_or(&[][..], Vec::as_slice);
@@ -92,7 +100,7 @@ impl History {
         run
     }
 
-    /// Goes on from there.
+    /// Records a run, so that later entries can build on it.
     pub(crate) fn add(&mut self, run: &Run) {
         let log = self.logs.entry(run.log).or_default();
         log.truncate(usize::try_from(run.first).unwrap_or(usize::MAX).saturating_sub(1));
@@ -104,7 +112,7 @@ impl History {
     }
 }
 
-/// Signs whatever a run says now.
+/// Signs a run's current content.
 pub(crate) fn sign(run: &mut Run, author: u8) {
     if let Some(last) = run.hashes().last() {
         run.signature = signer(author).sign(&last.0);

@@ -1,4 +1,4 @@
-//! Requests over HTTP, with a real core behind them.
+//! Fuzzes the HTTP API, with a real core behind it.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -18,14 +18,13 @@ use crate::node::{Node, assert_same};
 
 const TOKEN: &str = "token";
 
-/// What stands between two requests: ASCII's record separator.
+/// The separator of requests: ASCII's record separator.
 const BETWEEN: u8 = 0x1e;
 
-/// Requests at most: enough to write an event, to change it, to read it.
+/// The limit on requests: enough to write an event, change it and read it.
 const REQUESTS_MAX: usize = 4;
 
-/// Requests as they would be sent, but that lines end with a line feed: `PUT /v1/events/a`, headers, an empty
-/// line, the body.
+/// The input has requests with lines that end in a line feed: `PUT /v1/events/a`, headers, an empty line and the body.
 pub(crate) fn http(bytes: &[u8]) {
     let network = Network::get();
     let requests = bytes.split(|byte| *byte == BETWEEN).filter_map(request);
@@ -67,21 +66,20 @@ fn request(bytes: &[u8]) -> Option<Request<Body>> {
     Some(request)
 }
 
+/// Serves a request, and checks that the response is no server error and has valid JSON if it claims to.
 fn answer(node: &mut Node, request: Request<Body>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let asked = format!("{request:?}");
     let outside = Outside(Arc::clone(&node.disk));
-    let (status, body) = runtime.expect("a runtime").block_on(async {
+    let (head, body) = runtime.expect("a runtime").block_on(async {
         let (handle, CoreEnd { mut requests, appended }) = Handle::new(Arc::new(outside));
         let answer = async {
-            let (token, names) = (TOKEN.into(), Vec::new());
-            let sign_on = SignOn::default();
             let guard = Guard {
-                token,
+                token: TOKEN.into(),
                 tls: None,
-                names,
+                names: Vec::new(),
                 behind_proxy: false,
-                sign_on,
+                sign_on: SignOn::default(),
                 staff_groups: [].into(),
                 zone: "UTC".into(),
             };
@@ -104,14 +102,14 @@ fn answer(node: &mut Node, request: Request<Body>) {
             never = core => never,
         }
     });
-    assert!(!status.status.is_server_error(), "{status:?} {body:?} to {asked}");
-    let content_type = status.headers.get("content-type").map(HeaderValue::as_bytes);
-    if content_type.is_some_and(|it| it.ends_with(b"json")) {
+    assert!(!head.status.is_server_error(), "{head:?} {body:?} to {asked}");
+    let content_type = head.headers.get("content-type").map(HeaderValue::as_bytes);
+    if content_type.is_some_and(|media_type| media_type.ends_with(b"json")) {
         serde_json::from_slice::<Value>(&body).expect("JSON, as it says");
     }
 }
 
-/// What the API asks of a node besides its core.
+/// The services that the API needs from a node, apart from its core.
 struct Outside(Arc<Memory>);
 
 impl fasti_api::Node for Outside {

@@ -1,6 +1,5 @@
-//! Mutations of what an honest program would write, properly hashed, chained and signed with a member's key: so
-//! that they pass everything that stands before the gate. Each batch goes to fresh nodes, as does everything
-//! in it in another order.
+//! Alters entries that an honest node would write, and signs them again with a member's key, so that they pass the hash and
+//! signature checks and reach validation. Each batch goes to two fresh nodes in different orders, which must then agree.
 
 use std::fmt;
 use std::ops::AddAssign;
@@ -17,23 +16,23 @@ use crate::network::{Network, office, signer};
 use crate::node::{Node, START, assert_same};
 use crate::rng::Rng;
 
-/// Mutations that one network gets: some hundred that count are more than any two could do together.
+/// The number of mutations in one batch. Several hundred of them are accepted, so they also interact.
 pub const BATCH: usize = 500;
 
-/// What became of mutations.
+/// The results of mutations.
 #[derive(Clone, Debug, Default)]
 pub struct Found {
     /// All of them.
     pub mutations: u64,
-    /// Those that are no part of any log: the gate refused them, or what they build upon never came.
+    /// Those that are in no log: validation refused them, or their ancestors never arrived.
     pub refused: u64,
-    /// Entries that count.
+    /// Accepted entries.
     pub applied: u64,
-    /// Entries for later versions.
+    /// Entries that need a later release.
     pub deferred: u64,
     /// Entries that can't be read.
     pub malformed: u64,
-    /// Entries that say what their author may not, or what comes to nothing.
+    /// Entries that their author may not write, or that have no effect.
     pub rejected: u64,
 }
 
@@ -59,10 +58,10 @@ impl fmt::Display for Found {
     }
 }
 
-/// Gives [`BATCH`] mutations to nodes, and says what became of them.
+/// Gives [`BATCH`] mutations to nodes, and returns the results.
 ///
 /// # Panics
-/// If a node shows something else than another one, or than before it was opened again.
+/// If two nodes show different states, or a restart changes a node's state.
 pub fn batch(seed: u64) -> Found {
     let network = Network::get();
     let mut rng = Rng(seed);
@@ -86,7 +85,7 @@ pub fn batch(seed: u64) -> Found {
         }
         let before = first.entries();
         first.push(vec![run.clone()]);
-        // Whoever built upon what nobody takes would never be heard.
+        // Later entries build only on stored ones, or they would wait forever.
         if first.entries() > before {
             history.add(&run);
         }
@@ -105,7 +104,7 @@ pub fn batch(seed: u64) -> Found {
     settle(&mut second, bundles.iter());
     assert_same(&second.shown(), &first.shown(), "the order of arrival decided something");
     assert_reloads(&mut first);
-    // Seldom, as with its forks it costs as much as all the rest.
+    // Only for some seeds, because with forks this costs as much as all the rest.
     if seed.is_multiple_of(4) {
         assert_serves(&mut first, network.observer());
     }
@@ -127,39 +126,39 @@ fn found(node: &Node, network: &Network) -> Found {
     found
 }
 
-/// What an honest program could write, changed in one way or another.
+/// An honest entry with one random alteration.
 fn mutated(rng: &mut Rng, history: &History, network: &Network, author: u8, at: usize) -> Link {
-    let said = honest(rng, network, author, at);
+    let statement = honest(rng, network, author, at);
     let mut parents: Vec<EntryHash> =
         (0..1 + rng.roll(2)).map(|_| history.known(rng.roll(8))).collect();
     parents.sort();
     parents.dedup();
-    let mut link = history.link(&said, parents, START + at as i64 * 1000);
+    let mut link = history.link(&statement, parents, START + at as i64 * 1000);
     match rng.roll(16) {
         0 => link.kind = [0, 1, 2, 3, 4, 5, 6, u16::MAX][rng.roll(8)],
         1 => link.time = [i64::MIN, i64::MAX, -1, 0, 1 << 53][rng.roll(5)],
-        // What is deferred defers all that builds upon it: seldom, or nothing else would be seen.
+        // Rare, because a deferred entry defers all of its descendants, which would hide everything else.
         2 if rng.roll(512) == 0 => link.rules = [2, 255][rng.roll(2)],
         2 => link.rules = 0,
         3 => link.parents = mutated_parents(rng, history),
         4 => link.counter = [0, 1, 4_096, 5_000, u32::MAX][rng.roll(5)],
         5 => link.about.0[rng.roll(16)] ^= 1,
-        // As it is: what it builds upon is odd enough.
+        // Unaltered: its random parents are unusual enough.
         6..9 => {}
         _ => {
             match &mut link.body {
                 Ok(body) if rng.roll(16) > 0 => rng.mutate(&mut body.statement),
-                // Somebody holds it back.
+                // Its content is withheld.
                 Ok(body) => link.body = Err(Erased(body.commitment())),
                 Err(Erased(commitment)) => commitment[rng.roll(32)] ^= 1,
             }
-            // Whoever lies well writes a header that fits.
+            // A careful attacker makes the header match.
             if let Ok(Statement::Edit(edit)) = Statement::of(&link) {
                 link.about = About::event(&network.id, &edit.uid);
             }
         }
     }
-    // A kind of a later version: as seldom.
+    // A kind of a later release is deferred too, and so is just as rare.
     if link.kind == u16::MAX && rng.roll(512) != 0 {
         link.kind = EDIT;
     }

@@ -1,5 +1,5 @@
-//! A network to begin with: a founder, an admin, two offices and an auditor, whose keys anybody may hold here, and
-//! one event.
+//! The initial network of the fuzz targets: a founder, an admin, two offices, an auditor and one event. A target can sign
+//! with any of their keys.
 
 use std::sync::LazyLock;
 
@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::node::{Node, START};
 
-/// Members to begin with; their keys are [`signer`] of 1 to this.
+/// The number of initial members. Their keys are [`signer`] of 1 up to this number.
 pub(crate) const MEMBERS: u8 = 5;
 
 pub(crate) struct Network {
@@ -23,7 +23,7 @@ pub(crate) struct Network {
     pub(crate) rows: Vec<Row>,
 }
 
-/// A key: those of members, of those who could become some, and of tickets.
+/// A fixed key, for a member, a possible newcomer or a ticket.
 pub(crate) fn signer(number: u8) -> &'static Signer {
     static SIGNERS: LazyLock<Vec<Signer>> =
         LazyLock::new(|| (0..=255).map(|number| Signer::from_seed(&[number; 32])).collect());
@@ -37,7 +37,7 @@ pub(crate) fn office(number: u8) -> OfficeId {
 }
 
 impl Network {
-    /// The same for all, as it costs some.
+    /// The network. It is built once, because that is slow.
     pub(crate) fn get() -> &'static Self {
         static NETWORK: LazyLock<Network> = LazyLock::new(Network::found);
         &NETWORK
@@ -69,7 +69,7 @@ impl Network {
         Self { id, disk: Memory::clone(&founder.disk), rows: founder.rows() }
     }
 
-    /// A node that holds this much, writes nothing, and hears from someone who is never removed.
+    /// A node that has the initial log and writes nothing. Its only peer is one that no entry removes.
     pub(crate) fn observer(&self) -> Node {
         let disk = Memory::clone(&self.disk);
         disk.commit(&begin_anew());

@@ -1,4 +1,4 @@
-//! A core with its disk in memory: takes frames, is opened again from its rows, and says all that it shows.
+//! A core with its disk in memory. It receives frames, can restart from its stored rows, and reports its visible state.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use fasti_core::{
 };
 use serde_json::{Value, json};
 
-/// When all begins.
+/// The wall clock at the start: January 1, 2024, in Unix milliseconds.
 pub(crate) const START: i64 = 1_704_067_200_000;
 
 pub(crate) struct Node {
@@ -31,17 +31,27 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Opens one; what it hears comes from this peer.
+    /// Opens a node. All frames will come from `peer`.
     pub(crate) fn open(
         network: NetworkId,
         signer: Signer,
         disk: Memory,
         peer: Option<OfficeId>,
     ) -> Result<Self, OpenError> {
-        let (now, disk) = (Now { monotonic: Instant(0), wall: START }, Arc::new(disk));
+        let now = Now { monotonic: Instant(0), wall: START };
+        let disk = Arc::new(disk);
         let core = open(network, &signer, &disk, now)?;
-        let (replies, requests, failed) = (BTreeMap::new(), 0, None);
-        let mut node = Self { disk, core, network, signer, now, peer, replies, requests, failed };
+        let mut node = Self {
+            disk,
+            core,
+            network,
+            signer,
+            now,
+            peer,
+            replies: BTreeMap::new(),
+            requests: 0,
+            failed: None,
+        };
         node.step();
         node.connect();
         Ok(node)
@@ -76,7 +86,7 @@ impl Node {
         self.step();
     }
 
-    /// Lets so many seconds pass, with everything that is due in them.
+    /// Advances the clocks, and handles each deadline on the way.
     pub(crate) fn pass(&mut self, seconds: u64) {
         let end = self.now.monotonic.after(seconds * 1_000_000);
         while self.failed.is_none() {
@@ -95,7 +105,7 @@ impl Node {
         self.requests += 1;
         let number = self.requests;
         self.input(Input::Command(number, request.into()));
-        // A write waits until it is known which log to write it to.
+        // A write waits until the node has decided which log to continue.
         if !self.replies.contains_key(&number) {
             self.pass(2);
         }
@@ -144,7 +154,7 @@ impl Node {
         (0..self.entries() as u32).map(row).collect()
     }
 
-    /// All that it holds, as it serves it to others.
+    /// All of its entries, in the bundles that it would serve to a peer.
     pub(crate) fn chunks(&self) -> Vec<Bundle> {
         let mut chunks = Chunks::new();
         let mut bundles: Vec<Bundle> =
@@ -153,9 +163,9 @@ impl Node {
         bundles
     }
 
-    /// Everything that it shows: equal where the same is held.
+    /// Its visible state, which must be equal on nodes with the same entries.
     pub(crate) fn shown(&mut self) -> Value {
-        // What has to be merged anew is.
+        // Let pending merges finish.
         self.pass(1);
         let status = self.ask(Status).expect("a status");
         let query = EventsQuery { limit: 1000, ..Default::default() };
@@ -165,7 +175,7 @@ impl Node {
         let members: Vec<_> = status
             .members
             .iter()
-            .map(|it| (&it.office, &it.name, &it.roles, it.shared_ticket))
+            .map(|member| (&member.office, &member.name, &member.roles, member.shared_ticket))
             .collect();
         json!({
             "frontier": status.frontier, "entries": status.entries, "rejected": status.rejected,
@@ -184,14 +194,14 @@ fn open(
     Core::open(Config::new(network, signer.clone(), [7; 32]), disk.clone(), now)
 }
 
-/// Alarms about peers are as they should be; those about ourselves are finds.
+/// Alarms about peers are expected. An alarm about the node itself is a finding.
 fn assert_no_fault(alarm: &str) {
     for words in ["please report", "rules that it does not support"] {
         assert!(!alarm.contains(words), "{alarm}");
     }
 }
 
-/// Says what is shown differently, and how.
+/// Panics with the parts in which two states differ.
 #[track_caller]
 pub(crate) fn assert_same(found: &Value, expected: &Value, what: &str) {
     let parts = expected.as_object().into_iter().flatten();

@@ -1,4 +1,4 @@
-//! Rows of a damaged disk. The store's checksums find what a disk loses; this is what they wouldn't.
+//! Fuzzes the core with a damaged row on its disk: damage that the store's checksums would not detect.
 
 use std::sync::LazyLock;
 
@@ -8,8 +8,8 @@ use fasti_core::{Disk as _, Memory, Table, Write};
 use crate::network::{Network, office, signer};
 use crate::node::Node;
 
-/// Which row of the log is replaced, then with what: bytes, or (after a 0) the row itself with some of its bytes
-/// replaced, each given as place and value.
+/// The first byte selects a row of the log, and the rest replaces it. If the rest starts with 0, each further three bytes
+/// instead give a position in the original row and its new value.
 pub(crate) fn rows(bytes: &[u8]) {
     static ROWS: LazyLock<Vec<Write>> = LazyLock::new(|| {
         let mut rows = Vec::new();
