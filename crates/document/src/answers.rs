@@ -2,7 +2,7 @@
 //!
 //! A [`Batch`] is a group of unanswered changes, interpreted as [`Edit`]s: writes to one policy each. The caller writes
 //! each edit to the log and records its result here. Each change then gets an [`Answer`], with an outcome for each
-//! field that it touched. [`write`] adds the answers to the document.
+//! field that it touched. [`write()`] adds the answers to the document.
 
 use std::collections::BTreeMap;
 

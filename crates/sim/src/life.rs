@@ -75,9 +75,9 @@ impl Life {
             Happening::SignOff => self.sign_off(),
             Happening::Erase => self.erase(),
             Happening::Operate => self.operate(),
-            Happening::Arrives(reach) => {
-                let was_emptied = self.oracles.deliveries.was_restored(reach.subscription());
-                self.world.arrives(*reach, was_emptied);
+            Happening::Arrives(flight) => {
+                let was_emptied = self.oracles.deliveries.was_restored(flight.subscription());
+                self.world.arrives(*flight, was_emptied);
                 Ok(())
             }
             Happening::Heard { at, process, tried } => self.receive_outcome(at, process, *tried),
@@ -199,7 +199,7 @@ impl Life {
                 self.oracles.note_reach(&self.world, at, reach);
             }
             (Asked::Operation(operation), reply) => {
-                self.handle_operator_reply(at, operation, reply)?
+                self.handle_operator_reply(at, operation, reply)?;
             }
             (Asked::Calendar(part), Ok(answer)) => self.oracles.note_calendar(at, part, answer),
             (Asked::Acknowledged, Ok(Answer::Status(status))) => {

@@ -56,9 +56,8 @@ impl Life {
             (0..self.world.offices.len()).filter(|office| !self.world.is_honest(*office)).collect();
         for liar in liars {
             let carrier = self.world.linked_with(liar).first().copied();
-            if let Some(carrier) = carrier
-                && (liar == at || self.world.rng.chance(0.5))
-            {
+            let Some(carrier) = carrier else { continue };
+            if liar == at || self.world.rng.chance(0.5) {
                 let id = self.world.offices[carrier].id;
                 self.input(liar, Input::Received(id, frame.clone()))?;
             }

@@ -341,7 +341,8 @@ fn wants(known: &Known, view: &EventView, touched: &Touched) -> bool {
     let has_calendar = filter.calendars.is_empty()
         || filter.calendars.contains(&text(view.event.get("fasti:calendar")));
     let has_office = filter.offices.is_empty() || filter.offices.contains(&touched.office);
-    if !(has_type && has_calendar && has_office) {
+    let matches_filter = has_type && has_calendar && has_office;
+    if !matches_filter {
         return false;
     }
 

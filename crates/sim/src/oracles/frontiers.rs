@@ -76,8 +76,11 @@ impl Oracles {
             return Err(Broken::new(Invariant::HonestRunsAreQuiet, detail));
         }
 
+        if !small {
+            return Ok(());
+        }
         // A witness costs as much as a joining office, so during the faults only one view in 40 gets one.
-        if small && (!world.injects_faults || world.rng.below(40) == 0) {
+        if !world.injects_faults || world.rng.below(40) == 0 {
             self.check_witness(world, at, status.entries, &text)?;
         }
         Ok(())

@@ -3,7 +3,7 @@
 //!
 //! - The entries that the office had then, its *ground*, decided the claim. So it holds at that office from then on, and at
 //!   every office that has those entries, until its author or the resource's owner releases it.
-//! - An office with all entries would hold every claim that was ever settled. So the unreleased ones fit the capacity together.
+//! - An office with all entries would hold every claim that was ever settled. So the unreleased ones fit together.
 //! - A claim is shown as canceled only if the office has such a release, and always if it has the author's own.
 //!
 //! The only exceptions are those of "What is not promised" in docs/protocol.md: see [`Excuse`]. `world::reserved` decodes

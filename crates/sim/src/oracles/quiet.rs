@@ -7,8 +7,9 @@ use crate::oracles::members::named;
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
 
-/// The frames that a step may send for each input: requests in return, and forwarded entries. Also those that were due anyway.
+/// The frames that a step may send for each input: requests in return, and forwarded entries.
 const FRAMES_PER_INPUT: usize = 4;
+/// The further frames that it may send because they are due.
 const FRAMES_PER_STEP: usize = 16;
 
 impl Oracles {

@@ -1,6 +1,6 @@
-//! Checks the readers of an office's disk, which run beside its core (invariant 9). In one state of the disk, lists, calendars,
-//! the agenda and single events must agree. A *follower*, which reads only the changes since a sequence number, as calendar
-//! apps and stream clients do, must miss none.
+//! Checks the readers of an office's disk, which run beside its core (invariant 9). In one state of the disk, lists,
+//! calendars, the agenda and single events must agree. A *follower*, which reads only the changes since a sequence number, as
+//! calendar apps and stream clients do, must miss none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

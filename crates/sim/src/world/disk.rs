@@ -99,7 +99,7 @@ impl EntryIndex {
             None => self.note(&row),
             // A liar withheld its content, which another office has now supplied.
             Some(known) if known.statement.is_none() && row.entry.link.body.is_ok() => {
-                self.read(&row)
+                self.read(&row);
             }
             Some(_) => {}
         }
