@@ -281,25 +281,33 @@ fn standing_in(periods: &[PeriodView], days: &Days) -> Option<Standing> {
 
 /// The changes of standing that the first and last day do not show, and the open decisions.
 fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
-    let (policy, mut notes, mut previous) = (section.policy, Vec::new(), Standing::InForce);
+    let policy = section.policy;
+    let mut notes = Vec::new();
+    let mut previous = Standing::InForce;
     for PeriodView { from, standing, superseded_by, .. } in &compliance.timeline {
-        if std::mem::replace(&mut previous, *standing) != *standing && *standing != Standing::Ended
-        {
+        let has_changed = *standing != previous;
+        previous = *standing;
+        if has_changed && *standing != Standing::Ended {
             let by = superseded_by.as_ref().map(|id| format!(" by {id}")).unwrap_or_default();
             let standing = compliance.standing_words().of(*standing);
             notes.push(format!("{standing}{by} from {from}"));
         }
     }
-    notes.extend(section.revocation().map(|by| {
-        let (all, missing) = (policy.holders.len(), missing(policy).count());
-        format!(
-            "revoked by {} at {}, which {} of {all} offices received",
+
+    if let Some(by) = section.revocation() {
+        let all = policy.holders.len();
+        let received = all - missing(policy).count();
+        notes.push(format!(
+            "revoked by {} at {}, which {received} of {all} offices received",
             signer(by),
-            utc(by.time),
-            all - missing
-        )
-    }));
-    notes.extend(policy.policy.disputed.then(|| "disputed".into()));
-    notes.extend(compliance.change_pending.then(|| "a change is pending".into()));
+            utc(by.time)
+        ));
+    }
+    if policy.policy.disputed {
+        notes.push("disputed".into());
+    }
+    if compliance.change_pending {
+        notes.push("a change is pending".into());
+    }
     notes
 }
