@@ -1,5 +1,8 @@
 //! What this node remembers of edits in calendars: each imported event's home, and the notes for editors.
 //!
+//! An event's *home* is the synced calendar in which it was created. A *note* appears in one editor's copy of an event, and says
+//! what became of their edit, such as that it awaits approval. An *editor* is a user or a synced calendar, and a *tag* is a hash.
+//!
 //! ```text
 //! Table::Meta   "home/" tag of the UID (12)       ->  RecordedHome
 //!               "note/" tag of the editor (12) UID  ->  EditNote
@@ -75,8 +78,11 @@ pub(crate) fn set_note(pages: &mut Pages, editor: Tag, uid: &str, new: Option<&E
         pages.remove(Table::Meta, &note_key(editor, uid));
     }
     let Some(new) = new else { return };
+
     let all = notes(pages, editor, "");
-    if let Some(oldest) = all.iter().min_by_key(|old| old.time).filter(|_| all.len() >= NOTES_MAX) {
+    if all.len() >= NOTES_MAX
+        && let Some(oldest) = all.iter().min_by_key(|old| old.time)
+    {
         pages.remove(Table::Meta, &note_key(editor, &oldest.uid));
     }
     pages.put_as(Table::Meta, &note_key(editor, uid), new);

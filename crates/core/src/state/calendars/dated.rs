@@ -1,5 +1,8 @@
 //! The network's current day, and the indexes that spare most policies a look at their history.
 //!
+//! A policy's *effective version* is the one that calendars show. It changes with the day, as when an amendment begins, and so do
+//! the events for its *sign-off requests*. Each is stored with the days for which it holds. A *tag* is the hash of a UID.
+//!
 //! ```text
 //! "policies/day"                       the day and the zone of the last check
 //! "policies/valid/" | UID              the days for which the stored effective version holds
@@ -44,6 +47,7 @@ pub(crate) enum Notable {
 pub(crate) struct DatedIndex {
     pages: Pages,
     today: Date,
+    /// The day and the zone of the last [`Self::take_due`].
     checked: Option<(StoredDay, String)>,
     /// The policies whose sign-off requests this step may have outdated.
     stale_sign_offs: BTreeSet<String>,
@@ -84,27 +88,34 @@ impl DatedIndex {
     /// The policies whose effective versions a new day or zone may have outdated. The clock can also go back.
     pub(crate) fn take_due(&mut self, zone: &str) -> BTreeSet<String> {
         let today = stored(self.today);
-        let checked =
-            self.checked.as_ref().filter(|(_, checked)| checked == zone).map(|(day, _)| *day);
-        if checked == Some(today) {
+        let last_check = self.checked.as_ref().filter(|(_, last_zone)| last_zone == zone);
+        if last_check.is_some_and(|(day, _)| *day == today) {
             return BTreeSet::new();
         }
-        let [due, sign_offs] = [VALID, SIGN_OFFS_VALID].map(|prefix| {
-            let mut due = BTreeSet::new();
-            self.pages.each(Table::Meta, prefix, |key, row| {
-                let Some(uid) = key.strip_prefix(prefix) else { return false };
-                let is_valid = postcard::from_bytes(row)
-                    .is_ok_and(|days: Range<StoredDay>| days.contains(&today));
-                if checked.is_none() || !is_valid {
-                    due.insert(String::from_utf8_lossy(uid).into_owned());
-                }
-                true
-            });
-            due
-        });
+
+        let is_new_zone = last_check.is_none();
+        let due = self.outdated(VALID, is_new_zone);
+        let sign_offs = self.outdated(SIGN_OFFS_VALID, is_new_zone);
         self.stale_sign_offs.extend(sign_offs);
+
         self.pages.put_as(Table::Meta, DAY, self.checked.insert((today, zone.to_owned())));
         due
+    }
+
+    /// The UIDs under a prefix whose days do not include today. In a new zone, all of them.
+    fn outdated(&self, prefix: &[u8], is_new_zone: bool) -> BTreeSet<String> {
+        let today = stored(self.today);
+        let mut uids = BTreeSet::new();
+        self.pages.each(Table::Meta, prefix, |key, row| {
+            let Some(uid) = key.strip_prefix(prefix) else { return false };
+            let is_valid =
+                postcard::from_bytes(row).is_ok_and(|days: Range<StoredDay>| days.contains(&today));
+            if is_new_zone || !is_valid {
+                uids.insert(String::from_utf8_lossy(uid).into_owned());
+            }
+            true
+        });
+        uids
     }
 
     /// `None` says that the policy's effective version depends on neither the day nor the zone.
@@ -168,26 +179,34 @@ impl DatedIndex {
 
     /// A policy's notable edits, with any verdict.
     pub(crate) fn notable(&self, uid: &str) -> BTreeMap<Index, Notable> {
-        let (prefix, mut found) = ([EDITS, &Tag::of(uid).0].concat(), BTreeMap::new());
+        let prefix = [EDITS, &Tag::of(uid).0].concat();
+        let mut found = BTreeMap::new();
         self.pages.each(Table::Meta, &prefix, |key, row| {
-            let at = key.strip_prefix(&prefix[..]).and_then(|rest| rest.try_into().ok());
-            found.extend(
-                at.map(Index::from_be_bytes).zip(postcard::from_bytes::<Notable>(row).ok()),
-            );
-            at.is_some()
+            let entry = key.strip_prefix(&prefix[..]).and_then(|rest| rest.try_into().ok());
+            let Some(entry) = entry else { return false };
+            if let Ok(notable) = postcard::from_bytes::<Notable>(row) {
+                found.insert(Index::from_be_bytes(entry), notable);
+            }
+            true
         });
         found
     }
 
     pub(super) fn note_edit(&mut self, at: Index, edit: &EventEdit) {
-        let field =
-            |name: &str| edit.fields.iter().find(|(path, _)| path == name).map(|(_, leaf)| leaf);
-        let notable = match policy::candidate_id(&edit.uid).map(|_| field(marks::REVIEW_PATH)) {
-            Some(Some(Some(review))) if review.as_str() == Some(marks::DRAFT) => Notable::Draft,
-            Some(Some(Some(_))) => Notable::Proposal,
-            Some(_) if field("status").is_some() && field("@type").is_none() => Notable::Status,
-            _ => return,
+        if policy::candidate_id(&edit.uid).is_none() {
+            return;
+        }
+
+        let field = |name: &str| edit.fields.iter().find(|(path, _)| path == name);
+        let review = field(marks::REVIEW_PATH).and_then(|(_, leaf)| leaf.as_ref());
+        let is_creation = field("@type").is_some();
+        let notable = match review {
+            Some(review) if review.as_str() == Some(marks::DRAFT) => Notable::Draft,
+            Some(_) => Notable::Proposal,
+            None if field("status").is_some() && !is_creation => Notable::Status,
+            None => return,
         };
+
         let key = [EDITS, &Tag::of(&edit.uid).0, &at.to_be_bytes()].concat();
         self.pages.put_as(Table::Meta, &key, &notable);
     }
@@ -205,7 +224,8 @@ pub(crate) fn is_erased_draft(disk: &dyn Disk, event: Tag) -> Result<bool, DiskE
 
 /// Records whether a policy is a draft. `None` says that it does not exist, and `existed` whether it did before.
 pub(super) fn set_draft(pages: &mut Pages, event: Tag, is_draft: Option<bool>, existed: bool) {
-    let (draft, gone) = (draft_key(event), [GONE, &event.0].concat());
+    let draft = draft_key(event);
+    let gone = [GONE, &event.0].concat();
     if is_draft.is_some() {
         update(pages, &gone, None);
     } else if pages.read(Table::Meta, &gone).is_none() {

@@ -1,6 +1,14 @@
-//! Events as they are merged: each is a document of its own, in a row of its own. What an event is follows from the
-//! entries about it that count, whatever the order in which they come: taking them one by one is the same as folding them
-//! anew, which is done where earlier ones cease to count, or begin to. `replica` decides which entries count.
+//! Merges each event from its log entries, and stores the result.
+//!
+//! An event is a *document*: its fields, each with the values that no later edit has replaced. Applying an entry to it is
+//! *folding*. Only *accepted* entries are folded, and `replica` gives each entry that *verdict*. The result does not depend on the
+//! order of arrival, so an event is *rebuilt* from its entries when a verdict changes.
+//!
+//! An [`Index`] names an entry, and an [`About`] is the hash of an event's UID. Each event has a stored [`Row`]. An event is [`Open`]
+//! while its document is loaded. A *step* is one batch of the node's work, at whose end the changed rows are saved.
+//!
+//! A document only collects concurrent values. `ranking` picks the winner, `reconcile` combines values, and `newest` hides those
+//! that would make a schedule that no office wrote.
 
 mod ancestry;
 mod edit_set;
@@ -46,7 +54,7 @@ use self::reconcile::{Merged, RemovedGuest, Source, Variants};
 use self::times::ScheduleWrites;
 use crate::state::caching::is_caching;
 
-/// Events that are kept at hand after a step, as what was edited just now is often edited again.
+/// The limit on the events that stay open after a step. An event that was just edited is often edited again.
 const OPEN_MAX: usize = 64;
 
 /// From this number of entries on, a policy has stored [`Footprints`].
@@ -59,30 +67,37 @@ const MAY_CLASH: &[u8] = b"concurrent schedule/";
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Row {
     past: Past,
-    /// Entries that erase what doesn't lie over them, whether they count or not.
+    /// The erasures, with any verdict. Each erases all entries except its descendants.
     erased_by: Vec<Index>,
-    /// How many of those are in what follows. The others are folded when somebody looks.
+    /// How many entries of `past` the fields below reflect. The others are folded when the event is opened.
     folded: u32,
-    /// Of the edits that count those that no other one builds upon, in the order in which they came.
+    /// The accepted edits that no other one descends from, in order of arrival.
     latest: Vec<Index>,
-    /// The first edit, which is the same on every node: the one with the lowest number.
+    /// The counter and author of the first edit. It is the same on every node: the one with the lowest counter.
     created: Option<(u32, Author)>,
-    /// Empty as long as the event is what one edit made: that is read instead.
+    /// Empty while the event has only one edit, which is read instead.
     #[serde(with = "serde_bytes")]
     document: Vec<u8>,
     /// See [`Document::load`].
     left: u32,
-    /// Why this version can't merge it, if so.
+    /// The reason why this release cannot merge the event, if it cannot.
     broken: Option<String>,
 }
 
-/// An event that is at hand.
+/// The row of an event that is not open.
+#[derive(Clone)]
+struct CachedRow {
+    row: Row,
+    is_unsaved: bool,
+}
+
+/// An event whose document is loaded.
 #[derive(Clone)]
 struct Open {
     uid: String,
     row: Row,
     document: Result<Document, Broken>,
-    /// Entries that were folded since it is at hand: what they wrote is often replaced soon.
+    /// The entries that were folded since it was opened. Their values are often replaced soon, and this spares a lookup.
     known: BTreeMap<Author, Index>,
     /// A cache, because merging a value reads the history.
     variants: RefCell<Variants>,
@@ -93,18 +108,18 @@ struct Open {
     /// The stored value of `may_clash`.
     stored_may_clash: bool,
     changed: Option<Changed>,
-    /// The row is to be stored, though the event is what it was.
-    is_noted: bool,
+    /// Whether the row must be saved, even if the event is unchanged.
+    is_unsaved: bool,
 }
 
-/// What was changed of an event since the last step.
+/// An event's changes since the last step.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Changed {
-    /// All of it may be different.
+    /// Whether any field may be different. `paths` and `by` are then incomplete.
     pub(crate) is_rebuilt: bool,
-    /// Fields that were edited.
+    /// The fields that were edited.
     pub(crate) paths: BTreeSet<String>,
-    /// By which entries.
+    /// The entries that edited them.
     pub(crate) by: Vec<Index>,
     /// Whether one of the edits is concurrent with an earlier one.
     pub(crate) is_concurrent: bool,
@@ -125,8 +140,8 @@ pub(crate) struct Documents {
     network: NetworkId,
     pages: Pages,
     open: BTreeMap<About, Open>,
-    /// Rows of others, which entries were noted in or looked for; and whether they are to be stored.
-    rows: BTreeMap<About, (Row, bool)>,
+    rows: BTreeMap<About, CachedRow>,
+    /// The entries that raise the feature level.
     activations: BTreeMap<Index, Level>,
     authorships: AuthorshipCache,
     listings: Listings,
@@ -173,122 +188,131 @@ impl Documents {
         About::event(&self.network, uid)
     }
 
+    /// Opens an event, and keeps it open.
     fn open(&mut self, graph: &Graph, uid: &str) -> (&mut Open, &mut Pages) {
         let about = self.about(uid);
         let Self { open, rows, pages, .. } = self;
         let open = open.entry(about).or_insert_with(|| {
-            let read = || (Row::read(pages, &about), false);
-            let (row, is_new) = rows.remove(&about).unwrap_or_else(read);
-            let mut open = Open::new(uid, row, pages, graph, &about);
-            open.is_noted |= is_new;
+            let cached = rows.remove(&about).unwrap_or_else(|| CachedRow::read(pages, &about));
+            let mut open = Open::new(uid, cached.row, pages, graph, &about);
+            open.is_unsaved |= cached.is_unsaved;
             open
         });
         (open, pages)
     }
 
+    /// Reads an event's document. If the event is not open, it is loaded for this call only.
     fn look<T>(&self, graph: &Graph, uid: &str, look: impl FnOnce(&Open) -> T) -> T {
         let about = self.about(uid);
         if let Some(open) = self.open.get(&about) {
             return look(open);
         }
-        let row =
-            self.rows.get(&about).map_or_else(|| Row::read(&self.pages, &about), |it| it.0.clone());
+
+        let row = match self.rows.get(&about) {
+            Some(cached) => cached.row.clone(),
+            None => Row::read(&self.pages, &about),
+        };
         look(&Open::new(uid, row, &self.pages, graph, &about))
     }
 
-    /// The row of an event that is not at hand.
-    fn row(&mut self, about: &About) -> (&mut (Row, bool), &mut Pages) {
+    /// The row of an event that is not open.
+    fn cached_row(&mut self, about: &About) -> (&mut CachedRow, &mut Pages) {
         let Self { rows, pages, .. } = self;
-        (rows.entry(*about).or_insert_with(|| (Row::read(pages, about), false)), pages)
+        (rows.entry(*about).or_insert_with(|| CachedRow::read(pages, about)), pages)
     }
 
-    /// An event's row, which is going to be another one.
-    fn changing(&mut self, about: &About) -> (&mut Row, &mut Pages) {
+    /// An event's row, which is marked as unsaved.
+    fn row_mut(&mut self, about: &About) -> (&mut Row, &mut Pages) {
         let Self { open, rows, pages, .. } = self;
         if let Some(open) = open.get_mut(about) {
-            open.is_noted = true;
+            open.is_unsaved = true;
             return (&mut open.row, pages);
         }
-        let (row, is_new) = rows.entry(*about).or_insert_with(|| (Row::read(pages, about), false));
-        *is_new = true;
-        (row, pages)
+
+        let cached = rows.entry(*about).or_insert_with(|| CachedRow::read(pages, about));
+        cached.is_unsaved = true;
+        (&mut cached.row, pages)
     }
 
-    /// What looks into an event's row, wherever that is.
+    /// Reads an event's row without loading its document.
     fn peek<T>(&self, about: &About, peek: impl FnOnce(&Row) -> T) -> T {
         match (self.open.get(about), self.rows.get(about)) {
             (Some(open), _) => peek(&open.row),
-            (_, Some((row, _))) => peek(row),
+            (_, Some(cached)) => peek(&cached.row),
             _ => peek(&Row::read(&self.pages, about)),
         }
     }
 
-    // ---- Taking entries ----
+    // ---- Adding entries ----
 
-    /// The highest number of operations of the event's edits that are below these, whether they count or not.
+    /// The highest operation counter of the event's edits among `parents` and their ancestors, with any verdict.
     pub(crate) fn highest_under(&mut self, graph: &Graph, about: &About, parents: &[Index]) -> u32 {
         if let Some(open) = self.open.get_mut(about) {
             return open.row.past.highest_under(&self.pages, graph, about, parents);
         }
-        let ((row, _), pages) = self.row(about);
-        row.past.highest_under(pages, graph, about, parents)
+        let (cached, pages) = self.cached_row(about);
+        cached.row.past.highest_under(pages, graph, about, parents)
     }
 
-    /// Takes the next entry about an event; `counts` says whether it changes it.
-    pub(crate) fn take(&mut self, graph: &Graph, taken: &Taken<'_>, counts: bool) {
+    /// Adds an event's next edit, and folds it if it is accepted.
+    pub(crate) fn take(&mut self, graph: &Graph, taken: &Taken<'_>, is_accepted: bool) {
         let about = self.about(&taken.edit.uid);
         self.listings.add(&about, taken.at);
         let (open, pages) = self.open(graph, &taken.edit.uid);
         open.row.past.add(pages, graph, &about, (taken.at, taken.counter));
         open.row.folded += 1;
-        open.is_noted = true;
-        if counts {
+        open.is_unsaved = true;
+        if is_accepted {
             open.fold(graph, taken);
         }
     }
 
-    /// Notes the next entry about an event, and leaves it for later what comes of it. Says whether nothing was left before.
+    /// Adds an event's next entry, given with its counter, and defers folding it. Returns whether all earlier ones were folded.
     pub(crate) fn note(&mut self, graph: &Graph, uid: &str, entry: (Index, u32)) -> bool {
         let about = self.about(uid);
         self.listings.add(&about, entry.0);
-        let was_at_hand = self.open.contains_key(&about);
+
+        let was_open = self.open.contains_key(&about);
         if let Some(open) = self.open.remove(&about) {
-            // What was made of it in this step is made again.
-            let is_new = open.changed.is_some() || open.is_noted;
+            let is_unsaved = open.changed.is_some() || open.is_unsaved;
             let row = if open.changed.is_some() {
+                // Go back to the stored document. This step's edits will be folded again.
                 let Row { past, erased_by, .. } = open.row;
                 Row { past, erased_by, ..Row::read(&self.pages, &about) }
             } else {
                 open.row
             };
-            self.rows.insert(about, (row, is_new));
+            self.rows.insert(about, CachedRow { row, is_unsaved });
         }
-        let ((row, is_new), pages) = self.row(&about);
-        let was_whole = was_at_hand || row.folded == row.past.count;
+
+        let (CachedRow { row, is_unsaved }, pages) = self.cached_row(&about);
+        let was_folded = was_open || row.folded == row.past.count;
         row.past.add(pages, graph, &about, entry);
-        *is_new = true;
-        was_whole
+        *is_unsaved = true;
+        was_folded
     }
 
-    /// Notes an entry that changes nothing of the event itself: an approval, or an edit that says nothing (any more).
+    /// Adds an entry that needs no folding: an approval, or an edit without a body.
     pub(crate) fn note_beside(&mut self, graph: &Graph, about: &About, entry: (Index, u32)) {
         self.listings.add(about, entry.0);
-        let (row, pages) = self.changing(about);
-        row.folded += u32::from(row.folded == row.past.count);
+        let (row, pages) = self.row_mut(about);
+        if row.folded == row.past.count {
+            row.folded += 1;
+        }
         row.past.add(pages, graph, about, entry);
     }
 
-    /// Notes an entry that erases what was said of an event.
     pub(crate) fn note_erasure(&mut self, about: &About, at: Index) {
-        self.changing(about).0.erased_by.push(at);
+        let (row, _) = self.row_mut(about);
+        row.erased_by.push(at);
     }
 
-    /// The entries that erase what was said of an event, whether they count or not.
+    /// An event's erasures, with any verdict.
     pub(crate) fn erased_by(&self, about: &About) -> Vec<Index> {
         self.peek(about, |row| row.erased_by.clone())
     }
 
-    /// Folds what was left for later.
+    /// Folds the entries that [`Self::note`] deferred.
     pub(crate) fn catch_up(&mut self, graph: &Graph, uid: &str) {
         self.open(graph, uid);
     }
@@ -298,9 +322,10 @@ impl Documents {
         let about = self.about(uid);
         let Row { past, erased_by, .. } = match self.open.remove(&about) {
             Some(open) => open.row,
-            None => {
-                self.rows.remove(&about).map_or_else(|| Row::read(&self.pages, &about), |it| it.0)
-            }
+            None => match self.rows.remove(&about) {
+                Some(cached) => cached.row,
+                None => Row::read(&self.pages, &about),
+            },
         };
         let mut open = Open::empty(uid, Row { past, erased_by, ..Row::default() });
         open.fold_rest(&self.pages, graph, &about);
@@ -332,7 +357,9 @@ impl Documents {
         }
         if edits.rules.ranks_by_time() {
             let newest = Newest::find(&merged, || edits);
-            disputed.extend((!newest.is_empty()).then(|| START.to_owned()));
+            if !newest.is_empty() {
+                disputed.insert(START.to_owned());
+            }
             newest.apply(&mut merged.fields);
         }
         Some((merged.fields, disputed))
@@ -345,21 +372,33 @@ impl Documents {
         open: &'a Open,
         merged: Option<&Merged>,
     ) -> Option<&'a Newest> {
-        let find = |merged: &Merged| Newest::find(merged, || self.edits(graph, &open.uid));
-        let compute = || merged.map_or_else(|| find(&self.merged(graph, open)), find);
-        self.rules(graph).ranks_by_time().then(|| open.newest.get_or_init(compute))
+        if !self.rules(graph).ranks_by_time() {
+            return None;
+        }
+
+        let edits = || self.edits(graph, &open.uid);
+        Some(open.newest.get_or_init(|| match merged {
+            Some(merged) => Newest::find(merged, edits),
+            None => Newest::find(&self.merged(graph, open), edits),
+        }))
     }
 
     /// An event's current fields under all merge rules except [`Newest`].
     fn merged(&self, graph: &Graph, open: &Open) -> Merged {
         let Ok(document) = &open.document else { return Merged::default() };
-        let (rules, (mut fields, contested)) = (self.rules(graph), document.fields());
+        let rules = self.rules(graph);
+        let (mut fields, contested) = document.fields();
         let values = |path: &str| rules.ranked(path, document.values(path));
+
+        // The document picks its winners without the edits' times.
         if rules.ranks_by_time() {
-            fields.extend(
-                contested.iter().filter_map(|path| Some((path.clone(), values(path).pop()?))),
-            );
+            for path in &contested {
+                if let Some(winner) = values(path).pop() {
+                    fields.insert(path.clone(), winner);
+                }
+            }
         }
+
         let mut merged =
             Merged { fields, contested, may_clash: open.may_clash, ..Merged::default() };
         let source = Source { rules, edits: &|| self.edits(graph, &open.uid).set, values: &values };
@@ -369,7 +408,7 @@ impl Documents {
 
     // ---- Reading ----
 
-    /// All entries about an event, in the order in which they came: edits and approvals. Not all of them count.
+    /// All edits and approvals about an event, with any verdict, in order of arrival.
     pub(crate) fn past(&self, about: &About) -> Vec<Index> {
         let all = self.peek(about, |row| row.past.all(&self.pages, about));
         all.into_iter().map(|it| it.at).collect()
@@ -388,17 +427,21 @@ impl Documents {
         let mut values = self.values(graph, uid, path);
         if values.len() > 1 {
             let variants = self.look(graph, uid, |open| {
+                // Merging fills the cache of variants.
                 self.merged(graph, open);
                 open.variants.borrow().get(path).cloned().flatten()
             });
+
             // Below level 4, a merged text has one result.
             let variants = variants.unwrap_or_default().into_iter().cycle();
-            values.iter_mut().zip(variants).for_each(|(value, leaf)| value.leaf = leaf);
+            for (value, variant) in values.iter_mut().zip(variants) {
+                value.leaf = variant;
+            }
         }
         values
     }
 
-    /// What shows, by path; none if there is no such event.
+    /// The winning values under all merge rules, by path. `None` if there is no such event.
     pub(crate) fn fields(&self, graph: &Graph, uid: &str) -> Option<BTreeMap<String, Written>> {
         self.look(graph, uid, |open| {
             open.row.created?;
@@ -507,12 +550,13 @@ impl Documents {
         self.look(graph, uid, |open| open.row.latest.clone())
     }
 
-    /// Who made the event: the same on every node.
+    /// The ID of the event's first edit, which is the same on every node.
     pub(crate) fn created(&self, graph: &Graph, uid: &str) -> Option<Author> {
-        self.look(graph, uid, |open| open.row.created).map(|it| it.1)
+        let (_, author) = self.look(graph, uid, |open| open.row.created)?;
+        Some(author)
     }
 
-    /// Why this version can't merge it, if so.
+    /// The reason why this release cannot merge the event, if it cannot.
     pub(crate) fn problem(&self, graph: &Graph, uid: &str) -> Option<String> {
         self.look(graph, uid, |open| open.document.as_ref().err().map(ToString::to_string))
     }
@@ -524,39 +568,21 @@ impl Documents {
 
     // ---- The end of a step ----
 
-    /// Stores what was changed, and says what.
+    /// Stores the changed rows. Returns the changed events, sorted by UID.
     pub(crate) fn save(&mut self) -> Vec<(String, Changed)> {
-        for (about, (row, is_new)) in &mut self.rows {
-            if std::mem::take(is_new) {
-                self.pages.put_as(Table::Events, &about.0, row);
+        for (about, cached) in &mut self.rows {
+            if std::mem::take(&mut cached.is_unsaved) {
+                self.pages.put_as(Table::Events, &about.0, &cached.row);
             }
         }
+
         let mut all = Vec::new();
         for (about, open) in &mut self.open {
-            let is_noted = std::mem::take(&mut open.is_noted);
-            let Some(changed) = open.changed.take() else {
-                if is_noted {
-                    self.pages.put_as(Table::Events, &about.0, &open.row);
-                }
-                continue;
-            };
-            match &open.document {
-                Ok(document) => {
-                    open.row.document = document.save().unwrap_or_default();
-                    open.row.left = document.left();
-                }
-                Err(broken) => open.row.broken = Some(broken.to_string()),
+            if let Some(changed) = open.save(&mut self.pages, about) {
+                all.push((open.uid.clone(), changed));
             }
-            self.pages.put_as(Table::Events, &about.0, &open.row);
-            match (std::mem::replace(&mut open.stored_may_clash, open.may_clash), open.may_clash) {
-                (false, true) => self.pages.put(Table::Meta, &may_clash_key(about), Vec::new()),
-                (true, false) => self.pages.remove(Table::Meta, &may_clash_key(about)),
-                _ => {}
-            }
-            all.push((open.uid.clone(), changed));
         }
-        // In an order that people can follow.
-        all.sort_by(|a, b| a.0.cmp(&b.0));
+        all.sort_by(|(a, _), (b, _)| a.cmp(b));
         all
     }
 
@@ -576,7 +602,7 @@ impl Documents {
         self.listings.remove(about);
     }
 
-    /// Lets go of events, if there are many at hand: whoever asks what they have become has done so.
+    /// Frees the open events and the cached rows, if there are many. Call it after the step has saved and read them.
     pub(crate) fn close(&mut self) {
         if self.open.len() > OPEN_MAX {
             self.open.clear();
@@ -593,6 +619,12 @@ impl Row {
     }
 }
 
+impl CachedRow {
+    fn read(pages: &Pages, about: &About) -> Self {
+        Self { row: Row::read(pages, about), is_unsaved: false }
+    }
+}
+
 impl Open {
     fn empty(uid: &str, row: Row) -> Self {
         Self {
@@ -605,11 +637,11 @@ impl Open {
             may_clash: false,
             stored_may_clash: false,
             changed: None,
-            is_noted: false,
+            is_unsaved: false,
         }
     }
 
-    /// As its row has it, with what was left for later.
+    /// Loads the row's document, and folds the deferred entries.
     fn new(uid: &str, row: Row, pages: &Pages, graph: &Graph, about: &About) -> Self {
         let mut open = Self::empty(uid, row);
         open.may_clash =
@@ -617,7 +649,7 @@ impl Open {
         open.stored_may_clash = open.may_clash;
         open.document = match &open.row.broken {
             Some(why) => Err(Broken::Panicked(why.clone())),
-            None if open.row.document.is_empty() => Ok(made(graph, &open.row)),
+            None if open.row.document.is_empty() => Ok(of_only_edit(graph, &open.row)),
             None => Document::load(&open.row.document, open.row.left),
         };
         if open.row.folded < open.row.past.count {
@@ -630,8 +662,9 @@ impl Open {
     fn fold_rest(&mut self, pages: &Pages, graph: &Graph, about: &About) {
         let rest = self.row.past.after(pages, about, self.row.folded);
         self.row.folded = self.row.past.count;
-        let is_long = rest.len() > 1;
-        if let (true, Ok(document)) = (is_long, &mut self.document) {
+
+        let is_batch = rest.len() > 1;
+        if is_batch && let Ok(document) = &mut self.document {
             document.loosen();
         }
         for Noted { at, counter, .. } in rest {
@@ -639,61 +672,103 @@ impl Open {
                 self.fold(graph, &Taken { at, counter, edit: &edit });
             }
         }
-        if let (true, Ok(document)) = (is_long, &mut self.document)
+        if is_batch
+            && let Ok(document) = &mut self.document
             && let Err(broken) = document.tighten()
         {
             self.document = Err(broken);
         }
+
         let Changed { is_concurrent, overwrites, .. } = self.changed.take().unwrap_or_default();
         self.changed =
             Some(Changed { is_rebuilt: true, is_concurrent, overwrites, ..Changed::default() });
     }
 
+    /// Applies one accepted edit.
     fn fold(&mut self, graph: &Graph, taken: &Taken<'_>) {
         let Taken { at, counter, edit } = *taken;
         let node = graph.node(at);
         let by = author(&node.hash);
+        let paths = || edit.fields.iter().map(|(path, _)| path);
+
         self.row.latest.retain(|old| !graph.is_ancestor(*old, &node.parents));
         self.row.latest.push(at);
+        let is_concurrent = self.row.latest.len() > 1;
         let first = self.row.created.unwrap_or((counter, by));
         self.row.created = Some(first.min((counter, by)));
+
+        // The edit replaces the values that its ancestors wrote.
         let known = &self.known;
-        let knows = |by: &Author| {
+        let is_ancestor = |by: &Author| {
             let old = known.get(by).copied().or_else(|| graph.index_by_prefix(by));
             old.is_some_and(|old| graph.is_ancestor(old, &node.parents))
         };
         if let Ok(document) = &mut self.document
-            && let Err(broken) = document.edit(&Edit { by, counter, fields: &edit.fields }, knows)
+            && let Err(broken) =
+                document.edit(&Edit { by, counter, fields: &edit.fields }, is_ancestor)
         {
             self.document = Err(broken);
         }
         self.known.insert(by, at);
-        self.may_clash &= self.newest.take().is_none_or(|newest| newest.has_clash);
+
+        // Drop the outdated caches. If the last search found no conflict, only this edit can start one.
+        self.variants.get_mut().retain(|cached, _| paths().all(|path| path != cached));
+        if self.newest.take().is_some_and(|newest| !newest.has_clash) {
+            self.may_clash = false;
+        }
         let is_term =
             |path: &str| policy::candidate_id(&self.uid).is_some() && marks::is_clearable(path);
-        self.may_clash |= self.row.latest.len() > 1
-            && edit.fields.iter().any(|(path, _)| times::is_relevant(path) || is_term(path));
+        if is_concurrent && paths().any(|path| times::is_relevant(path) || is_term(path)) {
+            self.may_clash = true;
+        }
+
         let changed = self.changed.get_or_insert_default();
-        changed.paths.extend(edit.fields.iter().map(|(path, _)| path.clone()));
-        changed.overwrites |= edit.fields.iter().any(|(path, _)| keeps_conflict(path));
+        changed.paths.extend(paths().cloned());
+        changed.overwrites |= paths().any(|path| keeps_conflict(path));
         changed.by.push(at);
-        changed.is_concurrent |= self.row.latest.len() > 1;
-        self.variants
-            .get_mut()
-            .retain(|path, _| edit.fields.iter().all(|(other, _)| other != path));
+        changed.is_concurrent |= is_concurrent;
+    }
+
+    /// Stores the row, if needed. Returns the event's changes since the last call.
+    fn save(&mut self, pages: &mut Pages, about: &About) -> Option<Changed> {
+        let is_unsaved = std::mem::take(&mut self.is_unsaved);
+        let Some(changed) = self.changed.take() else {
+            if is_unsaved {
+                pages.put_as(Table::Events, &about.0, &self.row);
+            }
+            return None;
+        };
+
+        match &self.document {
+            Ok(document) => {
+                self.row.document = document.save().unwrap_or_default();
+                self.row.left = document.left();
+            }
+            Err(broken) => self.row.broken = Some(broken.to_string()),
+        }
+        pages.put_as(Table::Events, &about.0, &self.row);
+
+        match (self.stored_may_clash, self.may_clash) {
+            (false, true) => pages.put(Table::Meta, &may_clash_key(about), Vec::new()),
+            (true, false) => pages.remove(Table::Meta, &may_clash_key(about)),
+            _ => {}
+        }
+        self.stored_may_clash = self.may_clash;
+        Some(changed)
     }
 }
 
-/// What an entry edits, if it counts.
+/// An entry's edit. `None` unless it is an accepted edit with a body.
 pub(crate) fn edit_of(graph: &Graph, at: Index) -> Option<EventEdit> {
     let (kind, verdict) = {
         let node = graph.node(at);
         (node.kind, node.verdict)
     };
-    let statement = match verdict {
-        Verdict::Accepted => Statement::decode(kind, &graph.body(at)?.statement).ok()?,
-        _ => return None,
-    };
+    if verdict != Verdict::Accepted {
+        return None;
+    }
+
+    let statement = Statement::decode(kind, &graph.body(at)?.statement).ok()?;
     match statement {
         Statement::Edit(edit) => Some(edit),
         _ => None,
@@ -713,8 +788,8 @@ fn may_clash_key(about: &About) -> Vec<u8> {
     [MAY_CLASH, &about.0].concat()
 }
 
-/// An event that one edit made, if there is one.
-fn made(graph: &Graph, row: &Row) -> Document {
+/// The document of an event that has at most one edit.
+fn of_only_edit(graph: &Graph, row: &Row) -> Document {
     let mut document = Document::new();
     let Some(at) = row.latest.first() else { return document };
     let node = graph.node(*at);

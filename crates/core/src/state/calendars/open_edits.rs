@@ -1,5 +1,9 @@
 //! Edits in calendars that are not finished: halves that lack their other half, and changes that await approval.
 //!
+//! A calendar app makes some changes to a policy's meeting in two saves, such as ending a series and creating its continuation.
+//! Each save is a [`Half`], and is remembered until the other arrives. An *editor* is a user or a synced calendar, named by a
+//! hashed [`Tag`]. A policy's *family* is the prefix of the UIDs of the events that it generates.
+//!
 //! ```text
 //! Table::Meta   "halves/" tag of the editor (12)                    ->  [Half]
 //!               "awaited/" the policy's family, editor (12), UID    ->  the keys of pending changes

@@ -1,7 +1,15 @@
 //! Finds the bases of a field's concurrent values in an event's history, and merges the values, from level 4 on.
+//!
+//! This is a three-way merge. A *side* is a value with its edit, and the *base* is the value that the sides' common ancestors
+//! had. The merge gives each side a *variant*: its own value, plus the others' changes that do not clash with it. If nothing
+//! clashes, all variants are equal. Sides *clash whole* if they cannot be merged by parts at all, as with two numbers.
+//!
+//! A policy's *amendment* changes terms from a given day. The original terms and each amendment are its *periods*, and a period
+//! inherits the terms that it does not set. A `within` argument selects the edits that a search may use.
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::EntryHash;
 use fasti_base::level::Level;
 use fasti_events::event::Leaf;
 use fasti_events::event::LeafExt as _;
@@ -32,6 +40,14 @@ struct Group {
     variants: Vec<Value>,
 }
 
+/// Two groups, by their positions.
+struct Pair {
+    first: usize,
+    second: usize,
+    /// The latest writes that both descend from. A later one compares as greater.
+    common: Vec<(u32, EntryHash)>,
+}
+
 /// How far the search for a base has descended.
 #[derive(Clone, Copy)]
 struct Search {
@@ -59,11 +75,14 @@ impl Ancestry<'_> {
     pub(super) fn merge_with_removal(&self, path: &str) -> Option<Leaf> {
         let sides = self.latest_writes(path, &|_| true);
         let removals = sides.iter().filter(|(_, value)| value.is_null()).count();
-        if Shape::of(path) != Some(Shape::Documents) || [0, sides.len()].contains(&removals) {
+        let is_removed_and_set = removals > 0 && removals < sides.len();
+        if Shape::of(path) != Some(Shape::Documents) || !is_removed_and_set {
             return None;
         }
+
         let variants = self.merge(path, sides)?;
-        variants.windows(2).all(|pair| pair[0] == pair[1]).then(|| Leaf::of(&variants[0]))?
+        let has_clash = variants.windows(2).any(|pair| pair[0] != pair[1]);
+        if has_clash { None } else { Leaf::of(&variants[0]) }
     }
 
     /// Sides that share more history than the others merge first, so that neither revives what the other has undone.
@@ -79,30 +98,31 @@ impl Ancestry<'_> {
         if order.len() > SIDES_MAX || level < PARTS_LEVEL {
             return Err(Failure::Clash);
         }
-        if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
+        if have_one_value(&sides) {
             return Ok(sides.into_iter().map(|(_, value)| value).collect());
         }
         if !sides.iter().all(|(_, value)| shape.accepts(value)) {
             return Err(Failure::Clash);
         }
+
+        // Each side starts as its own group. Join the closest groups until one is left.
         let deeper = Search { depth: search.depth + 1, ..search };
-        let group = |(at, value)| Group { writers: vec![at], variants: vec![value] };
-        let mut groups = Vec::from_iter(sides.into_iter().map(group));
+        let mut groups = Vec::from_iter(sides.into_iter().map(Group::of_side));
         while groups.len() > 1 {
             let closest = self.closest(path, &groups);
             let members = Vec::from_iter(closest.iter().map(|index| &groups[*index]));
             let bases = self.values(path, &|at| self.is_common(at, &members), deeper)?;
-            // A side that kept one value of a conflict made a decision, so it must differ from the base.
-            let is_kept =
-                |value: &Value| members.iter().any(|group| group.variants.contains(value));
-            let base = bases.iter().find(|base| bases.len() == 1 || !is_kept(base));
-            let joined = base.and_then(|base| Group::join(level, shape, base, &members));
-            closest[1..].iter().rev().for_each(|index| drop(groups.remove(*index)));
-            groups[closest[0]] = joined.ok_or(Failure::Clash)?;
+            let base = choose_base(&bases, &members).ok_or(Failure::Clash)?;
+            let joined = Group::join(level, shape, base, &members).ok_or(Failure::Clash)?;
+
+            groups[closest[0]] = joined;
+            for index in closest[1..].iter().rev() {
+                groups.remove(*index);
+            }
         }
-        let Group { writers, variants } = groups.pop().ok_or(Failure::Clash)?;
-        let variant = |at| Some(variants[writers.iter().position(|other| other == at)?].clone());
-        order.iter().map(variant).collect::<Option<_>>().ok_or(Failure::Clash)
+
+        let all = groups.pop().ok_or(Failure::Clash)?;
+        order.iter().map(|at| all.variant_of(*at).cloned().ok_or(Failure::Clash)).collect()
     }
 
     /// The positions of the groups that have the latest common write, ascending.
@@ -110,27 +130,39 @@ impl Ancestry<'_> {
         if groups.len() == 2 {
             return vec![0, 1];
         }
-        let shared = |a: usize, b: usize| {
-            let writes =
-                self.latest_writes(path, &|at| self.is_common(at, &[&groups[a], &groups[b]]));
-            let key = |(at, _): Side| {
-                let node = self.rules.graph.node(at);
-                (node.counter, node.hash)
-            };
-            let mut keys = Vec::from_iter(writes.into_iter().map(key));
-            keys.sort_by(|a, b| b.cmp(a));
-            keys
-        };
-        let pairs = (0..groups.len()).flat_map(|a| (a + 1..groups.len()).map(move |b| (a, b)));
-        let pairs = Vec::from_iter(pairs.map(|(a, b)| (shared(a, b), a, b)));
+
+        let mut pairs = Vec::new();
+        for (first, one) in groups.iter().enumerate() {
+            for (second, other) in groups.iter().enumerate().skip(first + 1) {
+                let common = self.latest_common_writes(path, &[one, other]);
+                pairs.push(Pair { first, second, common });
+            }
+        }
+
         // Of equal pairs, the first one counts.
-        let Some((latest, first, _)) = pairs.iter().rev().max_by_key(|(keys, ..)| keys) else {
+        let Some(best) = pairs.iter().rev().max_by_key(|pair| &pair.common) else {
             return Vec::new();
         };
-        let others = pairs.iter().filter(|(keys, a, _)| keys == latest && a == first);
-        [*first].into_iter().chain(others.map(|(.., b)| *b)).collect()
+        let equally_close =
+            pairs.iter().filter(|pair| pair.first == best.first && pair.common == best.common);
+
+        let mut positions = vec![best.first];
+        positions.extend(equally_close.map(|pair| pair.second));
+        positions
     }
 
+    /// The counter and hash of each latest write that all these groups descend from, highest first.
+    fn latest_common_writes(&self, path: &str, groups: &[&Group]) -> Vec<(u32, EntryHash)> {
+        let mut keys = Vec::new();
+        for (at, _) in self.writes(path, &|at| self.is_common(at, groups)) {
+            let node = self.rules.graph.node(at);
+            keys.push((node.counter, node.hash));
+        }
+        keys.sort_by(|a, b| b.cmp(a));
+        keys
+    }
+
+    /// Whether each of these groups has a side that descends from an edit.
     fn is_common(&self, at: Index, groups: &[&Group]) -> bool {
         groups.iter().all(|group| self.rules.graph.is_ancestor(at, &group.writers))
     }
@@ -144,33 +176,39 @@ impl Ancestry<'_> {
         search: Search,
     ) -> Result<Vec<Value>, Failure> {
         let own = self.own_values(path, within, search)?;
-        let inherits = |(day, _): &(_, &str)| own.is_empty() && *day != ORIGINAL;
-        let Some((day, name)) = locate(path).filter(inherits) else {
-            return Ok(if own.is_empty() { vec![Value::Null] } else { own });
-        };
-        let is_earlier =
-            |other: &str| locate(other).is_some_and(|(from, field)| from < day && field == name);
-        let writers = self.set.live_within(within, &is_earlier).into_iter();
-        let edits = writers.filter(|at| within(*at)).filter_map(|at| self.set.read(at));
-        let mut earlier = BTreeSet::new();
-        for (other, _) in edits.flat_map(|edit| edit.fields) {
-            if is_earlier(&other) {
-                earlier.insert(other);
-            }
+        if !own.is_empty() {
+            return Ok(own);
         }
-        let mut earlier = Vec::from_iter(earlier);
-        // The latest period is last, and the original text follows its copy.
-        earlier.sort_by_key(|path| (locate(path).map(|(from, _)| from), path != text::COPY_PATH));
-        for other in earlier.iter().rev() {
-            let values = self.own_values(other, within, search)?;
-            if !values.is_empty() {
-                return Ok(values);
+
+        for earlier in self.earlier_paths(path, within).iter().rev() {
+            let inherited = self.own_values(earlier, within, search)?;
+            if !inherited.is_empty() {
+                return Ok(inherited);
             }
         }
         Ok(vec![Value::Null])
     }
 
-    /// Empty for an absent field, and for one of a removed amendment.
+    /// The paths of the same term in the periods before an amendment, with the latest last. Empty outside an amendment.
+    fn earlier_paths(&self, path: &str, within: &dyn Fn(Index) -> bool) -> Vec<String> {
+        let Some((day, name)) = locate(path).filter(|(day, _)| *day != ORIGINAL) else {
+            return Vec::new();
+        };
+        let is_earlier =
+            |other: &str| locate(other).is_some_and(|(from, field)| from < day && field == name);
+
+        let writers = self.set.live_within(within, &is_earlier).into_iter();
+        let edits = writers.filter(|at| within(*at)).filter_map(|at| self.set.read(at));
+        let written = edits.flat_map(|edit| edit.fields).map(|(other, _)| other);
+        let distinct: BTreeSet<String> = written.filter(|other| is_earlier(other)).collect();
+
+        // The original text follows its copy.
+        let mut paths = Vec::from_iter(distinct);
+        paths.sort_by_key(|path| (locate(path).map(|(from, _)| from), path != text::COPY_PATH));
+        paths
+    }
+
+    /// Like [`Self::values`], without inheritance. Empty for an absent field, and for one of a removed amendment.
     fn own_values(
         &self,
         path: &str,
@@ -183,14 +221,17 @@ impl Ancestry<'_> {
                 return Ok(Vec::new());
             }
         }
+
         let writes = self.writes(path, within);
         if writes.iter().all(|(_, leaf)| leaf.is_none()) {
             return Ok(Vec::new());
         }
         let sides = Vec::from_iter(writes.into_iter().map(side));
-        if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
+        if have_one_value(&sides) {
             return Ok(sides.into_iter().take(1).map(|(_, value)| value).collect());
         }
+
+        // The base is itself a merge of concurrent values.
         // Below level 4, the value that users saw may be the result of other rules.
         if !sides.iter().all(|(at, _)| self.rules.is_level_4(*at)) {
             return Err(Failure::Clash);
@@ -204,6 +245,7 @@ impl Ancestry<'_> {
             Err(Failure::TooDeep) if search.level >= BLOCKS_LEVEL => return Err(Failure::TooDeep),
             Err(_) => sides.into_iter().map(|(_, value)| value).collect(),
         };
+
         let mut distinct = Vec::new();
         for value in variants {
             if !distinct.contains(&value) {
@@ -213,6 +255,7 @@ impl Ancestry<'_> {
         Ok(distinct)
     }
 
+    /// Like [`Self::writes`], with JSON values.
     pub(super) fn latest_writes(&self, path: &str, within: &dyn Fn(Index) -> bool) -> Vec<Side> {
         self.writes(path, within).into_iter().map(side).collect()
     }
@@ -223,40 +266,70 @@ impl Ancestry<'_> {
         path: &str,
         within: &dyn Fn(Index) -> bool,
     ) -> Vec<(Index, Option<Leaf>)> {
-        let (mut writers, mut writes) = (Vec::new(), Vec::new());
+        let mut writers = Vec::new();
+        let mut writes = Vec::new();
         for at in self.set.live_within(within, &|other| other == path).into_iter().rev() {
-            if !self.rules.graph.is_ancestor(at, &writers) && within(at) {
-                let mut fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
-                if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
-                    writers.push(at);
-                    writes.push((at, leaf));
-                }
+            let is_replaced = self.rules.graph.is_ancestor(at, &writers);
+            if is_replaced || !within(at) {
+                continue;
+            }
+            let mut fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
+            if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
+                writers.push(at);
+                writes.push((at, leaf));
             }
         }
+
         self.rules.sort_newest_first(&mut writes, Some(path), |(at, _)| *at);
         writes
     }
 }
 
 impl Group {
+    fn of_side((edit, value): Side) -> Self {
+        Self { writers: vec![edit], variants: vec![value] }
+    }
+
+    fn variant_of(&self, edit: Index) -> Option<&Value> {
+        let position = self.writers.iter().position(|writer| *writer == edit)?;
+        Some(&self.variants[position])
+    }
+
     /// Each side merges with the newest side of each other group.
     fn join(level: Level, shape: Shape, base: &Value, groups: &[&Self]) -> Option<Self> {
         let newest = Vec::from_iter(groups.iter().map(|group| &group.variants[0]));
-        let common = merge::merge_at(level, shape, base, &newest)?;
+        let of_newest = merge::merge_at(level, shape, base, &newest)?;
+
         let mut joined = Self { writers: Vec::new(), variants: Vec::new() };
         for (position, group) in groups.iter().enumerate() {
             for (writer, own) in group.writers.iter().zip(&group.variants) {
-                let mut sides = newest.clone();
-                sides[position] = own;
+                let variant = if own == newest[position] {
+                    of_newest[position].clone()
+                } else {
+                    let mut sides = newest.clone();
+                    sides[position] = own;
+                    merge::merge_at(level, shape, base, &sides)?.swap_remove(position)
+                };
                 joined.writers.push(*writer);
-                joined.variants.push(match own == newest[position] {
-                    true => common[position].clone(),
-                    false => merge::merge_at(level, shape, base, &sides)?.swap_remove(position),
-                });
+                joined.variants.push(variant);
             }
         }
         Some(joined)
     }
+}
+
+/// There are several `bases` if the common ancestors had a conflict. A side that kept one of its values made a decision, so it
+/// must differ from the base.
+fn choose_base<'v>(bases: &'v [Value], groups: &[&Group]) -> Option<&'v Value> {
+    if let [only] = bases {
+        return Some(only);
+    }
+    let is_kept = |value: &Value| groups.iter().any(|group| group.variants.contains(value));
+    bases.iter().find(|base| !is_kept(base))
+}
+
+fn have_one_value(sides: &[Side]) -> bool {
+    sides.windows(2).all(|pair| pair[0].1 == pair[1].1)
 }
 
 fn side((at, leaf): (Index, Option<Leaf>)) -> Side {

@@ -1,6 +1,9 @@
 //! Some of one event's edits, and the search for those that a merge must read.
 //!
-//! With [`Footprints`], a search leaves out the edits whose values were all replaced. Without them, it returns every
+//! An edit sets or removes fields, which are named by their *paths*. A write is *live* until an edit that descends from it writes
+//! the same path. [`Footprints`] index the paths of each edit, so that a search need not read the edits.
+//!
+//! With footprints, a search leaves out the edits whose values were all replaced. Without them, it returns every
 //! entry. A merge has the same result either way.
 
 use std::rc::Rc;

@@ -1,4 +1,10 @@
 //! A set of one event's edits: their merged values, and their latest writes, including removals, which a document forgets.
+//!
+//! An [`Index`] names an edit in the log, and a [`Leaf`] is one field's value. A write is *live* until a descendant edit writes the
+//! same path, so concurrent edits leave several live values. Each edit follows the rules of its *feature level*.
+//!
+//! A *write-back* is a copy of the event that an external system sends back. If it replaces a value that its author had not seen,
+//! it has an *overwrite mark* for that field, and the replaced write stays *open*: users can still choose it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -46,35 +52,56 @@ pub(crate) struct Edits<'a> {
     pub(super) set: EditSet<'a>,
 }
 
+/// The result of applying a set of edits, before any rule chooses among concurrent values.
+#[derive(Default)]
+struct Replay {
+    /// Each field's live values, with their edits.
+    live: BTreeMap<String, Vec<(Index, Written)>>,
+    last_edit: Option<Index>,
+    has_concurrent_edits: bool,
+    /// Whether an edit removed a policy's term.
+    clears_term: bool,
+    /// Whether an edit left a text conflict open.
+    has_undecided: bool,
+}
+
 impl<'a> Edits<'a> {
     /// The latest writes to the selected paths.
     ///
     /// Removals from before level 2 are left out, because they never caused a conflict.
     pub(crate) fn latest(&self, selects: impl Fn(&str) -> bool) -> Writes {
-        let (rules, graph) = (self.rules, self.rules.graph);
-        let mut live: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
+        let graph = self.rules.graph;
+        let mut live: BTreeMap<String, Vec<Side>> = BTreeMap::new();
         for at in self.set.live(&selects) {
             let fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
             for (path, leaf) in fields.filter(|(path, _)| selects(path)) {
-                let writes = live.entry(path).or_default();
-                writes.retain(|(old, _)| !graph.is_ancestor(*old, &[at]));
-                if leaf.is_some() || rules.is_level_2(at) {
-                    writes.push((at, leaf));
+                let sides = live.entry(path).or_default();
+                sides.retain(|(old, _)| !graph.is_ancestor(*old, &[at]));
+                if leaf.is_some() || self.rules.is_level_2(at) {
+                    sides.push((at, leaf));
                 }
             }
         }
-        let group = |path: &str, mut writes: Vec<(Index, Option<Leaf>)>| {
-            rules.sort_newest_first(&mut writes, Some(path), |(at, _)| *at);
-            let mut groups: Vec<Write> = Vec::new();
-            for (at, leaf) in writes.into_iter().take(WRITES_MAX) {
-                match groups.iter_mut().find(|group| group.leaf == leaf) {
-                    Some(group) => group.writers.push(at),
-                    None => groups.push(Write { leaf, writers: vec![at] }),
-                }
+
+        let grouped = live.into_iter().map(|(path, sides)| {
+            let writes = self.group_by_value(&path, sides);
+            (path, writes)
+        });
+        grouped.collect()
+    }
+
+    /// Joins the sides that have equal values, newest first.
+    fn group_by_value(&self, path: &str, mut sides: Vec<Side>) -> Vec<Write> {
+        self.rules.sort_newest_first(&mut sides, Some(path), |(at, _)| *at);
+
+        let mut writes: Vec<Write> = Vec::new();
+        for (at, leaf) in sides.into_iter().take(WRITES_MAX) {
+            match writes.iter_mut().find(|write| write.leaf == leaf) {
+                Some(write) => write.writers.push(at),
+                None => writes.push(Write { leaf, writers: vec![at] }),
             }
-            groups
-        };
-        live.into_iter().map(|(path, writes)| (path.clone(), group(&path, writes))).collect()
+        }
+        writes
     }
 
     /// A field's concurrent values, newest first. Each has the others' edits that it does not clash with.
@@ -82,6 +109,8 @@ impl<'a> Edits<'a> {
         let ancestry = self.ancestry();
         let mut writes = ancestry.latest_writes(path, &|_| true);
         writes.retain(|(_, value)| !value.is_null());
+
+        // Values that clash whole have no merge, and stay as they were written.
         let merged = ancestry.merge(path, writes.clone()).unwrap_or_default();
         let sides = writes.iter().enumerate();
         sides.map(|(nth, (at, own))| (*at, Leaf::of(merged.get(nth).unwrap_or(own)))).collect()
@@ -95,7 +124,7 @@ impl<'a> Edits<'a> {
     /// The writes of each field that no edit has replaced without an overwrite mark, ancestors first.
     pub(crate) fn open_writes(&self) -> BTreeMap<String, Vec<Side>> {
         let graph = self.rules.graph;
-        let mut open: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
+        let mut open: BTreeMap<String, Vec<Side>> = BTreeMap::new();
         for at in self.set.live_or_overwritten() {
             let fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
             let (marks, fields): (FieldEdits, FieldEdits) =
@@ -103,7 +132,9 @@ impl<'a> Edits<'a> {
             for (path, leaf) in fields {
                 let is_marked = !marks.is_empty() && marks.contains_key(&overwrite::mark(&path));
                 let writes = open.entry(path).or_default();
-                writes.retain(|(old, _)| is_marked || !graph.is_ancestor(*old, &[at]));
+                if !is_marked {
+                    writes.retain(|(old, _)| !graph.is_ancestor(*old, &[at]));
+                }
                 writes.push((at, leaf));
             }
         }
@@ -112,7 +143,7 @@ impl<'a> Edits<'a> {
 
     /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
     /// with the values and removals that await a decision. Those are ordered by counter, so each precedes its ancestors.
-    pub(crate) fn overwritten(&self) -> BTreeMap<String, Vec<(Index, Option<Leaf>)>> {
+    pub(crate) fn overwritten(&self) -> BTreeMap<String, Vec<Side>> {
         let graph = self.rules.graph;
         let mut open = self.open_writes();
         open.retain(|path, writes| {
@@ -122,14 +153,18 @@ impl<'a> Edits<'a> {
                 Reverse((graph.node(*at).counter, graph.node(*at).hash))
             });
             writes.truncate(WRITES_MAX);
-            writes.iter().any(|(new, value)| {
-                let clears = || value.is_none() && self.can_removal_conflict(path, *new);
-                writes.iter().any(|(old, other)| {
-                    other != value && (graph.is_ancestor(*old, &[*new]) || clears())
-                })
-            })
+
+            writes.iter().any(|write| self.overrides_another(path, write, writes))
         });
         open
+    }
+
+    /// Whether a write replaced a different value that is still `open`, or is a removal that conflicts with one.
+    fn overrides_another(&self, path: &str, (edit, value): &Side, open: &[Side]) -> bool {
+        let is_clashing_removal = || value.is_none() && self.can_removal_conflict(path, *edit);
+        let mut different = open.iter().filter(|(_, other)| other != value);
+        different
+            .any(|(old, _)| self.rules.graph.is_ancestor(*old, &[*edit]) || is_clashing_removal())
     }
 
     /// The values that a write-back among the `open` writes replaced, and that only edits concurrent with it have followed.
@@ -137,39 +172,61 @@ impl<'a> Edits<'a> {
     /// Such an edit stands in for the value while its own is offered. But if it merges with the write-back, the replaced
     /// value is their base, so the write-back wins every part that the edit left alone. Empty below level 5.
     fn lost_in_merge(&self, path: &str, open: &[Side]) -> BTreeMap<Index, Option<Leaf>> {
-        let (rules, graph) = (self.rules, self.rules.graph);
-        let is_level_5 = |at: Index| rules.lowest_level([at]) >= undecided::LEVEL;
-        // Ancestors come first, so comparing neighbors is enough.
-        let has_concurrent = open.windows(2).any(|two| rules.are_concurrent(two[0].0, two[1].0));
-        let write_backs = Vec::from_iter(open.iter().filter(|(at, _)| {
-            has_concurrent && is_level_5(*at) && self.has_overwrite_mark(*at, path)
-        }));
         let mut lost = BTreeMap::new();
+
+        // Ancestors come first, so comparing neighbors is enough.
+        if !open.windows(2).any(|pair| self.rules.are_concurrent(pair[0].0, pair[1].0)) {
+            return lost;
+        }
+        let is_write_back = |at: Index| self.is_level_5(at) && self.has_overwrite_mark(at, path);
+        let write_backs = Vec::from_iter(open.iter().filter(|(at, _)| is_write_back(*at)));
         if write_backs.is_empty() {
             return lost;
         }
-        let (ancestry, offered) = (self.ancestry(), self.variants(path));
-        let merged = Vec::from_iter(open.iter().filter(|(at, own)| {
-            let variant =
-                offered.iter().find(|(by, _)| by == at).and_then(|(_, leaf)| leaf.as_ref());
-            is_level_5(*at) && variant.zip(own.as_ref()).is_some_and(|(new, own)| !new.means(own))
-        }));
-        for (write_back, new) in write_backs {
-            let precedes = |at: Index| at != *write_back && graph.is_ancestor(at, &[*write_back]);
-            for (old, value) in ancestry.writes(path, &precedes) {
-                let is_lost = merged.iter().any(|(at, own)| {
-                    // A value that was rejected or undone is not offered again.
-                    let withdraws = rules.authorship(*at).cause == Cause::Restored && *own != value;
-                    rules.are_concurrent(*at, *write_back)
-                        && graph.is_ancestor(old, &[*at])
-                        && !withdraws
-                });
-                if is_lost && value != *new && open.iter().all(|(at, _)| *at != old) {
-                    lost.insert(old, value);
+
+        let ancestry = self.ancestry();
+        let merged = self.changed_by_merge(path, open);
+        for (write_back, new_value) in write_backs {
+            let precedes =
+                |at: Index| at != *write_back && self.rules.graph.is_ancestor(at, &[*write_back]);
+            for replaced in ancestry.writes(path, &precedes) {
+                let is_lost =
+                    merged.iter().any(|side| self.stands_in_for(side, &replaced, *write_back));
+                let (old_edit, old_value) = replaced;
+                let is_open = open.iter().any(|(at, _)| *at == old_edit);
+                if is_lost && old_value != *new_value && !is_open {
+                    lost.insert(old_edit, old_value);
                 }
             }
         }
         lost
+    }
+
+    /// The `open` writes of level 5 whose value is offered only as part of a merge that changed its meaning.
+    fn changed_by_merge<'w>(&self, path: &str, open: &'w [Side]) -> Vec<&'w Side> {
+        let offered = self.variants(path);
+        let is_changed = |(edit, own): &&Side| {
+            let Some((_, Some(variant))) = offered.iter().find(|(at, _)| at == edit) else {
+                return false;
+            };
+            self.is_level_5(*edit) && own.as_ref().is_some_and(|own| !variant.means(own))
+        };
+        open.iter().filter(is_changed).collect()
+    }
+
+    /// Whether a side continues a value that a concurrent write-back replaced.
+    fn stands_in_for(&self, side: &Side, replaced: &Side, write_back: Index) -> bool {
+        let (edit, value) = side;
+        let (old_edit, old_value) = replaced;
+        // A value that was rejected or undone is not offered again.
+        let withdraws = self.rules.authorship(*edit).cause == Cause::Restored && value != old_value;
+        self.rules.are_concurrent(*edit, write_back)
+            && self.rules.graph.is_ancestor(*old_edit, &[*edit])
+            && !withdraws
+    }
+
+    fn is_level_5(&self, at: Index) -> bool {
+        self.rules.lowest_level([at]) >= undecided::LEVEL
     }
 
     pub(crate) fn has_overwrite_mark(&self, at: Index, path: &str) -> bool {
@@ -183,58 +240,82 @@ impl<'a> Edits<'a> {
 
     /// Whether an edit's removal of a field conflicts with a concurrent value. Otherwise the value wins.
     fn can_removal_conflict(&self, path: &str, removal: Index) -> bool {
-        match self.is_policy {
-            true if is_clearable(path) => {
-                self.rules.is_level_3(removal) && !self.merges_removal(path)
-            }
-            true if is_amended(path) => self.rules.lowest_level([removal]) >= undecided::LEVEL,
-            _ => false,
+        if !self.is_policy {
+            return false;
         }
+        if is_clearable(path) {
+            return self.rules.is_level_3(removal) && !self.merges_removal(path);
+        }
+        is_amended(path) && self.is_level_5(removal)
     }
 
     /// The result of all merge rules except the choice of a whole schedule. `None` without edits.
     ///
     /// For a state that is read once, this is quicker than building a document.
     pub(super) fn merge(&self) -> Option<Merged> {
-        let (rules, graph) = (self.rules, self.rules.graph);
-        let mut live: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
-        let (mut merged, mut previous, mut clears) = (Merged::default(), None, false);
-        for at in self.set.live_or_empty() {
-            let Some(edit) = self.set.read(at) else { continue };
-            let node = graph.node(at);
-            let is_known = |old: Index| graph.is_ancestor(old, &node.parents);
-            merged.may_clash |= previous.replace(at).is_some_and(|old| !is_known(old));
-            let (by, counter) = (author(&node.hash), node.counter);
-            let mut written = written_by(&Edit { by, counter, fields: &edit.fields });
-            for (path, _) in edit.fields {
-                let new = written.remove(&path);
-                clears |= new.is_none() && is_term(&path);
-                merged.has_undecided |= undecided::is_mark(&path);
-                let values = live.entry(path).or_default();
-                values.retain(|(old, _)| !is_known(*old));
-                values.extend(new.map(|new| (at, new)));
-            }
-        }
-        merged.may_clash = merged.may_clash || self.set.lists_concurrent_edits();
-        clears = clears || self.set.lists_removal(is_term);
-
+        let rules = self.rules;
+        let Replay { live, last_edit, has_concurrent_edits, clears_term, has_undecided } =
+            self.replay();
         let values = |path: &str| {
             let values = live.get(path).into_iter().flatten();
             rules.ranked(path, values.map(|(_, value)| value.clone()).collect())
         };
-        for (path, all) in &live {
-            merged.fields.extend(values(path).pop().map(|winner| (path.clone(), winner)));
-            merged.contested.extend((all.len() > 1).then(|| path.clone()));
+
+        // Pick each field's winner. Then apply the rules that combine values.
+        let mut merged =
+            Merged { may_clash: has_concurrent_edits, has_undecided, ..Merged::default() };
+        for (path, writes) in &live {
+            if let Some(winner) = values(path).pop() {
+                merged.fields.insert(path.clone(), winner);
+            }
+            if writes.len() > 1 {
+                merged.contested.insert(path.clone());
+            }
         }
-        Source { rules, edits: &|| self.set.clone(), values: &values }
-            .reconcile(&mut merged, &mut Variants::new());
+        let source = Source { rules, edits: &|| self.set.clone(), values: &values };
+        source.reconcile(&mut merged, &mut Variants::new());
+
+        // List the fields that await a decision.
         let differs =
-            |path: &&String| values(path).windows(2).any(|two| two[0].leaf != two[1].leaf);
+            |path: &&String| values(path).windows(2).any(|pair| pair[0].leaf != pair[1].leaf);
         merged.disputed = merged.contested.iter().filter(differs).cloned().collect();
-        if clears && merged.may_clash || live.keys().any(|path| overwrite::is_mark(path)) {
+        let may_clear_and_set = clears_term && merged.may_clash;
+        if may_clear_and_set || live.keys().any(|path| overwrite::is_mark(path)) {
             merged.disputed.extend(self.overwritten().into_keys());
         }
-        previous.map(|_| merged)
+
+        last_edit.is_some().then_some(merged)
+    }
+
+    /// Applies the edits, ancestors first.
+    fn replay(&self) -> Replay {
+        let graph = self.rules.graph;
+        let mut replay = Replay::default();
+        for at in self.set.live_or_empty() {
+            let Some(edit) = self.set.read(at) else { continue };
+            let node = graph.node(at);
+            let is_known = |old: Index| graph.is_ancestor(old, &node.parents);
+            replay.has_concurrent_edits |= replay.last_edit.is_some_and(|last| !is_known(last));
+            replay.last_edit = Some(at);
+
+            let by = author(&node.hash);
+            let mut written = written_by(&Edit { by, counter: node.counter, fields: &edit.fields });
+            for (path, _) in edit.fields {
+                let new = written.remove(&path);
+                replay.clears_term |= new.is_none() && is_term(&path);
+                replay.has_undecided |= undecided::is_mark(&path);
+
+                let values = replay.live.entry(path).or_default();
+                values.retain(|(old, _)| !is_known(*old));
+                values.extend(new.map(|new| (at, new)));
+            }
+        }
+
+        // The search for live edits may have skipped some that matter to these flags.
+        replay.has_concurrent_edits =
+            replay.has_concurrent_edits || self.set.lists_concurrent_edits();
+        replay.clears_term = replay.clears_term || self.set.lists_removal(is_term);
+        replay
     }
 
     /// The set without the edits that are concurrent with this one.

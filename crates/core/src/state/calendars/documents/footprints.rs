@@ -1,5 +1,8 @@
 //! An index of the fields that each of an event's entries writes. It tells a rule which bodies it need not read.
 //!
+//! An [`Index`] names an entry of the log. Its *body* is its content, which can arrive late or be erased, and its *verdict* says
+//! whether it counts. A *branch* is a run of entries in which each descends from the previous one.
+//!
 //! A footprint depends only on its entry's body, and has neither values nor a verdict. So a late edit, a removal or a new
 //! day cannot make it wrong. Paths and names are users' data, so an erasure [removes](remove) the stored footprints. Any
 //! that are missing are read from their entries.
@@ -153,6 +156,7 @@ impl Footprints {
         selects: &dyn Fn(&str) -> bool,
         replaces: &dyn Fn(&Footprint, &str) -> bool,
     ) -> BTreeSet<Index> {
+        // In a group whose writes replace a path's values, only the last entry can be live. In other groups, any can.
         let mut replacing: BTreeMap<&str, Vec<Index>> = BTreeMap::new();
         let mut adding = Vec::new();
         for (footprint, entries) in self.groups().filter(|(group, _)| group.paths().any(selects)) {
@@ -221,14 +225,15 @@ impl Row {
     fn completed(mut self, graph: &Graph, entries: &[Index]) -> Self {
         self.positions.resize(entries.len(), None);
         for (position, &at) in self.positions.iter_mut().zip(entries) {
-            if position.is_none()
-                && let Some(footprint) = Footprint::read(graph, at)
-            {
-                *position = self.distinct.iter().position(|known| *known == footprint);
-                if position.is_none() {
-                    *position = Some(self.distinct.len());
-                    self.distinct.push(footprint);
-                }
+            if position.is_some() {
+                continue;
+            }
+            let Some(footprint) = Footprint::read(graph, at) else { continue };
+
+            let known = self.distinct.iter().position(|known| *known == footprint);
+            *position = Some(known.unwrap_or(self.distinct.len()));
+            if known.is_none() {
+                self.distinct.push(footprint);
             }
         }
         self

@@ -2,6 +2,11 @@
 //! shows. A policy's term is absent if its newest edit cleared it.
 //!
 //! The other edits' values stay live, so the conflict stays open until a later edit overwrites them.
+//!
+//! For example, Boston moves a meeting to 14:00 while Denver changes its time zone. Merged field by field, it would be at a time
+//! that neither chose. So calendars show the *side* of the newer edit: the event without the edits that are concurrent with it.
+//!
+//! A value is *live* until a later edit writes its field. An `id` is an occurrence's recurrence ID, or [`SERIES`] for the whole event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +21,7 @@ use fasti_replication::log::graph::Index;
 
 use super::edits::Edits;
 use super::reconcile::Merged;
-use super::times::ScheduleWrites;
+use super::times::{SERIES, ScheduleWrites};
 
 /// The limit on nested conflicts: the winning side may contain a conflict of its own.
 const ROUNDS_MAX: usize = 8;
@@ -42,28 +47,41 @@ impl Newest {
         if !merged.may_clash && !has_rivals && !merged.ends_before_start() {
             return found;
         }
+
         let all = ScheduleWrites::new(edits(), merged.clone());
         if all.edits.is_policy {
             found.find_cleared(&all.edits);
         }
-        let mut side: Option<ScheduleWrites<'_>> = None;
-        for _ in 0..ROUNDS_MAX {
-            let current = side.as_ref().unwrap_or(&all);
-            let Some(winner) = found.winner(current, "") else { break };
-            side = Some(ScheduleWrites::read(current.edits.side(winner)));
-        }
+
+        // The series.
+        let side = found.winning_side(&all);
         let shown = side.as_ref().unwrap_or(&all);
-        if shown.is_inverted() || all.is_inverted() && shown.merged.ends_before_start() {
-            found.show(&all, "", &ending_on_first_day(shown.merged.clone()));
+        let stays_inverted = || all.is_inverted() && shown.merged.ends_before_start();
+        if shown.is_inverted() || stays_inverted() {
+            found.show(&all, SERIES, &ending_on_first_day(shown.merged.clone()));
         } else if side.is_some() {
-            found.show(&all, "", &shown.merged);
+            found.show(&all, SERIES, &shown.merged);
         }
+
+        // Its occurrences.
         let ids = shown.recurrence_ids().into_iter();
         let winners = ids.filter_map(|id| Some((id, found.winner(shown, id)?)));
-        for (id, winner) in winners.take(OCCURRENCES_MAX).collect::<Vec<_>>() {
+        let winners = Vec::from_iter(winners.take(OCCURRENCES_MAX));
+        for (id, winner) in winners {
             found.show(&all, id, &shown.edits.side(winner).merge().unwrap_or_default());
         }
         found
+    }
+
+    /// The side that wins the series' conflict, and any conflicts within that side. `None` if the merged schedule can stay.
+    fn winning_side<'a>(&mut self, all: &ScheduleWrites<'a>) -> Option<ScheduleWrites<'a>> {
+        let mut side: Option<ScheduleWrites<'a>> = None;
+        for _ in 0..ROUNDS_MAX {
+            let current = side.as_ref().unwrap_or(all);
+            let Some(winner) = self.winner(current, SERIES) else { break };
+            side = Some(ScheduleWrites::read(current.edits.side(winner)));
+        }
+        side
     }
 
     /// Whether every schedule shows as merged.
@@ -71,6 +89,7 @@ impl Newest {
         self.schedules.is_empty()
     }
 
+    /// Hides the losing values among an event's merged fields.
     pub(super) fn apply(&self, fields: &mut BTreeMap<String, Written>) {
         for path in &self.cleared {
             fields.remove(path);
@@ -88,11 +107,12 @@ impl Newest {
         if self.cleared.contains(text::FIELD) && edits.get(text::FIELD) == Some(&None) {
             edits.entry(text::COPY_PATH.into()).or_insert(None);
         }
+
         let paths: Vec<String> = edits.keys().cloned().collect();
         // An occurrence's own winner takes precedence over the series'.
         for (id, values) in self.schedules.iter().rev() {
             let is_edited = |path: &String| match id.as_str() {
-                "" => time_fields::is_of_series(path) || values.contains_key(path),
+                SERIES => time_fields::is_of_series(path) || values.contains_key(path),
                 id => is_part_of(id, path),
             };
             if paths.iter().any(is_edited) {
@@ -103,50 +123,71 @@ impl Newest {
         }
     }
 
+    /// Finds the terms whose newest write is a removal that hides a concurrent value.
     fn find_cleared(&mut self, edits: &Edits<'_>) {
         for (path, writes) in edits.latest(marks::is_clearable) {
             let [newest, _, ..] = &writes[..] else { continue };
             self.has_clash |= writes.iter().any(|write| write.leaf.is_none());
-            if newest.leaf.is_none()
+
+            let is_cleared = newest.leaf.is_none()
                 && edits.rules.is_level_3(newest.writers[0])
-                && !edits.merges_removal(&path)
-            {
-                self.cleared.extend((path == text::FIELD).then(|| text::COPY_PATH.to_owned()));
-                self.cleared.insert(path);
+                && !edits.merges_removal(&path);
+            if !is_cleared {
+                continue;
             }
+            if path == text::FIELD {
+                self.cleared.insert(text::COPY_PATH.to_owned());
+            }
+            self.cleared.insert(path);
         }
     }
 
-    /// The newest edit in a schedule's conflict, unless the merged fields can stay.
-    fn winner(&mut self, writes: &ScheduleWrites<'_>, id: &str) -> Option<Index> {
-        let (rules, mut losers) = (writes.edits.rules, writes.clash(id).writers);
-        self.has_clash |= !losers.is_empty();
-        let winner =
-            *rules.heads(losers.iter().copied()).first().filter(|at| rules.is_level_3(**at))?;
+    /// The newest edit in a schedule's conflict, unless the merged fields can stay. Also updates [`Self::has_clash`].
+    fn winner(&mut self, schedule: &ScheduleWrites<'_>, id: &str) -> Option<Index> {
+        let rules = schedule.edits.rules;
+        let writers = schedule.clash(id).writers;
+        self.has_clash |= !writers.is_empty();
+
+        let winner = *rules.heads(writers.iter().copied()).first()?;
+        if !rules.is_level_3(winner) {
+            return None;
+        }
+
+        let mut losers = writers;
         losers.retain(|at| rules.are_concurrent(*at, winner));
         let authors: BTreeSet<_> =
             losers.iter().map(|at| author(&rules.graph.node(*at).hash)).collect();
-        let fields = &writes.merged.fields;
         let is_of_loser = |value: &Written| authors.contains(&value.by);
+
         // Hiding a split would show the later occurrences twice, because they are a separate event now.
+        let fields = &schedule.merged.fields;
         let hides_split = fields
             .iter()
             .any(|(path, value)| time_fields::is_split_link(path) && is_of_loser(value));
-        let shows_loser = writes.writes.iter().any(|(path, all)| {
+        if hides_split {
+            return None;
+        }
+
+        // The merged fields can stay unless they show a loser's value or removal.
+        let shows_loser = schedule.writes.iter().any(|(path, writes)| {
+            let mut writers = writes.iter().flat_map(|write| &write.writers);
             is_part_of(id, path)
-                && all.iter().flat_map(|write| &write.writers).any(|at| losers.contains(at))
+                && writers.any(|at| losers.contains(at))
                 && fields.get(path).is_none_or(is_of_loser)
         });
-        (shows_loser && !hides_split).then_some(winner)
+        shows_loser.then_some(winner)
     }
 
+    /// Records the values of `shown` for each field of one schedule. A field that `shown` lacks is recorded as absent.
     fn show(&mut self, all: &ScheduleWrites<'_>, id: &str, shown: &Merged) {
-        let (old, new) = (&all.merged.fields, &shown.fields);
-        let paths = old.keys().chain(new.keys()).chain(all.writes.keys());
-        let is_other_exception = |path: &String| {
-            id.is_empty() && time_fields::is_exception(path) && old.get(path) == new.get(path)
+        let old = &all.merged.fields;
+        let new = &shown.fields;
+        let is_unchanged_exception = |path: &String| {
+            id == SERIES && time_fields::is_exception(path) && old.get(path) == new.get(path)
         };
-        let paths = paths.filter(|path| is_part_of(id, path) && !is_other_exception(path));
+
+        let paths = old.keys().chain(new.keys()).chain(all.writes.keys());
+        let paths = paths.filter(|path| is_part_of(id, path) && !is_unchanged_exception(path));
         let values = paths.map(|path| (path.clone(), new.get(path).cloned()));
         self.schedules.insert(id.to_owned(), values.collect());
     }
@@ -154,18 +195,21 @@ impl Newest {
 
 /// Whether a field belongs to an occurrence's time or, for an empty ID, to the event's whole schedule.
 fn is_part_of(id: &str, path: &str) -> bool {
-    if id.is_empty() {
+    if id == SERIES {
         return time_fields::is_of_series(path) || time_fields::is_exception(path);
     }
     overrides::recurrence_id(path) == Some(id)
         && overrides::field_of(path).is_some_and(|name| OF_OCCURRENCE.contains(&name))
 }
 
+/// Makes a policy end on its first day, and derives its duration and rules again.
+///
 /// For days that no choice of a side puts in order, such as after an edit between them was rejected.
 fn ending_on_first_day(mut merged: Merged) -> Merged {
     if let Some(first) = merged.fields.get(FIRST_DAY).cloned() {
         merged.settle(LAST_DAY, first.leaf);
     }
+
     let event = event::unflatten(&merged.flat());
     for path in [DURATION, RULES] {
         let value = merged.fields.get(path);

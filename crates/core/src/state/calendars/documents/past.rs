@@ -1,5 +1,9 @@
-//! The entries about an event, edits and approvals, in the order in which they came, whether they count or not. The latest lie with the event, so
-//! that to note another one costs no page more; the others, some together, in rows of their own.
+//! The list of an event's entries: its edits and approvals, with any verdict, in order of arrival.
+//!
+//! The latest are stored in the event's own row, so that adding one writes no extra page. Older ones are in rows of [`ROW`] entries.
+//!
+//! An edit's *counter* numbers its operations, and continues from those of its ancestors. A *branch* of the graph is a run of entries
+//! in which each descends from the previous one.
 
 use std::collections::BTreeMap;
 
@@ -11,28 +15,28 @@ use serde::{Deserialize, Serialize};
 /// Entries in a row of [`Table::Past`].
 const ROW: usize = if cfg!(test) { 4 } else { 64 };
 
-/// One of them.
+/// One entry in the list.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Noted {
     pub(super) at: Index,
-    /// The highest number of its operations; 0 if it has none.
+    /// The number of its last operation, or 0 if it has none.
     pub(super) counter: u32,
-    /// Where it is in the graph.
+    /// Its branch, and its position there.
     branch: u32,
     nth: u32,
 }
 
-/// The numbers of all of them, by branch and place there: both ascend.
+/// For each branch, the position and the counter of each edit. Both ascend.
 type Numbers = BTreeMap<u32, Vec<(u32, u32)>>;
 
-/// All of them.
+/// All entries about one event.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Past {
     pub(super) count: u32,
-    /// The highest number of all, and an entry that has it.
+    /// The highest counter, and an entry that has it.
     highest: (u32, Index),
     latest: Vec<Noted>,
-    /// Found once the event is edited by somebody who did not know all of them.
+    /// A cache, built at the first edit that does not descend from the one with the highest counter.
     #[serde(skip)]
     numbers: Option<Numbers>,
 }
@@ -65,7 +69,9 @@ impl Past {
         if counter >= self.highest.0 {
             self.highest = (counter, at);
         }
-        if let (Some(numbers), 1..) = (&mut self.numbers, counter) {
+        if counter > 0
+            && let Some(numbers) = &mut self.numbers
+        {
             numbers.entry(new.branch).or_default().push((new.nth, counter));
         }
     }
@@ -75,15 +81,15 @@ impl Past {
         let before = self.count - self.latest.len() as u32;
         let mut all = Vec::new();
         if count < before {
-            let (first, skipped) = (count / ROW as u32, count as usize % ROW);
-            pages.each(Table::Past, &key(about, first), |key, row| {
-                let is_of_it = key.starts_with(&about.0);
-                if is_of_it {
-                    all.extend(
-                        pages.noted(decoded::<Vec<Noted>>(Table::Past, row)).into_iter().flatten(),
-                    );
+            let first_row = count / ROW as u32;
+            let skipped = count as usize % ROW;
+            pages.each(Table::Past, &key(about, first_row), |key, row| {
+                let is_of_event = key.starts_with(&about.0);
+                if is_of_event {
+                    let entries = pages.noted(decoded::<Vec<Noted>>(Table::Past, row));
+                    all.extend(entries.into_iter().flatten());
                 }
-                is_of_it
+                is_of_event
             });
             all.drain(..skipped.min(all.len()));
         }
@@ -95,7 +101,7 @@ impl Past {
         self.after(pages, about, 0)
     }
 
-    /// The highest number of operations of those that are below these.
+    /// The highest counter among `parents` and their ancestors.
     pub(super) fn highest_under(
         &mut self,
         pages: &Pages,
@@ -107,23 +113,30 @@ impl Past {
         if self.count == 0 || graph.is_ancestor(at, parents) {
             return highest;
         }
+
         if self.numbers.is_none() {
             let mut numbers = Numbers::new();
-            for it in self.all(pages, about).into_iter().filter(|it| it.counter > 0) {
-                numbers.entry(it.branch).or_default().push((it.nth, it.counter));
+            for edit in self.all(pages, about).into_iter().filter(|entry| entry.counter > 0) {
+                numbers.entry(edit.branch).or_default().push((edit.nth, edit.counter));
             }
             self.numbers = Some(numbers);
         }
         let Some(numbers) = &self.numbers else { return highest };
+
+        // The clock has the number of ancestors in each branch. The last edit among them has that branch's highest counter.
         let clock = graph.clock(parents.iter().copied());
-        // Of each branch the last one that is below.
-        let last = |of: &Vec<(u32, u32)>, count: u32| {
-            let below = of.partition_point(|(nth, _)| *nth < count);
-            below.checked_sub(1).map_or(0, |last| of[last].1)
+        let highest_in = |branch: &u32| {
+            let edits = numbers.get(branch)?;
+            let ancestors = *clock.get(branch)?;
+            let known = edits.partition_point(|(nth, _)| *nth < ancestors);
+            edits[..known].last().map(|(_, counter)| *counter)
         };
-        let found = match numbers.len() < clock.len() {
-            true => numbers.iter().filter_map(|it| Some(last(it.1, *clock.get(it.0)?))).max(),
-            false => clock.iter().filter_map(|it| Some(last(numbers.get(it.0)?, *it.1))).max(),
+
+        // Go through the smaller of the two maps.
+        let found = if numbers.len() < clock.len() {
+            numbers.keys().filter_map(highest_in).max()
+        } else {
+            clock.keys().filter_map(highest_in).max()
         };
         found.unwrap_or(0)
     }

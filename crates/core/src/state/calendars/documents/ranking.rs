@@ -1,4 +1,13 @@
 //! The feature level and the author's time of each edit, and the order of concurrent values that follows from them.
+//!
+//! An [`Index`] names an entry of the log. An *activation* is an entry that raises the network's feature level, and an edit has the
+//! highest level among its ancestors. The level decides which of two concurrent values wins:
+//!
+//! | Level | Winner |
+//! |---|---|
+//! | 1 and 2 | The value with the higher operation counter, and then the higher author ID |
+//! | 3 | The edit whose entry has the later time |
+//! | 4 and above | The edit with the later *author's time*, which its sender can state in the edit's [`Annotation`] |
 
 use std::cell::RefCell;
 use std::cmp::Reverse;
@@ -77,33 +86,33 @@ impl Rules<'_> {
 
     /// The lowest level at which one of these entries was written, which selects the rules for merging them.
     pub(crate) fn lowest_level(self, entries: impl IntoIterator<Item = Index>) -> Level {
-        let level = |at: Index| {
-            let known =
-                self.activations.iter().filter(|(by, _)| self.graph.is_ancestor(**by, &[at]));
-            known.map(|(_, level)| *level).max().unwrap_or(Level::BASE)
-        };
-        entries.into_iter().map(level).min().unwrap_or(Level::BASE)
+        entries.into_iter().map(|at| self.level_of(at)).min().unwrap_or(Level::BASE)
+    }
+
+    fn level_of(self, at: Index) -> Level {
+        let known = self.activations.iter().filter(|(by, _)| self.graph.is_ancestor(**by, &[at]));
+        known.map(|(_, level)| *level).max().unwrap_or(Level::BASE)
     }
 
     pub(crate) fn authorship(self, at: Index) -> Authorship {
-        let (hash, arrival) = {
-            let node = self.graph.node(at);
-            (node.hash, node.time.saturating_mul(1000))
-        };
+        let hash = self.graph.node(at).hash;
         if let Some(known) = self.cache.0.borrow().get(&hash) {
             return known.clone();
         }
+
+        let entry_time = self.graph.node(at).time.saturating_mul(1000);
         let annotation =
-            self.is_level_4(at).then(|| Annotation::try_read(self.graph, at)).flatten();
+            if self.is_level_4(at) { Annotation::try_read(self.graph, at) } else { None };
         // A missing body can arrive later.
         let is_final = annotation.is_some();
         let Annotation { time, cause, fields, .. } = annotation.unwrap_or_default();
         let found = Authorship {
-            time: time.unwrap_or(arrival),
+            time: time.unwrap_or(entry_time),
             cause,
             has_rival: fields.values().any(|note| note.rival.is_some()),
             later: fields.into_iter().filter_map(|(path, note)| Some((path, note.time?))).collect(),
         };
+
         if is_final && found.later.len() <= SIDES_MAX {
             let mut cache = self.cache.0.borrow_mut();
             if cache.len() >= CACHED_MAX {
@@ -116,17 +125,22 @@ impl Rules<'_> {
 
     /// Sorts the live values of a field, so that the winner is last.
     pub(crate) fn ranked(self, path: &str, mut values: Vec<Written>) -> Vec<Written> {
-        if values.len() > 1 {
-            let writer = |value: &Written| {
-                self.ranks_by_time().then(|| self.graph.index_by_prefix(&value.by)).flatten()
-            };
-            let ranks = self.ranking(&Vec::from_iter(values.iter().filter_map(writer)), Some(path));
-            values.sort_by_cached_key(|value| {
-                let time =
-                    writer(value).and_then(|at| ranks.get(&at)).map_or(0, |(time, ..)| *time);
-                (time, value.counter, value.by)
-            });
+        if values.len() < 2 {
+            return values;
         }
+
+        // Below level 3, no value has a time, so its edit need not be looked up.
+        let ranks_by_time = self.ranks_by_time();
+        let writer = |value: &Written| {
+            if ranks_by_time { self.graph.index_by_prefix(&value.by) } else { None }
+        };
+        let ranks = self.ranking(&Vec::from_iter(values.iter().filter_map(writer)), Some(path));
+
+        values.sort_by_cached_key(|value| {
+            let rank = writer(value).and_then(|at| ranks.get(&at));
+            let time = rank.map_or(0, |(time, ..)| *time);
+            (time, value.counter, value.by)
+        });
         values
     }
 

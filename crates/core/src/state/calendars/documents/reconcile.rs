@@ -2,6 +2,10 @@
 //!
 //! They read only the live values and the accepted edits, and store nothing. The result is
 //! therefore the same in any order of arrival, and for past states.
+//!
+//! A value is *live* until a descendant edit writes its field. Concurrent edits leave several, which makes the field *contested*,
+//! and the field-by-field merge picks one *winner*. A rule here *settles* a field by giving it a combined value instead. A rule
+//! depends on the feature level at which the edits were written, so that activating a level changes no earlier result.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,12 +71,14 @@ pub(super) struct Source<'a, 'set> {
 }
 
 impl Source<'_, '_> {
-    /// `cache` has results that are valid until their field is edited.
+    /// Applies all rules. `cache` has results that are valid until their field is edited.
     pub(super) fn reconcile(&self, merged: &mut Merged, cache: &mut Variants) {
         if self.rules.activations.is_empty() {
             return;
         }
+
         self.merge_values(merged, cache);
+        self.merge_removed_documents(merged);
         self.raise_sequence(merged);
         if merged.fields.contains_key(FIRST_DAY) {
             self.follow_days(merged, START, &[FIRST_DAY]);
@@ -82,28 +88,31 @@ impl Source<'_, '_> {
         self.hide_removed_guests(merged);
     }
 
+    /// Merges the contested texts, lists and other values that have parts.
     fn merge_values(&self, merged: &mut Merged, cache: &mut Variants) {
         let is_level_4 = |path: &&String| {
             self.writers(&(self.values)(path)).iter().all(|at| self.rules.is_level_4(*at))
         };
-        let (new, old): (Vec<_>, Vec<_>) = merged.contested.iter().partition(is_level_4);
-        let new = new.into_iter().filter(|path| Shape::of(path).is_some()).take(VALUES_MAX);
-        let old = old.into_iter().filter(|path| text::is_mergeable(path)).take(TEXTS_MAX);
-        let paths =
-            new.map(|path| (path.clone(), true)).chain(old.map(|path| (path.clone(), false)));
-        for (path, is_level_4) in Vec::from_iter(paths) {
-            let variants = cache.entry(path.clone()).or_insert_with(|| match is_level_4 {
-                true => self.variants(&path),
-                false => Some(vec![Leaf::Text(self.merge_text(&path)?)]),
-            });
-            if let Some(variants @ [.., newest]) = variants.as_deref() {
-                merged.settle(&path, newest.clone());
-                if variants.iter().any(|variant| variant != newest) {
-                    merged.contested.insert(path);
-                }
-            }
+        let (newer, older): (Vec<_>, Vec<_>) = merged.contested.iter().partition(is_level_4);
+        let by_parts = newer.into_iter().filter(|path| Shape::of(path).is_some());
+        let by_parts = Vec::from_iter(by_parts.take(VALUES_MAX).cloned());
+        let by_lines = older.into_iter().filter(|path| text::is_mergeable(path));
+        let by_lines = Vec::from_iter(by_lines.take(TEXTS_MAX).cloned());
+
+        for path in by_parts {
+            let variants = cache.entry(path.clone()).or_insert_with(|| self.variants(&path));
+            merged.settle_variants(path, variants.as_deref());
         }
-        // The original terms store an empty list of documents as no field.
+        for path in by_lines {
+            let merge = || self.merge_text(&path).map(|text| vec![Leaf::Text(text)]);
+            let variants = cache.entry(path.clone()).or_insert_with(merge);
+            merged.settle_variants(path, variants.as_deref());
+        }
+    }
+
+    /// The original terms store an empty list of documents as no field. So a removal merges like an empty list, and a merge
+    /// that leaves no document removes the field.
+    fn merge_removed_documents(&self, merged: &mut Merged) {
         let path = DOCUMENTS.path();
         if merged.may_clash
             && merged.fields.contains_key(&path)
@@ -116,12 +125,16 @@ impl Source<'_, '_> {
         }
     }
 
+    /// What each live value becomes in the merge of level 4, with the winner last. `None` if they clash whole.
     fn variants(&self, path: &str) -> Option<Vec<Leaf>> {
-        let side = |value: Written| {
-            Some((self.rules.graph.index_by_prefix(&value.by)?, value.leaf.to_json()))
-        };
-        let sides: Option<Vec<_>> = (self.values)(path).into_iter().rev().map(side).collect();
-        self.ancestry().merge(path, sides?)?.iter().rev().map(Leaf::of).collect()
+        let mut newest_first = Vec::new();
+        for value in (self.values)(path).into_iter().rev() {
+            let edit = self.rules.graph.index_by_prefix(&value.by)?;
+            newest_first.push((edit, value.leaf.to_json()));
+        }
+
+        let variants = self.ancestry().merge(path, newest_first)?;
+        variants.iter().rev().map(Leaf::of).collect()
     }
 
     fn ancestry(&self) -> Ancestry<'_> {
@@ -135,6 +148,7 @@ impl Source<'_, '_> {
         if values.len() > text::SIDES_MAX || !writers.iter().all(|at| self.rules.is_level_2(*at)) {
             return None;
         }
+
         let sides = values.iter().map(|value| Some((value.by, value.leaf.as_str()?)));
         let sides: Vec<text::Version<'_>> = sides.collect::<Option<_>>()?;
         let (at, base) = self.base(path, &writers)?;
@@ -142,24 +156,28 @@ impl Source<'_, '_> {
         text::merge((author, base.as_str()?), &sides)
     }
 
-    /// The edit of a field that is the only latest common ancestor of each pair of writers.
+    /// The edit of a field that is the only latest common ancestor of each pair of writers, and its value.
     fn base(&self, path: &str, writers: &[Index]) -> Option<(Index, Leaf)> {
-        let mut base: Option<(Index, Leaf)> = None;
+        let graph = self.rules.graph;
         let edits = (self.edits)();
+
+        let mut base: Option<(Index, Leaf)> = None;
         for &at in edits.entries.iter().rev() {
-            if base.as_ref().is_some_and(|(base, _)| self.rules.graph.is_ancestor(at, &[*base])) {
+            if base.as_ref().is_some_and(|(base, _)| graph.is_ancestor(at, &[*base])) {
                 continue;
             }
-            let knowing =
-                writers.iter().filter(|by| self.rules.graph.is_ancestor(at, &[**by])).count();
-            let edit = if knowing > 1 { edits.read(at) } else { None };
-            let mut fields = edit.into_iter().flat_map(|edit| edit.fields);
-            if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
-                if base.is_some() || knowing < writers.len() {
-                    return None;
-                }
-                base = Some((at, leaf?));
+            let descendants = writers.iter().filter(|by| graph.is_ancestor(at, &[**by])).count();
+            if descendants < 2 {
+                continue;
             }
+            let mut fields = edits.read(at).into_iter().flat_map(|edit| edit.fields);
+            let Some((_, leaf)) = fields.find(|(other, _)| other == path) else { continue };
+
+            // There are two bases, or one that only some of the writers share.
+            if base.is_some() || descendants < writers.len() {
+                return None;
+            }
+            base = Some((at, leaf?));
         }
         base
     }
@@ -180,44 +198,53 @@ impl Source<'_, '_> {
     }
 
     /// Derives a calendar field from a policy's days, if it was written without knowing them.
-    fn follow_days(&self, merged: &mut Merged, path: &str, days: &[&str]) {
+    ///
+    /// For example, Boston changes the first day while Denver changes the last. Each writes a duration, and neither fits both days.
+    fn follow_days(&self, merged: &mut Merged, path: &str, day_paths: &[&str]) {
         let Some(winner) = merged.fields.get(path) else { return };
         let is_contested = merged.contested.contains(path);
-        let mut days = days.iter().filter_map(|day| merged.fields.get(*day));
-        if !is_contested && days.clone().all(|day| day.by == winner.by) {
+        let mut days = day_paths.iter().filter_map(|day| merged.fields.get(*day));
+        let is_written_with_days = days.clone().all(|day| day.by == winner.by);
+        if !is_contested && is_written_with_days {
             return;
         }
+
         let schedule =
-            time_fields::OF_SERIES.iter().filter_map(|p| merged.fields.get_key_value(*p));
+            time_fields::OF_SERIES.iter().filter_map(|name| merged.fields.get_key_value(*name));
         let schedule = event::unflatten(schedule.map(|(path, value)| (path, &value.leaf)));
         let derive = |value: &Written| days::derive(&schedule, path, &value.leaf);
-        let Some(derived) = derive(winner).filter(|leaf| is_contested || *leaf != winner.leaf)
-        else {
-            return;
-        };
-        let values = (self.values)(path);
-        let writers = self.writers(&values);
-        let is_unknown = |day: &Written| {
-            self.rules.graph.index_by_prefix(&day.by).is_some_and(|day| {
-                self.rules.is_level_2(day)
-                    && writers.iter().any(|by| !self.rules.graph.is_ancestor(day, &[*by]))
-            })
-        };
-        if !days.any(is_unknown) {
+        let Some(derived) = derive(winner) else { return };
+        if !is_contested && derived == winner.leaf {
             return;
         }
+
+        let values = (self.values)(path);
+        let writers = self.writers(&values);
+        if !days.any(|day| self.is_unknown_to_any(day, &writers)) {
+            return;
+        }
+
         let agrees = |value: &Written| derive(value).as_ref() == Some(&derived);
         if values.len() <= text::SIDES_MAX && values.iter().all(agrees) {
             merged.settle(path, derived);
         }
     }
 
-    /// Without this rule, a response would outlive its participant's name and address.
+    /// Whether a value is of level 2 or above, and one of these edits was written without it.
+    fn is_unknown_to_any(&self, value: &Written, edits: &[Index]) -> bool {
+        let graph = self.rules.graph;
+        let Some(writer) = graph.index_by_prefix(&value.by) else { return false };
+        self.rules.is_level_2(writer) && edits.iter().any(|at| !graph.is_ancestor(writer, &[*at]))
+    }
+
+    /// Hides what concurrent edits wrote inside a removed participant. Otherwise, a response would outlive its participant's name
+    /// and address.
     fn hide_removed_guests(&self, merged: &mut Merged) {
         // Making an event private removes its participants from the log, but not from the event.
         if Privacy::is_restricted(merged.fields.get(Privacy::FIELD).map(|value| &value.leaf)) {
             return;
         }
+
         let mut history = None;
         for member in guests_without_address(&merged.fields).into_iter().take(GUESTS_MAX) {
             let prefix = format!("{member}/");
@@ -225,24 +252,10 @@ impl Source<'_, '_> {
             let inside = inside.take_while(|(path, _)| path.starts_with(&prefix));
             let writers: BTreeSet<Index> =
                 inside.clone().flat_map(|(path, _)| self.writers(&(self.values)(path))).collect();
-            let is_concurrent =
-                |at: &Index| writers.iter().all(|by| self.rules.are_concurrent(*by, *at));
+
             let edits = &*history.get_or_insert_with(self.edits);
-            let removes = |at: &Index| {
-                edits.read(*at).is_some_and(|edit| {
-                    let mut inside =
-                        edit.fields.iter().filter(|(path, _)| path.starts_with(&prefix));
-                    inside.clone().all(|(_, leaf)| leaf.is_none())
-                        && inside.any(|(path, _)| is_address(&path[prefix.len()..]))
-                })
-            };
-            let is_covered =
-                |at: &Index| writers.iter().chain([at]).any(|by| self.rules.is_level_2(*by));
-            let entries = edits.entries.iter().copied();
-            let removers = entries.filter(is_concurrent).filter(is_covered).filter(removes);
-            let Some(remover) = removers.min_by_key(|at| self.rules.graph.node(*at).hash) else {
-                continue;
-            };
+            let Some(remover) = self.remover(edits, &prefix, &writers) else { continue };
+
             let hidden: BTreeMap<String, Written> =
                 inside.map(|(path, value)| (path.clone(), value.clone())).collect();
             for path in hidden.keys() {
@@ -253,6 +266,25 @@ impl Source<'_, '_> {
         }
     }
 
+    /// The edit that removed the participant under `prefix`, concurrently with all `writers` of its remaining values. The
+    /// rule needs one of these edits to be of level 2. Among several removers, the lowest hash counts.
+    fn remover(
+        &self,
+        edits: &EditSet<'_>,
+        prefix: &str,
+        writers: &BTreeSet<Index>,
+    ) -> Option<Index> {
+        let rules = self.rules;
+        let is_remover = |at: &Index| {
+            writers.iter().all(|writer| rules.are_concurrent(*writer, *at))
+                && writers.iter().chain([at]).any(|edit| rules.is_level_2(*edit))
+                && removes_guest(edits, *at, prefix)
+        };
+        let removers = edits.entries.iter().copied().filter(is_remover);
+        removers.min_by_key(|at| rules.graph.node(*at).hash)
+    }
+
+    /// The edits that wrote these values.
     fn writers(&self, values: &[Written]) -> Vec<Index> {
         values.iter().filter_map(|value| self.rules.graph.index_by_prefix(&value.by)).collect()
     }
@@ -276,6 +308,23 @@ impl Merged {
             winner.leaf = leaf;
         }
     }
+
+    /// Shows the winner's variant, which is last. The field stays contested unless all variants are equal.
+    fn settle_variants(&mut self, path: String, variants: Option<&[Leaf]>) {
+        let Some(variants @ [.., newest]) = variants else { return };
+        self.settle(&path, newest.clone());
+        if variants.iter().any(|variant| variant != newest) {
+            self.contested.insert(path);
+        }
+    }
+}
+
+/// Whether an edit removes the address of the participant under `prefix`, and sets nothing in it.
+fn removes_guest(edits: &EditSet<'_>, at: Index, prefix: &str) -> bool {
+    let Some(edit) = edits.read(at) else { return false };
+    let mut inside = edit.fields.iter().filter(|(path, _)| path.starts_with(prefix));
+    let only_removes = inside.clone().all(|(_, leaf)| leaf.is_none());
+    only_removes && inside.any(|(path, _)| is_address(&path[prefix.len()..]))
 }
 
 /// The paths of the participants that have no address.

@@ -2,6 +2,11 @@
 //!
 //! Start, duration, zone, rule and exceptions are separate fields, but depend on each other:
 //! "14:00" meant 14:00 in the zone that its author saw. `rules::conflicts::schedules` has the choices.
+//!
+//! The *series* is the event as a whole. An *override* changes one occurrence, which its *recurrence ID* names. In this file,
+//! `id` is a recurrence ID, and the empty ID ([`SERIES`]) means the series. A [`Write`] is a field's value or removal, with the edits
+//! that wrote it. Edits are *concurrent* if neither author had seen the other's. Each edit follows the rules of the *feature
+//! level* at which it was written.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +23,9 @@ use fasti_replication::log::graph::Index;
 use super::edits::{Edits, Write, Writes};
 use super::reconcile::Merged;
 use crate::state::calendars::conflicts::Mark;
+
+/// In place of a recurrence ID: the event as a whole.
+pub(super) const SERIES: &str = "";
 
 /// The pairs of fields in which one changes the meaning of the other.
 const DEPENDENT: [(&str, &str); 10] = [
@@ -39,8 +47,16 @@ pub(crate) struct Clash {
     pub(crate) writers: BTreeSet<Index>,
     /// Whether they gave one field different values, so that they cannot all apply.
     pub(crate) is_exclusive: bool,
-    /// Exclusions that missed a move: the old recurrence ID, the new one, and the value.
-    pub(crate) exclusions: Vec<(String, String, Option<Leaf>)>,
+    pub(crate) exclusions: Vec<MissedExclusion>,
+}
+
+/// An exclusion of an occurrence, written while another edit moved the series. For example, Boston drops the meeting at
+/// 9:00 on May 3 while Denver moves all meetings to 10:00, so that the exclusion no longer names an occurrence.
+pub(crate) struct MissedExclusion {
+    /// The occurrence's recurrence ID before the move.
+    pub(crate) old_id: String,
+    pub(crate) new_id: String,
+    pub(crate) value: Option<Leaf>,
 }
 
 /// The latest writes to an event's schedule and overrides.
@@ -75,11 +91,11 @@ impl<'a> ScheduleWrites<'a> {
     /// The [`Mark::Time`] and [`Mark::Dropped`] marks that these writes cause.
     pub(crate) fn marks(&self) -> Vec<Mark> {
         let mut marks = Vec::new();
-        for id in self.recurrence_ids().into_iter().chain([""]) {
+        for id in self.recurrence_ids().into_iter().chain([SERIES]) {
             if !self.clash(id).writers.is_empty() {
                 marks.push(Mark::Time(id.to_owned()));
             }
-            if !id.is_empty() && self.dropped(id).is_some() {
+            if id != SERIES && self.dropped(id).is_some() {
                 marks.push(Mark::Dropped(id.to_owned()));
             }
         }
@@ -89,64 +105,52 @@ impl<'a> ScheduleWrites<'a> {
     /// The conflict about an occurrence's time, or the event's for an empty ID. It may have no writers.
     pub(crate) fn clash(&self, id: &str) -> Clash {
         let mut clash = Clash::default();
-        for (one, other) in DEPENDENT {
-            let (ones, others) = (self.of(id, one), self.of(id, other));
-            let is_level_1_rule = (one, other, ones.len(), others.len()) == (START, DURATION, 1, 1);
-            for (a, b) in ones.iter().flat_map(|a| others.iter().map(move |b| (a, b))) {
-                if (a.leaf.is_none() && b.leaf.is_none())
-                    || !a.is_concurrent(self.edits.rules, &b.writers)
-                {
-                    continue;
-                }
-                let is_conflict = if self.is_level_2(a, b) {
-                    !(id.is_empty() && one == START && self.are_separate_days(a, other, b))
-                } else {
-                    is_level_1_rule && a.leaf.is_some() && b.leaf.is_some()
-                };
-                if is_conflict {
-                    // An edit of the last day can have the same duration as a move, by chance.
-                    let is_bystander = |at: &&Index| {
-                        let alone = Write { leaf: b.leaf.clone(), writers: vec![**at] };
-                        (id, one) == ("", START)
-                            && self.edits.rules.is_level_3(**at)
-                            && self.are_separate_days(a, other, &alone)
-                    };
-                    clash.writers.extend(&a.writers);
-                    clash.writers.extend(b.writers.iter().filter(|at| !is_bystander(at)));
-                }
-            }
+        for (first_name, second_name) in DEPENDENT {
+            self.add_dependent(id, first_name, second_name, &mut clash);
         }
-        if id.is_empty() {
-            self.add_exceptions(&mut clash);
+
+        if id == SERIES {
+            self.add_moved_occurrences(&mut clash);
+            for start in self.of(SERIES, START) {
+                self.add_missed_exclusions(start, &mut clash);
+            }
             if self.is_inverted() {
-                clash.writers.extend(self.writers_of("", &[FIRST_DAY, LAST_DAY]));
+                clash.writers.extend(self.writers_of(SERIES, &[FIRST_DAY, LAST_DAY]));
             }
         }
+
         self.add_rivals(id, &mut clash);
         clash
     }
 
     /// The edit that dropped an occurrence, and a concurrent one that changed it.
     pub(crate) fn dropped(&self, id: &str) -> Option<[Index; 2]> {
-        let drop = self.of(id, EXCLUDED).iter().find(|w| w.leaf == Some(Leaf::Bool(true)))?;
+        let exclusion =
+            self.of(id, EXCLUDED).iter().find(|write| write.leaf == Some(Leaf::Bool(true)))?;
+
         let prefix = overrides::prefix(id);
-        let fields = self.writes.range(prefix.clone()..);
-        let fields = fields.map_while(|(path, writes)| Some((path.strip_prefix(&prefix)?, writes)));
-        // A response to a dropped occurrence needs no decision.
-        let edits = fields
-            .filter(|(name, _)| *name != EXCLUDED && !name.starts_with("participants"))
-            .flat_map(|(_, writes)| writes)
-            .filter(|edit| {
-                edit.leaf.is_some() && edit.is_concurrent(self.edits.rules, &drop.writers)
-            })
-            .filter(|edit| self.is_level_2(edit, drop));
-        let editors = self.edits.rules.heads(edits.flat_map(|edit| edit.writers.clone()));
-        Some([drop.writers[0], *editors.first()?])
+        let mut editors: Vec<Index> = Vec::new();
+        for (path, writes) in self.writes.range(prefix.clone()..) {
+            let Some(name) = path.strip_prefix(&prefix) else { break };
+            // A response to a dropped occurrence needs no decision.
+            if name == EXCLUDED || name.starts_with("participants") {
+                continue;
+            }
+            for write in writes {
+                if write.leaf.is_some() && self.are_concurrent_at_level_2(write, exclusion) {
+                    editors.extend(&write.writers);
+                }
+            }
+        }
+
+        let newest_editor = *self.edits.rules.heads(editors).first()?;
+        Some([exclusion.writers[0], newest_editor])
     }
 
     /// The edits behind the live values of some fields of an override, or of the event.
     pub(crate) fn writers_of(&self, id: &str, names: &[&str]) -> Vec<Index> {
-        names.iter().flat_map(|name| self.of(id, name)).flat_map(|w| w.writers.clone()).collect()
+        let writes = names.iter().flat_map(|name| self.of(id, name));
+        writes.flat_map(|write| &write.writers).copied().collect()
     }
 
     pub(super) fn recurrence_ids(&self) -> BTreeSet<&str> {
@@ -157,113 +161,192 @@ impl<'a> ScheduleWrites<'a> {
     pub(super) fn is_inverted(&self) -> bool {
         let is_level_3 = |at: Index| self.edits.rules.is_level_3(at);
         self.merged.ends_before_start()
-            && self.writers_of("", &[FIRST_DAY, LAST_DAY]).into_iter().any(is_level_3)
+            && self.writers_of(SERIES, &[FIRST_DAY, LAST_DAY]).into_iter().any(is_level_3)
     }
 
-    /// Adds the fields that have different values. One such field alone is an ordinary field conflict.
-    fn add_rivals(&self, id: &str, clash: &mut Clash) {
-        let has_removal = |writes: &[Write]| writes.iter().any(|write| write.leaf.is_none());
-        let mut rivals: Vec<(&str, &[Write])> = Vec::new();
-        for name in OF_SERIES {
-            let writes = self.of(id, name);
-            if writes.len() > 1
-                && (has_removal(writes)
-                    || self.merged.contested.contains(&time_fields::path(id, name)))
-            {
-                rivals.push((name, writes));
-            }
-        }
-        let writers: Vec<Index> =
-            rivals.iter().flat_map(|(_, writes)| *writes).flat_map(|w| w.writers.clone()).collect();
-        let is_policy = id.is_empty() && self.of(id, FIRST_DAY).iter().any(|w| w.leaf.is_some());
-        let is_compound = rivals.len() > 1 || rivals.iter().any(|(_, writes)| has_removal(writes));
-        if !clash.writers.is_empty()
-            || is_policy
-            || is_compound && writers.iter().any(|at| self.edits.rules.is_level_2(*at))
-        {
-            clash.writers.extend(writers);
-        }
-        // Before level 2, each day of a policy wrote its own duration.
-        let is_derived = |name: &str| {
-            let has = |name| self.of(id, name).iter().any(|write| write.leaf.is_some());
-            name == DURATION && is_policy && has(ALL_DAY) && !has(RULES)
-        };
-        clash.is_exclusive = rivals.iter().any(|(name, _)| !is_derived(name));
-    }
+    /// Adds the concurrent writes to one of the [`DEPENDENT`] pairs, such as a new start and a new time zone.
+    fn add_dependent(&self, id: &str, first_name: &str, second_name: &str, clash: &mut Clash) {
+        let rules = self.edits.rules;
+        let firsts = self.of(id, first_name);
+        let seconds = self.of(id, second_name);
+        let is_series_start = id == SERIES && first_name == START;
+        // Level 1 has only one such conflict: a single start against a single duration.
+        let is_level_1_pair = (first_name, second_name) == (START, DURATION)
+            && firsts.len() == 1
+            && seconds.len() == 1;
 
-    /// Adds the exceptions that were written for the schedule before a concurrent change.
-    fn add_exceptions(&self, clash: &mut Clash) {
-        let exceptions = |name: &'static str| {
-            let fields =
-                self.writes.iter().filter(move |(path, _)| overrides::field_of(path) == Some(name));
-            fields.flat_map(|(path, writes)| {
-                writes
-                    .iter()
-                    .map(|write| (overrides::recurrence_id(path).unwrap_or_default(), write))
-            })
-        };
-        let missed = |exception: &Write, change: &Write| {
-            exception.is_concurrent(self.edits.rules, &change.writers)
-                && self.is_level_2(exception, change)
-        };
-        for change in self.of("", TIME_ZONE).iter().chain(self.of("", ALL_DAY)) {
-            for (_, moved) in exceptions(START) {
-                if moved.leaf.is_some() && missed(moved, change) {
-                    clash.writers.extend(moved.writers.iter().chain(&change.writers));
+        for first in firsts {
+            for second in seconds {
+                let are_removals = first.leaf.is_none() && second.leaf.is_none();
+                if are_removals || !first.is_concurrent(rules, &second.writers) {
+                    continue;
                 }
-            }
-        }
-        for start in self.of("", START) {
-            let mut by_writer: BTreeMap<Index, Vec<(&str, &Write)>> = BTreeMap::new();
-            for (id, write) in exceptions(EXCLUDED).filter(|(_, write)| missed(write, start)) {
-                by_writer.entry(write.writers[0]).or_default().push((id, write));
-            }
-            if by_writer.is_empty() {
-                continue;
-            }
-            // Reading a past state is slow, so edits that build on each other share the latest one.
-            let heads = self.edits.rules.heads(by_writer.keys().copied());
-            let moved = self.edits.after(start.writers[0]);
-            for head in heads {
-                let seen = self.edits.after(head);
-                let Some(series) = Move::between(&seen, &moved) else { continue };
-                let known = by_writer
-                    .iter()
-                    .filter(|(at, _)| self.edits.rules.graph.is_ancestor(**at, &[head]));
-                let mut known: Vec<_> = known.flat_map(|(_, exclusions)| exclusions).collect();
-                known.sort_by_key(|(id, _)| *id);
-                for (id, write) in known.into_iter().take(series.capacity) {
-                    if let Some(new_id) = series.new_id(id) {
-                        clash.writers.extend([head, start.writers[0]]);
-                        clash.exclusions.push(((*id).to_owned(), new_id, write.leaf.clone()));
+
+                let is_separate = |write: &Write| {
+                    is_series_start && self.are_separate_days(first, second_name, write)
+                };
+                let is_conflict = if self.has_level_2_writer(first, second) {
+                    !is_separate(second)
+                } else {
+                    is_level_1_pair && first.leaf.is_some() && second.leaf.is_some()
+                };
+                if !is_conflict {
+                    continue;
+                }
+
+                clash.writers.extend(&first.writers);
+                for &writer in &second.writers {
+                    // An edit of the last day can have the same duration as a move, by chance.
+                    let alone = Write { leaf: second.leaf.clone(), writers: vec![writer] };
+                    let is_bystander = rules.is_level_3(writer) && is_separate(&alone);
+                    if !is_bystander {
+                        clash.writers.insert(writer);
                     }
                 }
             }
         }
     }
 
-    /// Whether one edit changed only a policy's first day and the other only its last.
-    fn are_separate_days(&self, start: &Write, name: &str, other: &Write) -> bool {
-        let sets = |write: &Write, day: &str| {
-            write.writers.iter().all(|at| {
-                let edit = self.edits.set.read(*at);
-                edit.is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == day))
-            })
+    /// Adds the *rivals*: the fields that have different values. One such field alone is an ordinary field conflict.
+    fn add_rivals(&self, id: &str, clash: &mut Clash) {
+        let rivals = Vec::from_iter(OF_SERIES.into_iter().filter(|name| self.is_rival(id, name)));
+        let writers = self.writers_of(id, &rivals);
+
+        let is_policy = id == SERIES && self.has_value(id, FIRST_DAY);
+        let is_compound = rivals.len() > 1 || rivals.iter().any(|name| self.has_removal(id, name));
+        let is_compound_at_level_2 =
+            is_compound && writers.iter().any(|at| self.edits.rules.is_level_2(*at));
+        let has_other_conflict = !clash.writers.is_empty();
+        if has_other_conflict || is_policy || is_compound_at_level_2 {
+            clash.writers.extend(writers);
+        }
+
+        // Before level 2, each day of a policy wrote its own duration.
+        let is_derived = |name: &str| {
+            name == DURATION
+                && is_policy
+                && self.has_value(id, ALL_DAY)
+                && !self.has_value(id, RULES)
         };
-        if ![DURATION, RULES].contains(&name) || !sets(start, FIRST_DAY) || !sets(other, LAST_DAY) {
+        clash.is_exclusive = rivals.iter().any(|name| !is_derived(name));
+    }
+
+    /// Whether a field has several live writes that no rule has combined.
+    fn is_rival(&self, id: &str, name: &str) -> bool {
+        if self.of(id, name).len() < 2 {
             return false;
         }
-        name == DURATION || {
-            let seen = self.edits.after(start.writers[0]);
-            seen.get(RULES).map(days::without_end) == other.leaf.as_ref().map(days::without_end)
+        self.has_removal(id, name) || self.merged.contested.contains(&time_fields::path(id, name))
+    }
+
+    /// Adds the occurrences that were moved while another edit changed the series' time zone or all-day flag.
+    fn add_moved_occurrences(&self, clash: &mut Clash) {
+        for change in self.of(SERIES, TIME_ZONE).iter().chain(self.of(SERIES, ALL_DAY)) {
+            for (_, moved) in self.in_overrides(START) {
+                if moved.leaf.is_some() && self.are_concurrent_at_level_2(moved, change) {
+                    clash.writers.extend(moved.writers.iter().chain(&change.writers));
+                }
+            }
         }
     }
 
+    /// Adds each [`MissedExclusion`] of one write of the series' start.
+    fn add_missed_exclusions(&self, start: &Write, clash: &mut Clash) {
+        let rules = self.edits.rules;
+        let mut by_writer: BTreeMap<Index, Vec<(&str, &Write)>> = BTreeMap::new();
+        for (id, exclusion) in self.in_overrides(EXCLUDED) {
+            if self.are_concurrent_at_level_2(exclusion, start) {
+                by_writer.entry(exclusion.writers[0]).or_default().push((id, exclusion));
+            }
+        }
+        if by_writer.is_empty() {
+            return;
+        }
+
+        // Reading a past state is slow, so edits that build on each other share the latest one.
+        let heads = rules.heads(by_writer.keys().copied());
+        let mover = start.writers[0];
+        let after_move = self.edits.after(mover);
+        for head in heads {
+            let before_move = self.edits.after(head);
+            let Some(series_move) = Move::between(&before_move, &after_move) else { continue };
+
+            let mut exclusions: Vec<(&str, &Write)> = Vec::new();
+            for (writer, written) in &by_writer {
+                if rules.graph.is_ancestor(*writer, &[head]) {
+                    exclusions.extend(written);
+                }
+            }
+            exclusions.sort_by_key(|(id, _)| *id);
+
+            for (id, exclusion) in exclusions.into_iter().take(series_move.capacity) {
+                let Some(new_id) = series_move.new_id(id) else { continue };
+                clash.writers.extend([head, mover]);
+                clash.exclusions.push(MissedExclusion {
+                    old_id: id.to_owned(),
+                    new_id,
+                    value: exclusion.leaf.clone(),
+                });
+            }
+        }
+    }
+
+    /// The writes to one field of all overrides, each with its recurrence ID.
+    fn in_overrides(&self, name: &'static str) -> impl Iterator<Item = (&str, &Write)> {
+        let fields =
+            self.writes.iter().filter(move |(path, _)| overrides::field_of(path) == Some(name));
+        fields.flat_map(|(path, writes)| {
+            let id = overrides::recurrence_id(path).unwrap_or_default();
+            writes.iter().map(move |write| (id, write))
+        })
+    }
+
+    /// Whether one edit changed only a policy's first day and the other only its last.
+    ///
+    /// A first day also writes the event's `start`. A last day also writes its duration or the end of its rules: the
+    /// field `name`, of which `other` is the write.
+    fn are_separate_days(&self, start: &Write, name: &str, other: &Write) -> bool {
+        let follow_days = [DURATION, RULES].contains(&name)
+            && self.is_written_with(start, FIRST_DAY)
+            && self.is_written_with(other, LAST_DAY);
+        if !follow_days {
+            return false;
+        }
+        if name == DURATION {
+            return true;
+        }
+
+        // The rules may differ only in their end.
+        let seen = self.edits.after(start.writers[0]);
+        seen.get(RULES).map(days::without_end) == other.leaf.as_ref().map(days::without_end)
+    }
+
+    /// Whether each edit of a write also wrote another field.
+    fn is_written_with(&self, write: &Write, other_path: &str) -> bool {
+        write.writers.iter().all(|at| {
+            let edit = self.edits.set.read(*at);
+            edit.is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == other_path))
+        })
+    }
+
+    /// The live writes to a field of an override, or of the series.
     fn of(&self, id: &str, name: &str) -> &[Write] {
         self.writes.get(&time_fields::path(id, name)).map_or(&[], Vec::as_slice)
     }
 
-    fn is_level_2(&self, a: &Write, b: &Write) -> bool {
-        a.writers.iter().chain(&b.writers).any(|at| self.edits.rules.is_level_2(*at))
+    fn has_value(&self, id: &str, name: &str) -> bool {
+        self.of(id, name).iter().any(|write| write.leaf.is_some())
+    }
+
+    fn has_removal(&self, id: &str, name: &str) -> bool {
+        self.of(id, name).iter().any(|write| write.leaf.is_none())
+    }
+
+    fn are_concurrent_at_level_2(&self, one: &Write, other: &Write) -> bool {
+        one.is_concurrent(self.edits.rules, &other.writers) && self.has_level_2_writer(one, other)
+    }
+
+    fn has_level_2_writer(&self, one: &Write, other: &Write) -> bool {
+        one.writers.iter().chain(&other.writers).any(|at| self.edits.rules.is_level_2(*at))
     }
 }

@@ -4,6 +4,8 @@
 //! edit replaces both values, but decides nothing about the amount. So it has an [`undecided::mark`] that names the two
 //! edits, its *origins*, and stores the text with the other amount as its *rival*. This module turns those back into the
 //! two sides of a conflict.
+//!
+//! A [`Side`] is a value with the [`Index`] of its edit in the log. An edit's [`Annotation`] holds its notes, such as the rival.
 
 use std::collections::BTreeSet;
 
