@@ -1,4 +1,6 @@
 //! A participant that one office removed while another changed it, for example by accepting.
+//!
+//! The removal wins, and hides the values that the other edit wrote. This module finds both edits, so that a user can decide.
 
 use fasti_events::event::Flat;
 use fasti_replication::log::graph::Index;
@@ -26,10 +28,14 @@ pub(crate) fn find(
 ) -> Option<Guest> {
     let removed = calendars.documents().removed_guests(log.graph(), uid);
     let removed = removed.into_iter().find(|guest| guest.path == path)?;
+
     let editors =
         removed.hidden.values().filter_map(|value| log.graph().index_by_prefix(&value.by));
     let editor = *calendars.documents().rules(log.graph()).heads(editors).first()?;
-    let (mut fields, prefix) = (writes::after(log, calendars, uid, editor), format!("{path}/"));
+
+    // The participant as the newest editor left it, with the hidden values of all editors.
+    let prefix = format!("{path}/");
+    let mut fields = writes::after(log, calendars, uid, editor);
     fields.retain(|path, _| path.starts_with(&prefix));
     let hidden = removed.hidden.keys().cloned().collect();
     fields.extend(removed.hidden.into_iter().map(|(path, value)| (path, value.leaf)));

@@ -28,14 +28,20 @@ pub(crate) fn of_field(uid: &str, path: &str) -> String {
     if let Some((id, field)) = overrides::recurrence_id(path).zip(overrides::field_of(path)) {
         return of_occurrence(&of_event_field(field), id);
     }
-    match event::keys(path).nth(2).filter(|_| DEADLINES.rest_of(path).is_some()) {
-        Some(name) => format!("Deadline {name}"),
-        None => {
-            candidate_id(uid).and_then(|_| path_label(path)).unwrap_or_else(|| of_event_field(path))
-        }
+    if DEADLINES.rest_of(path).is_some()
+        && let Some(name) = event::keys(path).nth(2)
+    {
+        return format!("Deadline {name}");
     }
+    if candidate_id(uid).is_some()
+        && let Some(label) = path_label(path)
+    {
+        return label;
+    }
+    of_event_field(path)
 }
 
+/// For example, "Time on 2027-05-03". A recurrence ID starts with its day.
 fn of_occurrence(label: &str, id: &str) -> String {
     format!("{label} on {}", id.get(..10).unwrap_or(id))
 }

@@ -1,4 +1,8 @@
 //! Decides which text conflicts outlast an edit, and what their other value becomes.
+//!
+//! A text with a conflict has a *shown* value and an *other* one, its *rival*. Suppose that they say "Pay $10" and "Pay $20". An edit
+//! that corrects another sentence decides nothing, so the conflict lasts, and the rival gets the same correction. An edit of the
+//! amount ends the conflict. If several passages clash and an edit replaces only some, it *narrows* the conflict.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +34,7 @@ pub(crate) struct TextEdit<'a> {
 
 /// A conflict that stays open.
 pub(crate) struct Lasting {
-    /// See [`undecided`].
+    /// The edits that first wrote the conflicting values. See [`undecided`].
     pub(crate) origins: Vec<Index>,
     /// The other value with the edit, unless it follows from an earlier period.
     pub(crate) rival: Option<Leaf>,
@@ -70,6 +74,7 @@ impl<'a> TextEdit<'a> {
             all = sides::latest_by_author(scope, uid, path, &all);
         }
 
+        // Only a conflict between exactly two values can last.
         let (first, shown) = all.first()?;
         let (second, other) = all.iter().find(|(_, leaf)| leaf != shown)?;
         if all.iter().any(|(_, leaf)| leaf != shown && leaf != other) {
@@ -86,12 +91,11 @@ impl<'a> TextEdit<'a> {
     pub(crate) fn between_periods(self, found: &Outdated) -> Option<Lasting> {
         let other = found.with_earlier_passages();
         let lasting = self.apply(vec![found.writer], found.value.as_str()?, other.as_str()?)?;
+        if found.is_stored() {
+            return Some(lasting);
+        }
         // A concurrent change is compared with the whole amendment again.
-        Some(if found.is_stored() {
-            lasting
-        } else {
-            Lasting { rival: None, is_narrowed: false, ..lasting }
-        })
+        Some(Lasting { rival: None, is_narrowed: false, ..lasting })
     }
 
     /// A quick test. Marks are as of the last step, so it also reads the document.
@@ -109,26 +113,38 @@ impl<'a> TextEdit<'a> {
     /// Applies the edit of the shown text to the other one.
     fn apply(self, origins: Vec<Index>, shown: &str, other: &str) -> Option<Lasting> {
         let level = self.scope.log.levels().active();
-        let texts = [shown, self.text, other].map(Value::from);
-        let [old, new, rival] =
-            texts.each_ref().map(|text| BTreeSet::from_iter(merge::parts(level, self.path, text)));
-        let is_elsewhere =
-            old.symmetric_difference(&rival).all(|part| old.contains(part) == new.contains(part));
+        let shown_json = Value::from(shown);
+        let edited_json = Value::from(self.text);
+        let other_json = Value::from(other);
 
-        let variants = carry::variants(level, Shape::Text, &texts[0], &texts[1], &texts[2]);
+        // The passages that clash are those that only one of the two values has.
+        let parts = |text| BTreeSet::from_iter(merge::parts(level, self.path, text));
+        let shown_parts = parts(&shown_json);
+        let edited_parts = parts(&edited_json);
+        let other_parts = parts(&other_json);
+        let leaves_clashes_alone = shown_parts
+            .symmetric_difference(&other_parts)
+            .all(|part| shown_parts.contains(part) == edited_parts.contains(part));
+
+        let variants = carry::variants(level, Shape::Text, &shown_json, &edited_json, &other_json);
         let [other_wins, edit_wins] = variants.unwrap_or_else(|| [other.into(), self.text.into()]);
         // An edit of other passages decides nothing, even if the merge cannot apply it.
-        let keeps_all = is_elsewhere || self.is_from_copy;
-        let rival = if keeps_all { &other_wins } else { &edit_wins }.as_str()?;
+        let decides_nothing = leaves_clashes_alone || self.is_from_copy;
+        let rival = if decides_nothing { &other_wins } else { &edit_wins };
+        let rival = rival.as_str()?;
 
-        let differs = rival.split_whitespace().ne(self.text.split_whitespace());
-        (differs && !self.is_discard()).then(|| Lasting {
+        let has_same_words = rival.split_whitespace().eq(self.text.split_whitespace());
+        if has_same_words || self.is_discard() {
+            return None;
+        }
+        Some(Lasting {
             origins,
             rival: Some(Leaf::Text(rival.to_owned())),
-            is_narrowed: !keeps_all,
+            is_narrowed: !decides_nothing,
         })
     }
 
+    /// Whether the edit restores the policy's adopted text.
     fn is_discard(self) -> bool {
         let record = PolicyRecord::now(self.scope.log, self.scope.calendars, self.uid);
         let adopted = record.protected().and_then(|adopted| event::flatten(adopted).ok());

@@ -1,4 +1,8 @@
 //! Lists the open conflicts, whole or in slices that are cheap enough to run between writes.
+//!
+//! The list has four sections, which a [`Position`] orders: conflicts within events, disputed policies, *displaced* bookings, which
+//! lost their time to another, and *forks*, where an office's log has two histories. A *mark* is a stored note that an event has
+//! a conflict. Marks are updated at the end of each *step* of the node, so they lack the current step's edits.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,9 +34,11 @@ pub(crate) fn slice(
     budget: usize,
     now: i64,
 ) -> (Vec<Conflict>, Option<Position>) {
-    let (mut found, mut total) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut total = 0;
     for conflict in open_from(log, calendars, from, now) {
         if total >= budget {
+            // Several conflicts can share a position, so a slice ends only between positions.
             let position = Some(Position::of(&conflict));
             if position != found.last().map(Position::of) {
                 return (found, position);
@@ -59,16 +65,21 @@ fn open_from<'a>(
     from: Position,
     now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    let (since, index) = (displaced_since(now), calendars.conflicts());
+    let index = calendars.conflicts();
+    // The UID at which each of the first two sections starts. `None` skips the section.
     let (first_event, first_policy) = match &from {
         Position::Event(uid) => (Some(uid.clone()), Some(String::new())),
         Position::Policy(uid) => (None, Some(uid.clone())),
         Position::Resource(_) | Position::Forks => (None, None),
     };
+
     let marks = first_event.into_iter().flat_map(|uid| index.marks_from(uid));
     let of_events = marks.filter_map(|(uid, mark)| from_mark(log, calendars, uid, mark));
+
     let policies = first_policy.into_iter().flat_map(|uid| index.policies().range(uid..));
     let policies = policies.map(|(uid, _)| Conflict::Policy { uid: uid.clone() });
+
+    let since = displaced_since(now);
     let registers = calendars.bookings().registers();
     let registers = registers.filter(move |register| Position::Resource(register.id) >= from);
     let bookings = registers.flat_map(move |register| {
@@ -80,13 +91,21 @@ fn open_from<'a>(
         });
         displaced.map(move |key| Conflict::Booking { resource: register.id, key })
     });
+
+    of_events.chain(policies).chain(bookings).chain(unreviewed_forks(log, calendars))
+}
+
+/// The forks in members' logs that have a history which was not reviewed.
+fn unreviewed_forks<'a>(
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+) -> impl Iterator<Item = Conflict> + 'a {
     let forks = log.graph().forks().filter(move |(forked, seq)| {
         let mut histories = log.graph().histories_at(forked, *seq).into_iter();
         log.roster().member(&forked.author).is_some()
-            && histories.any(|at| !index.is_reviewed(&log.graph().node(at).hash))
+            && histories.any(|at| !calendars.conflicts().is_reviewed(&log.graph().node(at).hash))
     });
-    let forks = forks.map(|(log, seq)| Conflict::Fork { log, seq });
-    of_events.chain(policies).chain(bookings).chain(forks)
+    forks.map(|(log, seq)| Conflict::Fork { log, seq })
 }
 
 /// The conflicts within one event, as of the last step.
@@ -116,7 +135,9 @@ pub(crate) fn unsettled(log: &Replica, calendars: &CalendarState, uid: &str) -> 
     let mut marks = Vec::from_iter(calendars.conflicts().marks_of(uid));
     for (mark, is_set) in detect(log, calendars, uid, &changed, event.as_ref()) {
         marks.retain(|other| *other != mark);
-        marks.extend(is_set.then_some(mark));
+        if is_set {
+            marks.push(mark);
+        }
     }
     marks.into_iter().filter_map(|mark| conflict_of(log, calendars, uid, mark)).collect()
 }

@@ -1,5 +1,9 @@
 //! Events that an office moved away from a booking that it may not release. The booking stays until
 //! a user decides or, if that office created the event, until the booking office's node follows it.
+//!
+//! For example, Boston books a room for a meeting, and Denver moves the meeting. Only Boston and the room's *owner* may release that
+//! booking. A *move* is any edit of the event's time, including a cancellation. A `register` has all bookings of one resource, and a
+//! *book* is one entry in it. A [`Mark`] is a stored note that an event has a conflict.
 
 use std::collections::BTreeSet;
 
@@ -45,7 +49,7 @@ pub(crate) fn awaits_user(
     uid: &str,
 ) -> bool {
     let is_new = |at| at >= calendars.projection().follows_creators_from();
-    has_unfollowed_move(log, calendars, register, (uid, &log.origin().first_key()), is_new)
+    has_unfollowed_move(log, calendars, register, uid, &log.origin().first_key(), is_new)
 }
 
 /// Like [`awaits_user`], for any office's booking. All offices agree on it.
@@ -57,7 +61,7 @@ pub(crate) fn may_await_user(
     office: &OfficeId,
 ) -> bool {
     let is_new = |at| log.levels().at(log.graph(), &[at]) >= FOLLOWING_LEVEL;
-    has_unfollowed_move(log, calendars, register, (uid, office), is_new)
+    has_unfollowed_move(log, calendars, register, uid, office, is_new)
 }
 
 /// The path and the value of the field that moved or canceled the event.
@@ -77,7 +81,8 @@ pub(crate) fn moved_field(
 ///
 /// The marks ignore the resource's owner, which can change without any entry about the event.
 pub(crate) fn detect(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<(Mark, bool)> {
-    let (bookings, mut found) = (calendars.bookings(), Vec::new());
+    let bookings = calendars.bookings();
+    let mut found = Vec::new();
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
         let offices: BTreeSet<OfficeId> =
             register.live(uid, |_| true).map(|key| register.book(key.book).author).collect();
@@ -86,19 +91,18 @@ pub(crate) fn detect(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec
         let moved = offices.into_iter().filter(is_moved);
         found.extend(moved.map(|office| Mark::Moved { resource: register.id, office }));
     }
+
     let known =
         calendars.conflicts().marks_of(uid).filter(|mark| matches!(mark, Mark::Moved { .. }));
     replace(known.collect(), found)
 }
 
-/// The updates that replace one set of marks with another.
+/// The updates that replace one set of marks with another: each mark, and whether it is now set.
 pub(super) fn replace(mut known: Vec<Mark>, found: Vec<Mark>) -> Vec<(Mark, bool)> {
     known.retain(|mark| !found.contains(mark));
-    known
-        .into_iter()
-        .map(|mark| (mark, false))
-        .chain(found.into_iter().map(|mark| (mark, true)))
-        .collect()
+    let cleared = known.into_iter().map(|mark| (mark, false));
+    let set = found.into_iter().map(|mark| (mark, true));
+    cleared.chain(set).collect()
 }
 
 /// Whether any of the last moves is neither the owner's nor a new one by the event's creator.
@@ -106,20 +110,34 @@ fn has_unfollowed_move(
     log: &Replica,
     calendars: &CalendarState,
     register: ResourceBookings<'_>,
-    (uid, office): (&str, &OfficeId),
+    uid: &str,
+    office: &OfficeId,
     is_new: impl Fn(Index) -> bool,
 ) -> bool {
-    let creator = || {
-        let first =
-            log.graph().index_by_prefix(&calendars.documents().created(log.graph(), uid)?)?;
-        // Any office can create the same UID again, concurrently and with an earlier time.
-        let booked = register.books(uid).find(|book| register.book(*book).author == *office)?;
-        log.graph().is_ancestor(first, &[booked]).then(|| log.origin_of(first).first_key())
-    };
     last_moves(log, calendars, register, uid, office).into_iter().any(|at| {
         let mover = log.origin_of(at).first_key();
-        mover != register.owner() && !(is_new(at) && Some(mover) == creator())
+        if mover == register.owner() {
+            return false;
+        }
+        let is_followed =
+            is_new(at) && known_creator(log, calendars, register, uid, office) == Some(mover);
+        !is_followed
     })
+}
+
+/// The office that created the event, if the booking office knew that when it first booked. Any office can create the same UID
+/// again, concurrently and with an earlier time.
+fn known_creator(
+    log: &Replica,
+    calendars: &CalendarState,
+    register: ResourceBookings<'_>,
+    uid: &str,
+    office: &OfficeId,
+) -> Option<OfficeId> {
+    let graph = log.graph();
+    let creation = graph.index_by_prefix(&calendars.documents().created(graph, uid)?)?;
+    let booking = register.books(uid).find(|book| register.book(*book).author == *office)?;
+    graph.is_ancestor(creation, &[booking]).then(|| log.origin_of(creation).first_key())
 }
 
 /// The latest moves that the office did not know when it booked, except its own.
@@ -134,6 +152,7 @@ fn last_moves(
     if PolicyRecord::now(log, calendars, uid).protected().is_some() {
         return Vec::new();
     }
+
     let graph = log.graph();
     let books = register.books(uid).map(|book| register.book(book));
     let books: Vec<Index> = books
@@ -141,10 +160,12 @@ fn last_moves(
         .map(|book| book.at)
         .collect();
     let booked = tips(graph, books.iter().copied().rev());
-    let entries = history::entries(calendars, uid).into_iter().rev();
-    let mut moves =
-        tips(graph, entries.filter(|at| !graph.is_ancestor(*at, &booked) && is_move(graph, *at)));
+
+    let newest_first = history::entries(calendars, uid).into_iter().rev();
+    let unseen = newest_first.filter(|at| !graph.is_ancestor(*at, &booked));
+    let mut moves = tips(graph, unseen.filter(|at| is_move(graph, *at)));
     moves.retain(|at| log.origin_of(*at).first_key() != *office);
+
     // A room that another system invited moves with that system's meeting, whichever office imports the move.
     let is_by_system =
         |at: &Index| log.person_of(*at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
@@ -154,6 +175,7 @@ fn last_moves(
     {
         moves.retain(|at| !is_by_system(at));
     }
+
     moves.sort_by_key(|at| graph.node(*at).hash);
     moves
 }

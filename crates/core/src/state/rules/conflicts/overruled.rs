@@ -1,6 +1,10 @@
 //! Finds the values of a policy that lost to another user's edit, so that their authors can be told.
 //!
 //! The log has no statement for that. So the conflicts among an edit's ancestors are compared with those that it left.
+//!
+//! An edit overrules a value in three ways: it ends a conflict between concurrent values, it ends one between an amendment and an
+//! earlier *period* of the policy's terms, or it replaces a value that awaited approval. A [`Side`] is a value with its edit, and a
+//! [`Scope`] selects the log entries that count.
 
 mod candidates;
 
@@ -114,18 +118,17 @@ impl Step<'_> {
     /// The editors of an amendment that is now removed, or the removers of one that stays.
     fn of_removal(&self, day: Date) -> Vec<Loser> {
         let stays = marks::under(&self.result, &path_in(day, "")).next().is_some();
-        let [losing_mark, value, kept] = match stays {
-            true => [marks::REMOVED, "removed", "kept"],
-            false => [marks::EDITED, "kept", "removed"],
-        };
+        let losing_mark = if stays { marks::REMOVED } else { marks::EDITED };
+        let lost_outcome = if stays { "removed" } else { "kept" };
+        let outcome = if stays { "kept" } else { "removed" };
 
         let mut writes = self.latest_writes(&path_in(day, losing_mark));
         writes.retain(|(_, leaf)| leaf.is_some());
         let loser = |(edit, _): Side| Loser {
             edit,
             path: path_in(day, marks::REMOVED),
-            value: value.into(),
-            kept: kept.into(),
+            value: lost_outcome.into(),
+            kept: outcome.into(),
         };
         writes.into_iter().map(loser).collect()
     }

@@ -1,4 +1,7 @@
 //! The conflicts between a rejection and a concurrent edit. That edit can have the rejected passages, so they block approval.
+//!
+//! A rejection is written together with a *revert*: an edit that restores the adopted values. For example, an approver rejects a
+//! new sentence while Denver, which has not heard of that, edits the same sentence. Denver's text still has the rejected wording.
 
 use fasti_events::event::{AMENDMENTS, Leaf};
 use fasti_events::merge::Shape;
@@ -38,41 +41,61 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Rejected> {
     if reverts.is_empty() {
         return Vec::new();
     }
-    let conflict = |path: String| {
-        let (key, sides) = (selection::key_of(&path)?, sides::of(scope, uid, &path));
-        let has_parts =
-            |leaf: &Leaf| Shape::of(&path).is_some_and(|shape| shape.has_parts(&leaf.to_json()));
-        if !path.starts_with(AMENDMENTS) && !sides.iter().flat_map(|(_, leaf)| leaf).any(has_parts)
-        {
-            return None;
-        }
-        let mut authors = Vec::from_iter(sides.iter().map(|(at, _)| *at));
-        if let Some(day) = marks::removal(&path) {
-            authors.extend(sides::writers(scope, uid, &path_in(day, marks::EDITED)));
-        }
-        let is_involved = |revert: &Index| {
-            let fields =
-                edit_of(scope.log.graph(), *revert).into_iter().flat_map(|edit| edit.fields);
-            let mut reverted = fields.filter_map(|(path, _)| selection::key_of(&path));
-            authors.iter().any(|at| at == revert || scope.log.is_concurrent(*at, &[*revert]))
-                && reverted.any(|name| selection::covers(&name, &key))
-        };
-        let revert = reverts.iter().copied().rfind(is_involved)?;
-        let amendment = locate(&path).map(|(day, _)| day).filter(|day| *day != ORIGINAL);
-        Some(Rejected { path, amendment, revert })
-    };
+
     let contested = history::contested_at(scope.log, scope.calendars, uid, scope.includes);
-    contested.into_iter().filter(|path| !marks::is_bookkeeping(path)).filter_map(conflict).collect()
+    let paths = contested.into_iter().filter(|path| !marks::is_bookkeeping(path));
+    paths.filter_map(|path| at_path(scope, uid, path, &reverts)).collect()
 }
 
+/// The conflict at a contested path, if one of the `reverts` takes part in it.
+fn at_path(scope: Scope<'_>, uid: &str, path: String, reverts: &[Index]) -> Option<Rejected> {
+    let key = selection::key_of(&path)?;
+    let sides = sides::of(scope, uid, &path);
+
+    let has_parts =
+        |leaf: &Leaf| Shape::of(&path).is_some_and(|shape| shape.has_parts(&leaf.to_json()));
+    let mut values = sides.iter().flat_map(|(_, leaf)| leaf);
+    if !path.starts_with(AMENDMENTS) && !values.any(has_parts) {
+        return None;
+    }
+
+    let mut writers = Vec::from_iter(sides.iter().map(|(at, _)| *at));
+    if let Some(day) = marks::removal(&path) {
+        // The removal of an amendment competes with the edits of that amendment.
+        writers.extend(sides::writers(scope, uid, &path_in(day, marks::EDITED)));
+    }
+    let competes = |revert: Index| {
+        writers.iter().any(|at| *at == revert || scope.log.is_concurrent(*at, &[revert]))
+    };
+    let revert =
+        reverts.iter().copied().rfind(|at| competes(*at) && writes_part(scope, *at, &key))?;
+
+    let amendment = locate(&path).map(|(day, _)| day).filter(|day| *day != ORIGINAL);
+    Some(Rejected { path, amendment, revert })
+}
+
+/// Whether an edit writes the part of a policy that has this key, or a part that contains it.
+fn writes_part(scope: Scope<'_>, edit: Index, key: &str) -> bool {
+    let fields = edit_of(scope.log.graph(), edit).into_iter().flat_map(|edit| edit.fields);
+    let mut written = fields.filter_map(|(path, _)| selection::key_of(&path));
+    written.any(|part| selection::covers(&part, key))
+}
+
+/// The reverts that some other edit is concurrent with.
 fn concurrent_reverts(scope: Scope<'_>, uid: &str) -> Vec<Index> {
     let statements = scope.statements(uid);
     let rejections =
         Vec::from_iter(matching(&statements, |what| matches!(what, What::Rejected { .. })));
-    let edits = if rejections.is_empty() { Vec::new() } else { scope.edits(uid) };
-    if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) {
+    if rejections.is_empty() {
         return Vec::new();
     }
+
+    let edits = scope.edits(uid);
+    let is_linear = edits.is_sorted_by(|old, new| scope.precedes(*old, *new));
+    if is_linear {
+        return Vec::new();
+    }
+
     let is_concurrent_revert = |edit: &Index| {
         rejections.iter().any(|at| scope.is_written_with(*edit, *at))
             && edits.iter().any(|other| scope.log.is_concurrent(*other, &[*edit]))

@@ -1,4 +1,10 @@
 //! The choices in a conflict about a schedule. Each one is a whole schedule.
+//!
+//! A schedule is an event's start, duration, zone, recurrence and exceptions, and a policy's first and last day. If Boston moves
+//! a meeting while Denver extends it, a user chooses Boston's schedule, Denver's, or the combination of both. An edit's *side* is the
+//! event without the edits that are concurrent with it. An `id` is an occurrence's recurrence ID, or empty for the whole series.
+//!
+//! A policy has its days twice: as terms, and as calendar fields. Where those disagree, an [`Authority`] says which of them to keep.
 
 use fasti_base::error::Object;
 use fasti_calendar::Rule;
@@ -18,7 +24,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::writes;
 use crate::state::CalendarState;
-use crate::state::calendars::documents::times::Clash;
+use crate::state::calendars::documents::times::{Clash, MissedExclusion};
 
 /// One choice.
 pub(crate) struct WholeTime {
@@ -43,6 +49,7 @@ pub(crate) fn choices(
     let clash = latest.clash(id);
     let current = calendars.shared_fields(log.graph(), uid);
 
+    // Find the edits whose sides are offered.
     let mut writers = Vec::from_iter(clash.writers.iter().copied());
     if id.is_empty() && days::disagree(uid, &event::unflatten(&current)) {
         writers.extend(latest.writers_of(id, &[FIRST_DAY, LAST_DAY]));
@@ -61,9 +68,13 @@ pub(crate) fn choices(
     heads.sort_by_key(|head| !movers.contains(head));
     let sides = heads.iter().map(|head| (Some(*head), writes::side(log, calendars, uid, *head)));
 
+    // Each version has the edit that meant it, if there is one.
     let mut versions: Vec<(Option<Index>, Flat)> = Vec::new();
     if !id.is_empty() {
-        versions.extend(sides.chain((!clash.is_exclusive).then_some((None, combined))));
+        versions.extend(sides);
+        if !clash.is_exclusive {
+            versions.push((None, combined));
+        }
         return named(versions.iter().map(|(by, side)| of_occurrence(&current, id, *by, side)));
     }
 
@@ -72,11 +83,12 @@ pub(crate) fn choices(
             |path: &str| time_fields::is_of_series(path) || time_fields::is_exception(path);
         for (head, side) in sides {
             let side = with_fields(&current, &side, is_schedule);
-            let repaired =
-                [Authority::Calendar, Authority::Terms].map(|by| days::repair(uid, &side, by));
-            versions.extend(repaired.into_iter().flatten().map(|side| (head, side)));
+            for authority in [Authority::Calendar, Authority::Terms] {
+                versions.extend(days::repair(uid, &side, authority).map(|side| (head, side)));
+            }
         }
     } else {
+        // No edits compete, so the choice is between a policy's calendar fields and its terms.
         for (authority, names) in [
             (Authority::Calendar, &[START, DURATION, RULES][..]),
             (Authority::Terms, &[FIRST_DAY, LAST_DAY]),
@@ -160,6 +172,7 @@ pub(super) fn of_series(current: &Flat, writer: Option<Index>, fields: &Flat) ->
     WholeTime { name: interval(&schedule), writer, schedule, edits }
 }
 
+/// The choice of the time that one occurrence has in `fields`. It always writes the start, and removes the overrides that it lacks.
 fn of_occurrence(current: &Flat, id: &str, writer: Option<Index>, fields: &Flat) -> WholeTime {
     let mut time = Flat::new();
     let mut edits = FieldEdits::new();
@@ -181,16 +194,17 @@ fn of_occurrence(current: &Flat, id: &str, writer: Option<Index>, fields: &Flat)
     WholeTime { name: interval(&schedule), writer, schedule, edits }
 }
 
-/// All edits together, if that makes sense.
+/// All edits together, with exclusions following a move of the series. `None` if they exclude each other, or give no valid schedule.
 fn combine(uid: &str, current: &Flat, clash: &Clash) -> Option<Flat> {
     if clash.is_exclusive {
         return None;
     }
     let mut edits = FieldEdits::new();
-    for (old, new, leaf) in &clash.exclusions {
-        edits.entry(time_fields::path(old, EXCLUDED)).or_insert(None);
-        edits.insert(time_fields::path(new, EXCLUDED), leaf.clone());
+    for MissedExclusion { old_id, new_id, value } in &clash.exclusions {
+        edits.entry(time_fields::path(old_id, EXCLUDED)).or_insert(None);
+        edits.insert(time_fields::path(new_id, EXCLUDED), value.clone());
     }
+
     let fields = days::repair(uid, &event::edited(current.clone(), &edits), Authority::Both)?;
     starts_on_rule(&fields).unwrap_or(true).then_some(fields)
 }
@@ -223,6 +237,7 @@ fn digest(schedule: &Object) -> String {
     hex::encode(&Sha256::digest(event::canonical(&schedule.clone().into()))[..3])
 }
 
+/// For example, `2027-10-01T09:00:00/PT1H`.
 fn interval(schedule: &Object) -> String {
     let text = |name: &str| schedule.get(name)?.as_str();
     format!("{}/{}", text(START).or(text(DUE)).unwrap_or(".."), text(DURATION).unwrap_or("PT0S"))

@@ -1,4 +1,7 @@
 //! The part of a policy that a conflict is about, and the edits that compete for it.
+//!
+//! A *part* is the unit in which changes are approved, such as one term. Each *side* of a conflict is one of the competing edits.
+//! An [`Index`] names an edit in the log, and a [`Change`] is a part's edits that await approval.
 
 use fasti_events::time_fields::FIRST_DAY;
 use fasti_policy::amendments::{locate, path_in};
@@ -85,6 +88,7 @@ fn field_sides(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Index> {
     sides::of(scope, uid, path).into_iter().map(|(at, _)| at).collect()
 }
 
+/// The edits behind a schedule's choices. Those with the days that the working copy shows come first.
 fn schedule_sides(scope: Scope<'_>, uid: &str, id: &str) -> Vec<Index> {
     let mut choices = schedules::choices(scope.log, scope.calendars, uid, id);
     if let Some(copy) = scope.calendars.event(scope.log, uid) {
@@ -96,6 +100,7 @@ fn schedule_sides(scope: Scope<'_>, uid: &str, id: &str) -> Vec<Index> {
     choices.into_iter().filter_map(|choice| choice.writer).collect()
 }
 
+/// The cancellations, and then the edits that are concurrent with them.
 fn cancellation_sides(scope: Scope<'_>, uid: &str) -> Vec<Index> {
     let cancellations = cancellations(scope.log, scope.calendars, uid);
     let mut edits = scope.edits(uid);

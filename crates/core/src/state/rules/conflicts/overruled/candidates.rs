@@ -1,4 +1,7 @@
 //! Selects the edits that may have overruled a value, from their paths and authors alone. Examining one takes several merges.
+//!
+//! An edit *overrules* another user's value if it ends a conflict against that value, or replaces it while it awaits approval. That
+//! user gets a *notice*, unless they have edited the policy since. A *marked* edit replaces values but leaves their conflict open.
 
 use std::collections::BTreeSet;
 
@@ -51,11 +54,11 @@ pub(crate) fn candidates(
     let mut found = Vec::new();
     for (position, edit) in outlines.iter().enumerate() {
         let (earlier, later) = outlines.split_at(position);
-        let has_returned = |user: &User| {
+        let has_edited_since = |user: &User| {
             later.iter().any(|new| new.user == *user && scope.precedes(edit.at, new.at))
         };
         let is_wanted = match purpose {
-            Purpose::Notices => !all_users.iter().copied().all(has_returned),
+            Purpose::Notices => !all_users.iter().copied().all(has_edited_since),
             Purpose::Page(page) => page.contains(&edit.at),
         };
         if !is_wanted {
@@ -76,7 +79,7 @@ pub(crate) fn candidates(
             users.extend(rivals.into_iter().map(|rival| &rival.user));
         }
 
-        let may_need_notice = !users.into_iter().all(has_returned);
+        let may_need_notice = !users.into_iter().all(has_edited_since);
         if may_end_conflict || may_need_notice {
             found.push(Candidate { edit: edit.at, may_end_conflict, may_need_notice });
         }
