@@ -1,4 +1,10 @@
-//! What members say of policies, and what of it stands: a fold over their entries, each judged by what lies under it.
+//! The *statements* that offices have made about policies: proposals, approvals, rejections, revocations and retractions.
+//!
+//! Each is a log entry, which an [`Index`] names, and is stored as a [`Said`]. Validation gives an entry a *verdict*. A [`Policy`] keeps
+//! all its statements, and derives its decisions from the *accepted* ones. An approval can *supersede* other policies, its
+//! *predecessors*, and is then also stored with each of them.
+//!
+//! The *four-eyes rule* keeps a change's authors from approving it. Admins can turn it off.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -31,6 +37,8 @@ pub(crate) fn substance(event: &Object, ignoring: Ignoring) -> Option<Flat> {
         Ignoring::ResponsesAndForm => comparable(event),
     };
     event.retain(|name, _| !UNSIGNED.contains(&name.as_str()));
+
+    // Personal settings and attendees' responses are no part of a version.
     let parts = Aspect::COMMON.map(|aspect| aspect.take(&mut event));
     let ids = parts.iter().flat_map(personal::occurrences_in).collect();
     personal::remove_empty_overrides(&mut event, &ids);
@@ -50,7 +58,7 @@ pub(crate) struct Author {
     pub(crate) spans_keys: bool,
 }
 
-/// What was said of all policies.
+/// The statements about all policies.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Approvals {
     policies: BTreeMap<String, Policy>,
@@ -100,19 +108,24 @@ impl Approvals {
         uids: impl Iterator<Item = &'a String>,
     ) -> BTreeSet<Index> {
         let wanted = BTreeSet::from_iter(uids);
-        let (mut entries, mut seen, mut pending) =
-            (BTreeSet::new(), wanted.clone(), Vec::from_iter(wanted.clone()));
-        while let Some(uid) = pending.pop() {
+        let mut entries = BTreeSet::new();
+        let mut seen = wanted.clone();
+        let mut unvisited = Vec::from_iter(wanted.clone());
+        while let Some(uid) = unvisited.pop() {
             for (at, statement) in self.policy(uid).into_iter().flat_map(|policy| &policy.all) {
-                match &statement.what {
-                    What::Superseded(successor) => {
-                        pending.extend(seen.insert(successor).then_some(successor));
-                    }
-                    What::Approved(_) | What::Withdrawn => {}
-                    _ if wanted.contains(uid) => {}
-                    _ => continue,
+                if let What::Superseded(successor) = &statement.what
+                    && seen.insert(successor)
+                {
+                    unvisited.push(successor);
                 }
-                entries.insert(*at);
+
+                let is_decision = matches!(
+                    statement.what,
+                    What::Superseded(_) | What::Approved(_) | What::Withdrawn
+                );
+                if is_decision || wanted.contains(uid) {
+                    entries.insert(*at);
+                }
             }
         }
         entries
@@ -143,7 +156,7 @@ impl Approvals {
         self.four_eyes.keys().copied()
     }
 
-    /// Whether policies take four eyes: unless all that admins said last is that they don't.
+    /// Whether the four-eyes rule is on. It is unless all the latest accepted settings turn it off.
     pub(crate) fn take_four_eyes(&self, graph: &Graph) -> bool {
         self.four_eyes_disabled_by(graph, |at| graph.node(at).verdict == Verdict::Accepted)
             .is_none()
@@ -167,12 +180,12 @@ impl Approvals {
         latest.into_iter().min_by_key(|at| (graph.node(*at).time, graph.node(*at).hash))
     }
 
-    /// The last entry that said something of this policy.
+    /// The policy's last accepted statement.
     pub(crate) fn last(&self, uid: &str) -> Option<Index> {
-        self.policies.get(uid)?.said.last_key_value().map(|it| *it.0)
+        self.policies.get(uid)?.said.last_key_value().map(|(at, _)| *at)
     }
 
-    /// Whether an office has a proposal of its own under these.
+    /// Whether an office has an accepted proposal among `parents` and their ancestors.
     pub(crate) fn has_proposed(
         &self,
         graph: &Graph,
@@ -180,9 +193,12 @@ impl Approvals {
         uid: &str,
         parents: &[Index],
     ) -> bool {
-        let said = self.policies.get(uid).into_iter().flat_map(|it| &it.said);
-        said.filter(|(_, it)| it.by == *office && matches!(it.what, What::Proposed(_)))
-            .any(|(at, _)| graph.is_ancestor(*at, parents))
+        let Some(policy) = self.policies.get(uid) else { return false };
+        policy.said.iter().any(|(at, statement)| {
+            statement.by == *office
+                && matches!(statement.what, What::Proposed(_))
+                && graph.is_ancestor(*at, parents)
+        })
     }
 
     /// These offices' withdrawals and retractions, and whether each was taken as an approver's.
@@ -194,7 +210,7 @@ impl Approvals {
             .collect()
     }
 
-    /// Takes the next entry that says something.
+    /// Records the statement of the next entry.
     pub(crate) fn take(
         &mut self,
         graph: &Graph,
@@ -209,14 +225,15 @@ impl Approvals {
             Approval::Propose(_) => {
                 self.add(graph, uid, statement(What::Proposed(content)), at);
             }
-            Approval::Approve(it) => {
+            Approval::Approve(approval) => {
                 self.add(graph, uid, statement(What::Approved(content)), at);
-                for old in &it.supersedes {
+                for old in &approval.supersedes {
                     self.predecessors.entry(uid.to_owned()).or_default().insert(old.clone());
                     self.add(graph, old, statement(What::Superseded(uid.to_owned())), at);
                 }
             }
             Approval::Withdraw(_) => {
+                // An approver's withdrawal is a revocation. Any other is a retraction.
                 let what = if approves { What::Withdrawn } else { What::TakenBack };
                 self.add(graph, uid, statement(what), at);
             }
@@ -236,7 +253,7 @@ impl Approvals {
         }
     }
 
-    /// Something that was said of a policy ceased to count, or counts again.
+    /// Derives a policy's decisions again, after the verdict of one of its statements has changed.
     pub(crate) fn fold_anew(&mut self, graph: &Graph, uid: &str) {
         let Some(policy) = self.policies.get_mut(uid) else { return };
         let all = std::mem::take(&mut policy.all);

@@ -1,4 +1,4 @@
-//! The one way out: which version of an event an audience sees.
+//! Decides which version of an event an audience sees, and which of its fields. Every output passes through here.
 //!
 //! Storage hands out [`Versions`], whose content is private to this module. Every output therefore
 //! has to name its [`Audience`] and call [`present`]. [`Audience::version`] is the only place that

@@ -1,5 +1,9 @@
-//! How long calendars are kept, and what must not go meanwhile: a fold over what admins say. What nobody said anything of is
-//! kept for ever. Leaves to `handlers::erasure::sweep` to look for what has been kept long enough.
+//! The retention periods and legal holds that admins have set, and their requests to remove data.
+//!
+//! A *retention period* erases a calendar's events some months after they end. Without one, they are kept forever. A *legal hold*
+//! blocks any erasure. A [`Keep`] statement in the log sets both for one calendar or event, which [`Kept`] names.
+//!
+//! This module only records the statements. The *sweep* in `handlers::erasure::sweep` finds the events that have expired.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +22,9 @@ pub(crate) fn reasons<'a>(texts: impl IntoIterator<Item = &'a String>) -> Vec<St
     let mut found: Vec<String> = Vec::new();
     for text in texts {
         let mut parts = text.split(SEPARATOR).filter(|part| !part.is_empty());
-        for reason in [parts.next().unwrap_or(";")].into_iter().chain(parts) {
+        // A text of only separators is still a hold.
+        let first = parts.next().unwrap_or(";");
+        for reason in std::iter::once(first).chain(parts) {
             if !found.iter().any(|known| known == reason) {
                 found.push(reason.to_owned());
             }
@@ -27,7 +33,7 @@ pub(crate) fn reasons<'a>(texts: impl IntoIterator<Item = &'a String>) -> Vec<St
     found
 }
 
-/// What stands of that.
+/// The period and the holds' reasons for one calendar or event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Rule {
     pub(crate) months: Option<u16>,
@@ -64,29 +70,35 @@ impl Rules {
             self.months.remove(id);
             self.months.extend(months.map(|months| (id.clone(), months)));
         }
+
         let entries = self.holds.remove(&what).map(|hold| hold.entries).unwrap_or_default();
-        self.holds.extend(hold.map(|reason| (what, Hold { reason, entries })));
+        if let Some(reason) = hold {
+            self.holds.insert(what, Hold { reason, entries });
+        }
     }
 }
 
-/// All that was said, whether it counts or not.
+/// All statements about retention, whether their entries are accepted or not.
 #[derive(Clone, Default)]
 pub(crate) struct Retention {
-    said: BTreeMap<Kept, BTreeMap<Index, Keep>>,
-    /// Whether something was said since somebody looked.
-    is_new: bool,
+    statements: BTreeMap<Kept, BTreeMap<Index, Keep>>,
+    /// Whether a period or a hold may have changed since the last call of [`Self::take_news`].
+    have_rules_changed: bool,
     /// Whether a request or an erasure arrived since the last sweep.
     needs_sweep: bool,
+    /// For each private event, the entries that ask its office to let it expire.
     expiry_requests: BTreeMap<About, Vec<Index>>,
+    /// The requests to erase a person's data.
     person_requests: BTreeMap<Index, HashedNames>,
     /// For each person request, the entries that answer it and their counts of remaining events.
     completions: BTreeMap<EntryHash, BTreeMap<Index, u64>>,
 }
 
 impl Retention {
+    /// Records the statement of a log entry.
     pub(crate) fn take(&mut self, at: Index, keep: Keep) {
-        self.said.entry(keep.what.clone()).or_default().insert(at, keep);
-        self.is_new = true;
+        self.statements.entry(keep.what.clone()).or_default().insert(at, keep);
+        self.have_rules_changed = true;
     }
 
     pub(crate) fn take_cleanup(&mut self, at: Index, cleanup: Cleanup) {
@@ -97,7 +109,9 @@ impl Retention {
                     self.expiry_requests.entry(about).or_default().push(at);
                 }
             }
-            Cleanup::ErasePerson(names) => drop(self.person_requests.insert(at, names)),
+            Cleanup::ErasePerson(names) => {
+                self.person_requests.insert(at, names);
+            }
             Cleanup::PersonErased(result) => {
                 self.completions.entry(result.request).or_default().insert(at, result.remaining);
             }
@@ -105,7 +119,7 @@ impl Retention {
     }
 
     pub(crate) fn note_rules_changed(&mut self) {
-        self.is_new = true;
+        self.have_rules_changed = true;
     }
 
     pub(crate) fn request_sweep(&mut self) {
@@ -113,12 +127,12 @@ impl Retention {
     }
 
     pub(crate) fn has_news(&self) -> bool {
-        self.is_new || self.needs_sweep
+        self.have_rules_changed || self.needs_sweep
     }
 
     /// Whether the rules changed, and whether a sweep was requested, since the last call.
     pub(crate) fn take_news(&mut self) -> (bool, bool) {
-        (std::mem::take(&mut self.is_new), std::mem::take(&mut self.needs_sweep))
+        (std::mem::take(&mut self.have_rules_changed), std::mem::take(&mut self.needs_sweep))
     }
 
     /// The entries that request the expiry of a private event.
@@ -140,13 +154,13 @@ impl Retention {
 
     /// The entries of all [`Keep`] statements.
     pub(crate) fn entries(&self) -> impl Iterator<Item = Index> {
-        self.said.values().flat_map(|statements| statements.keys().copied())
+        self.statements.values().flat_map(|statements| statements.keys().copied())
     }
 
     /// Whether a statement about `what` has repeated a hold that was placed under another name.
     pub(crate) fn has_repeated(&self, graph: &Graph, what: &Kept, hold: &Hold) -> bool {
         let reason = hold.reason.split(SEPARATOR).next();
-        self.said.get(what).into_iter().flatten().any(|(at, keep)| {
+        self.statements.get(what).into_iter().flatten().any(|(at, keep)| {
             let mut reasons = keep.hold.iter().flat_map(|text| text.split(SEPARATOR));
             graph.node(*at).verdict == Verdict::Accepted
                 && reasons.any(|own| Some(own) == reason)
@@ -157,38 +171,44 @@ impl Retention {
     /// The rules under the names that admins gave. `holds::rules` has the rules in force.
     pub(crate) fn stored_rules(&self, graph: &Graph) -> Rules {
         let mut rules = Rules::default();
-        for (what, statements) in &self.said {
+        for (what, statements) in &self.statements {
             let Rule { months, holds } = self.rule(graph, what);
             if let (Kept::Calendar(id), Some(months)) = (what, months) {
                 rules.months.insert(id.clone(), months);
             }
-            if holds.is_empty() {
-                continue;
+            if !holds.is_empty() {
+                let entries = unreleased_holds(graph, statements);
+                rules.holds.insert(what.clone(), Hold { reason: holds.join(SEPARATOR), entries });
             }
-            let accepted = statements
-                .keys()
-                .copied()
-                .filter(|at| graph.node(*at).verdict == Verdict::Accepted);
-            let (mut entries, releases): (Vec<Index>, Vec<Index>) =
-                accepted.partition(|at| statements[at].hold.is_some());
-            entries.retain(|at| !graph.is_ancestor(*at, &releases));
-            rules.holds.insert(what.clone(), Hold { reason: holds.join(SEPARATOR), entries });
         }
         rules
     }
 
-    /// All of which something was said.
+    /// The calendars and events that any statement is about.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Kept> {
-        self.said.keys()
+        self.statements.keys()
     }
 
-    /// What holds. Of what admins said who did not know of each other the longest time does, and every reason.
+    /// The current rule. Of concurrent statements, the longest period applies, and every hold.
     pub(crate) fn rule(&self, graph: &Graph, what: &Kept) -> Rule {
-        let last = self.said.get(what).map(|said| graph.standing(said)).unwrap_or_default();
-        let is_for_ever = last.iter().any(|it| it.months.is_none());
-        let months = last.iter().filter_map(|it| it.months).max().filter(|_| !is_for_ever);
-        let mut holds: Vec<String> = last.into_iter().filter_map(|it| it.hold.clone()).collect();
+        let latest = self.statements.get(what).map(|all| graph.standing(all)).unwrap_or_default();
+
+        let is_kept_forever = latest.iter().any(|keep| keep.months.is_none());
+        let longest = latest.iter().filter_map(|keep| keep.months).max();
+        let months = if is_kept_forever { None } else { longest };
+
+        let mut holds = Vec::from_iter(latest.into_iter().filter_map(|keep| keep.hold.clone()));
         holds.sort();
         Rule { months, holds: reasons(&holds) }
     }
+}
+
+/// The accepted statements with a hold that no accepted statement without one has followed.
+fn unreleased_holds(graph: &Graph, statements: &BTreeMap<Index, Keep>) -> Vec<Index> {
+    let accepted =
+        statements.keys().copied().filter(|at| graph.node(*at).verdict == Verdict::Accepted);
+    let (mut holds, releases): (Vec<Index>, Vec<Index>) =
+        accepted.partition(|at| statements[at].hold.is_some());
+    holds.retain(|at| !graph.is_ancestor(*at, &releases));
+    holds
 }

@@ -1,4 +1,9 @@
 //! The part of a policy's record that [`fasti_policy::effects`] compares.
+//!
+//! A command takes a snapshot before and after its write, and tells the user the *effects*: what now differs, on which days and at
+//! which offices. Only *adopted* terms, which were published or approved, bind an office. So a write that awaits approval reports
+//! the effects that its approval would have. [`Named`] has the terms that the request named, and a *surprise* is a warning about
+//! an effect beyond those.
 
 use std::collections::BTreeMap;
 
@@ -66,6 +71,7 @@ impl Snapshot {
         Self::compare_in(Detail::Text, sides, named, today)
     }
 
+    /// Like [`Self::compare`], with a choice of detail. A side is `None` if the policy does not exist then.
     pub(crate) fn compare_in(
         detail: Detail,
         [before, after]: [Option<&Self>; 2],
@@ -74,20 +80,24 @@ impl Snapshot {
     ) -> (Effects, Vec<String>) {
         let pending = after.and_then(|after| after.pending.as_ref());
         if can_have_immediate_effects(before, after) {
-            let [old, new] = [before, after].map(|side| side.map(|side| &side.adopted));
+            let old = before.map(|before| &before.adopted);
+            let new = after.map(|after| &after.adopted);
             let comparison = Comparison::new(old, new, today);
             let effects = comparison.effects(detail);
             if pending.is_none() || !effects.effects.is_empty() {
                 return (effects, comparison.surprises(named));
             }
         }
+
+        // Nothing changes at once, so compare the states that an approval would give.
         let old = before.map(|before| before.pending.as_ref().unwrap_or(&before.adopted));
         if let (Some(after), Some(old), Some(new)) = (after, old, pending)
             && after.is_adopted
-            && only_reverts([&after.adopted, old, new])
+            && only_reverts(&after.adopted, old, new)
         {
             return Default::default();
         }
+
         let comparison = Comparison::new(old, pending, today);
         // The approval will warn about the changes that a decision leaves pending.
         let warnings = if named.covers_all() { Vec::new() } else { comparison.surprises(named) };
@@ -105,11 +115,14 @@ impl Snapshot {
 }
 
 /// Whether every part that a write changed has its adopted value again, so that an approval would not touch it.
-fn only_reverts(versions: [&Facts; 3]) -> bool {
-    let [adopted, old, new] = versions
-        .map(|facts| substance(&facts.content, Ignoring::ResponsesAndForm).unwrap_or_default());
-    let pending = selection::differences(&adopted, &new);
-    selection::differences(&old, &new).keys().all(|part| !pending.contains_key(part))
+fn only_reverts(adopted: &Facts, old: &Facts, new: &Facts) -> bool {
+    let terms =
+        |facts: &Facts| substance(&facts.content, Ignoring::ResponsesAndForm).unwrap_or_default();
+    let new_terms = terms(new);
+
+    let pending = selection::differences(&terms(adopted), &new_terms);
+    let written = selection::differences(&terms(old), &new_terms);
+    written.keys().all(|part| !pending.contains_key(part))
 }
 
 /// Whether a write can change anything without an approval.
@@ -134,29 +147,36 @@ fn offices(record: &PolicyRecord<'_>, content: &Object) -> Vec<Office> {
     if requests.is_empty() && !timeline.lists_offices() {
         return Vec::new();
     }
+
     let Scope { log, includes, .. } = record.scope;
     let mut offices: BTreeMap<OfficeIdentity, Office> = BTreeMap::new();
     for (key, member) in log.roster().removed().iter().chain(log.roster().members()) {
-        if !member.admissions().any(includes) || member.removals.values().any(|it| includes(it.at))
-        {
+        // The scope may be a past state, in which a removed office was still a member.
+        let is_member = member.admissions().any(includes)
+            && !member.removals.values().any(|removal| includes(removal.at));
+        if !is_member {
             continue;
         }
+
         let identity = log.roster().identity(key);
         let is_asked = !requests.is_empty() && timeline.ever_covers(&identity);
         let mut answers = Answers {
             is_auditor: member.roles == [Role::Auditor],
-            added: is_asked.then(|| record.added(&identity)).flatten(),
+            added: if is_asked { record.added(&identity) } else { None },
             signed: BTreeMap::new(),
         };
-        for signed in record.sign_offs(identity, record.today).filter(|it| it.retraction.is_none())
-        {
-            for request in requests.iter().filter(|request| record.answers(signed, request)) {
-                let day = || record.scope.day_of(signed.at);
+
+        // Each request gets the day of the first sign-off that answers it.
+        let sign_offs = record.sign_offs(identity, record.today);
+        for sign_off in sign_offs.filter(|sign_off| sign_off.retraction.is_none()) {
+            for request in requests.iter().filter(|request| record.answers(sign_off, request)) {
+                let day = || record.scope.day_of(sign_off.at);
                 answers.signed.entry(request.id.clone()).or_insert_with(day);
             }
         }
         offices.insert(identity, Office { identity, name: member.name.clone(), answers });
     }
+
     let mut offices = Vec::from_iter(offices.into_values());
     offices.sort_by(|a, b| a.name.cmp(&b.name));
     offices

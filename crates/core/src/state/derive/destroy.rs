@@ -1,5 +1,8 @@
 //! Destroys the bodies that an erasure covers.
 //!
+//! An *erasure* is an admin's log entry that names events by the hashes of their UIDs, its *subjects*. It hides them at once, and
+//! stays *open* until the *bodies* of their entries, which have the content, are destroyed.
+//!
 //! This waits until every writing office knows of the erasure. Before that, a removal in transit
 //! could void it after some offices had destroyed data that others still have.
 
@@ -19,10 +22,14 @@ const UIDS_PER_PAGE: usize = 1024;
 /// Finishes an erasure that can no longer become void, except for the events under a legal hold.
 pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, erasure: Index) {
     log.set_erasure_open(erasure, false);
-    let statement = log.statement(erasure).filter(|_| log.is_accepted(erasure));
-    let Some(Statement::Erase(erase)) = statement else { return };
+    let Some(Statement::Erase(erase)) = log.statement(erasure) else { return };
+    if !log.is_accepted(erasure) {
+        return;
+    }
+
     let rules = holds::rules(log, calendars);
-    let (mut destroyed, mut uids) = (false, Vec::new());
+    let mut has_destroyed = false;
+    let mut erased_uids = Vec::new();
     let mut private = None;
     for subject in &erase.events {
         let entries = calendars.documents().past(subject);
@@ -30,6 +37,7 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
             // A restored node receives the entries without the bodies that its peers have destroyed.
             private.get_or_insert_with(|| private_uids(calendars, &erase.events)).remove(subject)
         });
+
         if let Some(uid) = uid.filter(|uid| calendars.documents().about(uid) == *subject) {
             if is_held(log, calendars, &rules, &uid, erasure) {
                 log.set_erasure_open(erasure, true);
@@ -37,42 +45,75 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
                 calendars.retention_mut().request_sweep();
                 continue;
             }
-            let keeps_uid = |at: &Index| {
-                log.graph().is_ancestor(erasure, &[*at]) && edited_uid(log, *at).is_some()
-            };
-            // The local data can wait for a later erasure only if that will still find the UID.
-            let waits = !is_last_open(log, calendars, &uid, erasure)
-                && (calendars.private().contains(&uid) || entries.iter().any(keeps_uid));
-            if !waits && calendars.event(log, &uid).is_none() {
-                if calendars.private().contains(&uid) {
-                    calendars.private_mut().purge(&uid);
-                    destroyed = true;
-                }
-                calendars.people_mut().purge(&uid);
-                calendars.imports_mut().purge(&uid);
-                calendars.sent_mut().purge(&uid);
+            let can_wait = can_await_later_erasure(log, calendars, &uid, erasure, &entries);
+            if !can_wait && calendars.event(log, &uid).is_none() {
+                has_destroyed |= purge_local_data(calendars, &uid);
             }
-            uids.push(uid);
+            erased_uids.push(uid);
         }
-        if calendars.document_index().is_used() {
-            for at in entries.iter().filter(|at| !log.graph().is_ancestor(erasure, &[**at])) {
-                if let Some(statement) = log.statement(*at) {
-                    calendars.document_index_mut().remove(*at, &statement);
-                }
-            }
-        }
+
+        remove_from_document_index(log, calendars, erasure, &entries);
         calendars.documents_mut().destroy_footprints(subject);
-        destroyed |= log.destroy_bodies(erasure, &entries);
+        has_destroyed |= log.destroy_bodies(erasure, &entries);
     }
+
     // Earlier changes named these events only through the destroyed bodies.
-    if !uids.is_empty() {
-        let number = calendars.changes_mut().store_without_entry(uids.clone());
-        uids.iter().for_each(|uid| calendars.projection_mut().renumber(uid, number));
+    if !erased_uids.is_empty() {
+        let number = calendars.changes_mut().store_without_entry(erased_uids.clone());
+        for uid in &erased_uids {
+            calendars.projection_mut().renumber(uid, number);
+        }
     }
-    if destroyed {
+    if has_destroyed {
         calendars.cleanup_mut().note_destroyed();
     }
     calendars.cleanup_mut().note_finished(&log.graph().node(erasure).hash);
+}
+
+/// An event's local data can wait for a later erasure only if that will still find the UID: in the private details, or in
+/// an edit that follows this erasure.
+fn can_await_later_erasure(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    erasure: Index,
+    entries: &[Index],
+) -> bool {
+    if is_last_open(log, calendars, uid, erasure) {
+        return false;
+    }
+    let keeps_uid =
+        |at: &Index| log.graph().is_ancestor(erasure, &[*at]) && edited_uid(log, *at).is_some();
+    calendars.private().contains(uid) || entries.iter().any(keeps_uid)
+}
+
+/// Removes the data about an event that is not in the log. Returns whether it had private details.
+fn purge_local_data(calendars: &mut CalendarState, uid: &str) -> bool {
+    let is_private = calendars.private().contains(uid);
+    if is_private {
+        calendars.private_mut().purge(uid);
+    }
+    calendars.people_mut().purge(uid);
+    calendars.imports_mut().purge(uid);
+    calendars.sent_mut().purge(uid);
+    is_private
+}
+
+/// Removes the entries that the erasure covers: all except its descendants.
+fn remove_from_document_index(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    erasure: Index,
+    entries: &[Index],
+) {
+    if !calendars.document_index().is_used() {
+        return;
+    }
+    for at in entries.iter().filter(|at| !log.graph().is_ancestor(erasure, &[**at])) {
+        if let Some(statement) = log.statement(*at) {
+            calendars.document_index_mut().remove(*at, &statement);
+        }
+    }
 }
 
 fn edited_uid(log: &Replica, at: Index) -> Option<String> {
@@ -84,7 +125,8 @@ fn edited_uid(log: &Replica, at: Index) -> Option<String> {
 
 /// The UIDs of those subjects that have private details at this office.
 fn private_uids(calendars: &CalendarState, subjects: &[About]) -> BTreeMap<About, String> {
-    let (mut found, mut next) = (BTreeMap::new(), Some(String::new()));
+    let mut found = BTreeMap::new();
+    let mut next = Some(String::new());
     while let Some(after) = next {
         let uids = calendars.private().uids_after(&after, UIDS_PER_PAGE);
         next = uids.last().cloned();

@@ -1,4 +1,8 @@
 //! Finds the events whose effective versions changed in a step, and the parts that changed with them.
+//!
+//! The *working copy* has all of an event's edits, and its *effective version* is the one that calendars show. A policy's *parts* are
+//! the further events that it generates, such as meetings and deadlines. The *projection* stores all of these for readers. A *step*
+//! is one batch of the node's work, after which the projection is brought up to date.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,18 +37,24 @@ pub(super) fn outdated<'a>(
     calendars: &mut CalendarState,
     uids: impl Iterator<Item = &'a String>,
 ) -> BTreeMap<String, Projected> {
-    let changed = |uid: &String| {
-        let copy = calendars.projection().working_copy(uid);
-        let copy = copy.filter(|_| !calendars.awaits_merge(log, uid));
-        let (copy, effective) = versions(log, calendars, copy)?;
+    let mut outdated = BTreeMap::new();
+    for uid in uids {
+        let Some(copy) = calendars.projection().working_copy(uid) else { continue };
+        if calendars.awaits_merge(log, uid) {
+            continue;
+        }
+
+        let effective = effective::of(log, calendars, &copy);
         let is_current = calendars.projection().has_effective(uid, &effective)
             && !calendars.dated().has_expired(uid);
         calendars.dated_mut().set_validity(uid, effective.validity.as_ref());
+
         let versions = Some((copy, effective));
-        (!is_current || !changed_parts(calendars, uid, &versions).is_empty())
-            .then(|| (uid.clone(), versions))
-    };
-    uids.filter_map(changed).collect()
+        if !is_current || !changed_parts(calendars, uid, &versions).is_empty() {
+            outdated.insert(uid.clone(), versions);
+        }
+    }
+    outdated
 }
 
 /// The parts that storing these versions creates, changes or removes.
@@ -56,6 +66,8 @@ pub(super) fn changed_parts(
     if policy::candidate_id(uid).is_none() {
         return BTreeMap::new();
     }
+
+    // Start by removing every stored part. Then keep or replace those that the policy still has.
     let projection = calendars.projection();
     let mut changed: BTreeMap<String, Projected> =
         projection.parts_of(uid).into_iter().map(|part| (part, None)).collect();
@@ -76,23 +88,24 @@ pub(super) fn changed_parts(
 
 /// Restores the conflicts of policies after a start. Computing every effective version again would dominate the startup
 /// time, so the stored ones are trusted unless another release or office wrote them.
+///
 /// Returns the policies that are computed again only for calendars, or `None` if the stored versions are trusted.
 pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTreeSet<String>> {
     let mut uids = calendars.conflicts_mut().take_replayed_policies()?;
-    if calendars.projection_mut().begin_effective_check(log.origin().first_key()) {
-        calendars.located_mut().invalidate();
-        calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
-        // Rebooking checks these in a later step, where a missing label would count as a change.
-        let midnight = Zone::utc().to_timestamp(calendars.today().into());
-        let mut booked =
-            bookings::to_rebook(calendars, midnight.map_or(0, |time| time.as_second()));
-        // Earlier releases did not store the booked room.
-        let registers = calendars.bookings().registers();
-        booked.extend(registers.flat_map(|register| bookings::upcoming(calendars, register)));
-        calendars.conflicts_mut().recheck_bookings(booked);
-        uids.retain(|uid| !has_outdated_revocation(log, calendars, uid));
-        return Some(uids);
+    let needs_check = calendars.projection_mut().begin_effective_check(log.origin().first_key());
+    if !needs_check {
+        restore_conflicts(log, calendars, uids);
+        return None;
     }
+
+    calendars.located_mut().invalidate();
+    calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
+    recheck_booked_events(calendars);
+    uids.retain(|uid| !has_outdated_revocation(log, calendars, uid));
+    Some(uids)
+}
+
+fn restore_conflicts(log: &Replica, calendars: &mut CalendarState, uids: BTreeSet<String>) {
     for uid in uids {
         if calendars.projection().is_contested(&uid) || calendars.awaits_merge(log, &uid) {
             let contest = PolicyRecord::now(log, calendars, &uid).contest();
@@ -103,7 +116,18 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTr
             calendars.conflicts_mut().set_policy(uid, contest);
         }
     }
-    None
+}
+
+fn recheck_booked_events(calendars: &mut CalendarState) {
+    // Rebooking checks these in a later step, where a missing label would count as a change.
+    let midnight = Zone::utc().to_timestamp(calendars.today().into());
+    let mut booked = bookings::to_rebook(calendars, midnight.map_or(0, |time| time.as_second()));
+
+    // Earlier releases did not store the booked room.
+    let registers = calendars.bookings().registers();
+    booked.extend(registers.flat_map(|register| bookings::upcoming(calendars, register)));
+
+    calendars.conflicts_mut().recheck_bookings(booked);
 }
 
 /// Whether a revoked policy has a proposal or edited terms. Releases up to 0.5 delivered those, so systems need a correction.
@@ -121,14 +145,14 @@ pub(super) fn add_missing(log: &Replica, calendars: &mut CalendarState) {
     if !calendars.projection_mut().begin_effective_versions() {
         return;
     }
+
     let mut uids = calendars.projection().policy_uids();
     uids.extend(calendars.approvals().policies().map(|(uid, _)| uid.clone()));
     let mut missing = outdated(log, calendars, uids.iter().filter(|uid| !parts::is_part(uid)));
     missing.retain(|_, versions| {
-        versions.as_ref().is_some_and(|(_, effective)| {
-            effective.approval.is_none_or(|status| {
-                status.state == PolicyState::Approved && !status.changed && !status.disputed
-            })
+        let Some((_, effective)) = versions else { return false };
+        effective.approval.is_none_or(|status| {
+            status.state == PolicyState::Approved && !status.changed && !status.disputed
         })
     });
     for (uid, versions) in missing.clone() {
@@ -137,6 +161,7 @@ pub(super) fn add_missing(log: &Replica, calendars: &mut CalendarState) {
     if missing.is_empty() {
         return;
     }
+
     let number = calendars.changes_mut().store_without_entry(missing.keys().cloned().collect());
     for (uid, versions) in missing {
         let rsvps = calendars.projection().row(&uid).map(|row| row.rsvps).unwrap_or_default();

@@ -1,4 +1,7 @@
 //! Keeps the record of whom each event concerns up to date.
+//!
+//! The record has the event's author, its owner and its invitees, each as a hashed [`Tag`]. It decides which of this office's users
+//! see a private event. A *private* event shares only its times with other offices, and a *secret* one shares nothing.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +22,7 @@ const BACKFILL_BATCH: usize = 500;
 /// The limit on the former invitees of one event.
 const FORMER_MAX: usize = 2000;
 
-/// With `finds_author`, this reads the event's first entry, which is slow for an old event.
+/// Updates an event's record. With `finds_author`, this reads the event's first entry, which is slow for an old event.
 pub(super) fn update(
     log: &Replica,
     calendars: &mut CalendarState,
@@ -30,24 +33,36 @@ pub(super) fn update(
     let meeting = Meeting::of(event.object());
     let invited: BTreeSet<Tag> =
         meeting.attendees().chain(meeting.organizer()).map(Tag::of).collect();
+    // `None` for a public event.
     let is_secret = calendars.private().get(uid).map(|overlay| overlay.is_secret());
+    let is_public = is_secret.is_none();
+
     // After an erasure, the first entry is the admin's.
-    let author = (finds_author
+    let updates_author = finds_author
         && is_secret != Some(true)
         && event.policy().is_none()
-        && !history::was_erased(log, calendars, uid))
-    .then(|| author(log, calendars, uid));
+        && !history::was_erased(log, calendars, uid);
+    let new_author = if updates_author { author(log, calendars, uid) } else { None };
+
+    // A private calendar concerns the invitees of all its events.
     let calendar = format!("{CALENDAR_UIDS}{}", event.calendar());
-    if is_secret.is_some() && !invited.is_empty() && calendars.private().contains(&calendar) {
+    if !is_public && !invited.is_empty() && calendars.private().contains(&calendar) {
         calendars.people_mut().update(&calendar, |people| people.invited.extend(&invited));
     }
+
     calendars.people_mut().update(uid, |people| {
-        people.author = author.unwrap_or(people.author);
-        people.was_public |= (people.is_secret, is_secret) == (Some(false), Some(true));
-        people.is_secret = is_secret;
-        if is_secret.is_none() {
-            (people.owner, people.was_public) = (None, false);
+        if updates_author {
+            people.author = new_author;
         }
+
+        let becomes_secret = people.is_secret == Some(false) && is_secret == Some(true);
+        people.was_public |= becomes_secret;
+        people.is_secret = is_secret;
+        if is_public {
+            people.owner = None;
+            people.was_public = false;
+        }
+
         if !is_calendar(uid) {
             let room = FORMER_MAX.saturating_sub(people.former.len());
             people.former.extend(people.invited.difference(&invited).take(room));
@@ -70,29 +85,41 @@ pub(super) fn backfill(log: &Replica, calendars: &mut CalendarState) {
     let Some(after) = calendars.people().backfill() else { return };
     let mut uids = Vec::new();
     calendars.projection().each_uid(after, |uid| {
-        uids.extend((uid != after).then_some(uid));
+        if uid != after {
+            uids.push(uid);
+        }
         uids.len() < BACKFILL_BATCH
     });
+
     for uid in &uids {
         let Some(copy) = calendars.projection().working_copy(uid) else { continue };
         update(log, calendars, uid, &copy.event, true);
         calendars.projection_mut().complete_index(uid);
         if calendars.private().contains(uid) {
-            let at = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
-            let name = at.filter(|at| log.origin_of(*at) == log.origin());
-            let name = name.and_then(|at| log.person_of(at)).filter(|name| is_user_name(name));
-            let (owner, was_public) = (name.as_deref().map(Tag::of), at.is_some());
-            calendars.people_mut().update(uid, |people| {
-                people.owner = people.owner.or(owner);
-                // Until the operator switches, all users see it.
-                people.was_public |= was_public;
-            });
+            backfill_owner(log, calendars, uid);
         }
     }
+
     let is_done = uids.len() < BACKFILL_BATCH;
-    calendars.people_mut().set_backfill(uids.pop().filter(|_| !is_done));
+    let resume_after = if is_done { None } else { uids.pop() };
+    calendars.people_mut().set_backfill(resume_after);
 }
 
+/// The owner of an older private event is the local user who last wrote its privacy.
+fn backfill_owner(log: &Replica, calendars: &mut CalendarState, uid: &str) {
+    let privacy_edit = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
+    let local_edit = privacy_edit.filter(|at| log.origin_of(*at) == log.origin());
+    let user = local_edit.and_then(|at| log.person_of(at)).filter(|name| is_user_name(name));
+    let owner = user.as_deref().map(Tag::of);
+
+    calendars.people_mut().update(uid, |people| {
+        people.owner = people.owner.or(owner);
+        // Until the operator switches to visibility per user, all users see it.
+        people.was_public |= privacy_edit.is_some();
+    });
+}
+
+/// The address of the user who created an event. `None` if no user did.
 fn author(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Tag> {
     let graph = log.graph();
     let first = graph.index_by_prefix(&calendars.documents().created(graph, uid)?)?;

@@ -1,7 +1,7 @@
 //! A joining office shows a peer's events until the log arrives that proves them.
 //!
-//! Previews exist only in the projection. They are never merged, and the office cannot edit them
-//! because it is not a member yet.
+//! These *previews* exist only in the *projection*, the stored events that readers see, where they are marked as unverified.
+//! They are never merged, and the office cannot edit them because it is not a member yet.
 
 use fasti_events::event;
 use fasti_policy::parts;
@@ -16,7 +16,8 @@ const EVENTS_MAX: u64 = 100_000;
 
 /// Shows events, given as UID and JSON.
 pub(crate) fn show(calendars: &mut CalendarState, events: Vec<(String, String)>) {
-    let (number, mut shown) = (calendars.changes().last() + 1, Vec::new());
+    let number = calendars.changes().last() + 1;
+    let mut shown = Vec::new();
     let projection = calendars.projection_mut();
     for (uid, json) in events {
         if projection.unverified() >= EVENTS_MAX
@@ -26,6 +27,7 @@ pub(crate) fn show(calendars: &mut CalendarState, events: Vec<(String, String)>)
         {
             continue;
         }
+
         // Accepts only what an edit could have written.
         let object = serde_json::from_str(&json).ok();
         let Some(fields) = object.and_then(|object| event::flatten(&object).ok()) else { continue };
@@ -45,6 +47,8 @@ pub(crate) fn drop_unconfirmed(log: &Replica, calendars: &mut CalendarState) {
     {
         return;
     }
+
+    // Rebuilding an event from its entries removes it if it has none.
     let last_entry = log.graph().len().saturating_sub(1);
     for uid in calendars.projection().unverified_uids() {
         calendars.projection_mut().mark_verified(&uid);

@@ -1,7 +1,11 @@
 //! Finds the events whose notes on edits are outdated.
+//!
+//! A calendar app cannot show that an edit awaits approval, so the editor's copy of the event has a *note* that says so. The
+//! edited event is a policy, or one of the meetings that a policy generates.
 
 use std::collections::BTreeSet;
 
+use fasti_base::person::Tag;
 use fasti_policy::meeting_edit::has_same_meetings;
 use fasti_replication::replica::Replica;
 
@@ -18,26 +22,13 @@ pub(super) fn drop_decided_notes(
     policies: &BTreeSet<String>,
 ) -> BTreeSet<String> {
     let mut uids = BTreeSet::new();
-    let notes = (!policies.is_empty()).then(|| copies::pending_notes(calendars.people().pages()));
-    for (editor, note) in notes.into_iter().flatten() {
+    if policies.is_empty() {
+        return uids;
+    }
+
+    for (editor, note) in copies::pending_notes(calendars.people().pages()) {
         let policy = effective::source(calendars, &note.uid);
-        let is_decided = policies.contains(&policy) && {
-            // The stored working copy lacks this step's edits.
-            let record = PolicyRecord::at(Scope::now(log, calendars), &policy, calendars.today());
-            let awaited = open_edits::awaited(calendars.people().pages(), editor, &note.uid);
-            let is_adopted = || match note.uid == policy {
-                _ if !awaited.is_empty() => {
-                    record.pending().changes.iter().all(|change| !awaited.contains(&change.key))
-                }
-                true => !record.view().changed,
-                false => has_same_meetings(
-                    &effective::unlabeled(&record),
-                    record.working().event.object(),
-                ),
-            };
-            !record.lifecycle.shows_proposal() && is_adopted()
-        };
-        if is_decided {
+        if policies.contains(&policy) && is_decided(log, calendars, &policy, editor, &note.uid) {
             let pages = calendars.people_mut().pages_mut();
             copies::set_note(pages, editor, &note.uid, None);
             open_edits::set_awaited(pages, editor, &note.uid, &BTreeSet::new());
@@ -46,4 +37,31 @@ pub(super) fn drop_decided_notes(
         }
     }
     uids
+}
+
+/// Whether a user's edit of an event no longer awaits approval. The event is `policy` or one of its parts.
+fn is_decided(
+    log: &Replica,
+    calendars: &CalendarState,
+    policy: &str,
+    editor: Tag,
+    uid: &str,
+) -> bool {
+    // The stored working copy lacks this step's edits.
+    let record = PolicyRecord::at(Scope::now(log, calendars), policy, calendars.today());
+    let awaited = open_edits::awaited(calendars.people().pages(), editor, uid);
+    if record.lifecycle.shows_proposal() {
+        return false;
+    }
+
+    if !awaited.is_empty() {
+        return record.pending().changes.iter().all(|change| !awaited.contains(&change.key));
+    }
+
+    // The note names no changes, so the whole policy or all its meetings must be adopted.
+    if uid == policy {
+        !record.view().changed
+    } else {
+        has_same_meetings(&effective::unlabeled(&record), record.working().event.object())
+    }
 }

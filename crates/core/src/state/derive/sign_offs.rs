@@ -1,6 +1,9 @@
 //! Shows this office's sign-off requests in its agenda, feeds and calendar apps.
 //!
-//! Each request is a part of its policy that no effective version lists, stored under a change without an entry.
+//! A *sign-off request* asks each office to confirm by some day that it has implemented a policy. A *part* is an event that a policy
+//! generates, and the *projection* stores the events that readers see.
+//!
+//! Each request is a part of its policy that no effective version lists, stored under a change without a log entry.
 //! Sync tokens therefore follow it, and streams and subscriptions do not.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +16,7 @@ use fasti_replication::log::row::Release;
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
+use super::effective::Projected;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, remove_derived};
@@ -33,37 +37,55 @@ struct Shown {
 pub(crate) fn update(log: &Replica, calendars: &mut CalendarState, now: i64) {
     let mut changed = BTreeMap::new();
     for uid in outdated(log, calendars) {
-        // The merge leads here again.
-        if calendars.awaits_merge(log, &uid) {
-            continue;
-        }
-        let copy = calendars.projection().working_copy(&uid);
-        let creator = copy.as_ref().and_then(|copy| copy.creator);
-        let record = copy
-            .filter(|_| log.may_write() && !calendars.private().contains(&uid))
-            .map(|copy| PolicyRecord::of(log, calendars, copy));
-        let Shown { events, validity } =
-            record.and_then(|record| shown(&record)).unwrap_or_default();
-        calendars.dated_mut().set_sign_off_validity(&uid, validity.as_ref());
-        changed.extend(stored(calendars, &uid).into_iter().map(|part| (part, None)));
-        for (part, mut event) in events {
-            let mut before =
-                calendars.projection().working_copy(&part).map(|copy| copy.event.into_object());
-            let created = before.as_ref().and_then(|before| before.get("created").cloned());
-            before.iter_mut().for_each(remove_derived);
-            if before.as_ref() == Some(&event) {
-                changed.remove(&part);
-            } else {
-                add_derived(&mut event, &part, created, now);
-                let copy = WorkingCopy::new(&part, creator, event);
-                changed.insert(part, Some((copy, Effective::default())));
-            }
+        // A policy that awaits its merge becomes outdated again afterward.
+        if !calendars.awaits_merge(log, &uid) {
+            add_changes(log, calendars, &uid, now, &mut changed);
         }
     }
-    if !changed.is_empty() {
-        let number = calendars.changes_mut().store_without_entry(changed.keys().cloned().collect());
-        for (part, versions) in changed {
-            super::store(log, calendars, &part, versions, number);
+    if changed.is_empty() {
+        return;
+    }
+
+    let number = calendars.changes_mut().store_without_entry(changed.keys().cloned().collect());
+    for (part, versions) in changed {
+        super::store(log, calendars, &part, versions, number);
+    }
+}
+
+/// Adds the events of one policy's requests that must be stored or removed.
+fn add_changes(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    uid: &str,
+    now: i64,
+    changed: &mut BTreeMap<String, Projected>,
+) {
+    let copy = calendars.projection().working_copy(uid);
+    let creator = copy.as_ref().and_then(|copy| copy.creator);
+    let Shown { events, validity } = match copy {
+        Some(copy) if log.may_write() && !calendars.private().contains(uid) => {
+            shown(&PolicyRecord::of(log, calendars, copy)).unwrap_or_default()
+        }
+        _ => Shown::default(),
+    };
+    calendars.dated_mut().set_sign_off_validity(uid, validity.as_ref());
+
+    // Start by removing every stored event. Then keep or replace those that are still shown.
+    changed.extend(stored(calendars, uid).into_iter().map(|part| (part, None)));
+    for (part, mut event) in events {
+        let mut before =
+            calendars.projection().working_copy(&part).map(|copy| copy.event.into_object());
+        let created = before.as_ref().and_then(|before| before.get("created").cloned());
+        if let Some(before) = &mut before {
+            remove_derived(before);
+        }
+
+        if before.as_ref() == Some(&event) {
+            changed.remove(&part);
+        } else {
+            add_derived(&mut event, &part, created, now);
+            let copy = WorkingCopy::new(&part, creator, event);
+            changed.insert(part, Some((copy, Effective::default())));
         }
     }
 }
@@ -73,7 +95,8 @@ fn outdated(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<String> {
     let (mut uids, signed) = calendars.dated_mut().take_stale_sign_offs();
     let own = signed.into_iter().filter(|(at, _)| log.origin_of(*at) == log.origin());
     uids.extend(own.map(|(_, uid)| uid));
-    // An office's due dates depend on when it joined.
+
+    // All requests are outdated if one of these premises changed. An office's due dates depend on when it joined.
     let admissions = log.roster().known(&log.office()).map(|member| member.admissions().count());
     let premises = (Release::THIS, log.office(), log.may_write(), admissions);
     if calendars.dated_mut().set_sign_off_premises(&premises) {
@@ -83,11 +106,15 @@ fn outdated(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<String> {
     uids
 }
 
+/// The UIDs of the stored events for a policy's requests.
 fn stored(calendars: &CalendarState, policy: &str) -> Vec<String> {
-    let (prefix, mut uids) = (parts::sign_off_prefix(policy), Vec::new());
+    let prefix = parts::sign_off_prefix(policy);
+    let mut uids = Vec::new();
     calendars.projection().each_uid(&prefix, |uid| {
         let is_inside = uid.starts_with(&prefix);
-        uids.extend(is_inside.then_some(uid));
+        if is_inside {
+            uids.push(uid);
+        }
         is_inside
     });
     uids
@@ -102,29 +129,31 @@ fn shown(record: &PolicyRecord<'_>) -> Option<Shown> {
     if requests.is_empty() || record.timeline().is_draft {
         return None;
     }
-    let (office, timeline) = (record.scope.log.origin(), record.timeline());
+
+    let office = record.scope.log.origin();
+    let timeline = record.timeline();
     let content = effective::unlabeled(record);
     let title = record.title_in(terms, today).unwrap_or(id);
-    let mut days: BTreeSet<Date> = timeline.amendments.clone();
+
+    // The days on which an event can change, without any edit.
+    let mut change_days: BTreeSet<Date> = timeline.amendments.clone();
     for period in timeline.periods(&office) {
-        days.insert(period.from);
-        days.extend(period.until.and_then(|last| last.tomorrow().ok()));
+        change_days.insert(period.from);
+        change_days.extend(period.until.and_then(|last| last.tomorrow().ok()));
     }
-    days.extend(timeline.cancellations.keys());
+    change_days.extend(timeline.cancellations.keys());
+
     let mut events = BTreeMap::new();
     for request in requests {
         let duty = record.duty(office, &request, today);
         let due: Date = duty.due.parse().ok()?;
-        days.extend(due.tomorrow().ok());
-        events.extend(parts::sign_off(
-            uid,
-            &content,
-            title,
-            &Request { due, ..request },
-            duty.state,
-        ));
+        change_days.extend(due.tomorrow().ok());
+
+        let own_request = Request { due, ..request };
+        events.extend(parts::sign_off(uid, &content, title, &own_request, duty.state));
     }
-    let start = days.range(..=today).next_back().copied().unwrap_or(Date::MIN);
-    let end = days.into_iter().find(|day| *day > today).unwrap_or(Date::MAX);
+
+    let start = change_days.range(..=today).next_back().copied().unwrap_or(Date::MIN);
+    let end = change_days.into_iter().find(|day| *day > today).unwrap_or(Date::MAX);
     Some(Shown { events, validity: Some(start..end) })
 }

@@ -1,8 +1,16 @@
-//! What calendars show about an event's rooms: a label if it lacks one, the booked room if it has no location, and an
-//! office's own room for a policy's meeting.
+//! What calendars show about an event's rooms: a label before its title if it lacks its room, the booked room if it has no
+//! location, and an office's own room for a policy's meeting.
 //!
 //! The notes are stored among the responses of resources, without an address. They therefore change the ETag that apps
-//! see, and never fail an edit's precondition.
+//! see, and never fail an edit's precondition. Such a response has the note's text as its reason, and its attendance says which
+//! note it is:
+//!
+//! | Attendance | Note |
+//! |---|---|
+//! | `Declined` | The label, for an invited or booked room |
+//! | `Partly` | The label, for a *typed* room: one that the event only names as its location |
+//! | `Accepted` | The location |
+//! | `Waiting` | The booked room |
 
 use fasti_base::error::Object;
 use fasti_events::privacy::is_redacted;
@@ -37,6 +45,7 @@ pub(crate) fn has_location(event: &Object) -> bool {
 }
 
 impl RoomNotes {
+    /// Reads the notes from an event's stored responses.
     pub(crate) fn among(responses: &[Rsvp]) -> Self {
         let text = |attendance| {
             let mut notes = responses.iter().filter(|response| Self::is_note(response));
@@ -64,17 +73,18 @@ impl RoomNotes {
         Self::is_note(response) && response.attendance == Attendance::Partly
     }
 
+    /// The stored form of the notes.
     pub(crate) fn into_responses(self) -> impl Iterator<Item = Rsvp> {
+        let of_label = if self.is_typed { Attendance::Partly } else { Attendance::Declined };
         let notes = [
-            (if self.is_typed { Attendance::Partly } else { Attendance::Declined }, self.label),
+            (of_label, self.label),
             (Attendance::Accepted, self.location),
             (Attendance::Waiting, self.booked),
         ];
         notes.into_iter().filter_map(|(attendance, text)| {
-            let (address, occurrence) = (String::new(), String::new());
             Some(Rsvp {
-                address,
-                occurrence,
+                address: String::new(),
+                occurrence: String::new(),
                 resource: None,
                 attendance,
                 reason: text?,
@@ -97,7 +107,9 @@ impl RoomNotes {
         if is_redacted(event) {
             return;
         }
-        if let Some(name) = self.booked.as_ref().filter(|_| !has_location(event)) {
+        if let Some(name) = &self.booked
+            && !has_location(event)
+        {
             insert_location(event, name);
         }
         if let Some(label) = &self.label {
@@ -116,24 +128,34 @@ impl RoomNotes {
         if audience == Audience::Export {
             return self.clone().without_label().shown_to(Audience::Agenda, event);
         }
-        if self.is_empty()
-            || !matches!(audience, Audience::Agenda | Audience::CalendarApp | Audience::Feed)
-        {
+        let sees_notes =
+            matches!(audience, Audience::Agenda | Audience::CalendarApp | Audience::Feed);
+        if self.is_empty() || !sees_notes {
             return event;
         }
-        // iCalendar has no mark for the booked room, so copies are recognized by its name instead.
-        let marked = self.booked.as_ref().filter(|_| audience == Audience::Agenda);
-        let marked =
-            marked.map(|name| json!({ "1": { "@type": "Location", "name": name, BOOKED: true } }));
-        // An agenda can have thousands of booked events, and parsing them would double its time.
-        if let (Content::Json(text), Some(places), None) = (&event, &marked, &self.label)
-            && let Some(members) =
-                text.strip_suffix('}').filter(|_| !text.contains("\"locations\""))
+
+        // Only the agenda gets the mark. iCalendar has none, so copies are recognized by the room's name instead.
+        let marked_room = match &self.booked {
+            Some(name) if audience == Audience::Agenda => {
+                Some(json!({ "1": { "@type": "Location", "name": name, BOOKED: true } }))
+            }
+            _ => None,
+        };
+
+        // An agenda can have thousands of booked events, and parsing them would double its time. So append to the JSON text.
+        if let Content::Json(text) = &event
+            && let Some(places) = &marked_room
+            && self.label.is_none()
+            && !text.contains("\"locations\"")
+            && let Some(members) = text.strip_suffix('}')
         {
             return Content::Json(format!("{members},\"locations\":{places}}}"));
         }
+
         let mut event = event.into_object();
-        if let Some(places) = marked.filter(|_| !has_location(&event)) {
+        if let Some(places) = marked_room
+            && !has_location(&event)
+        {
             event.insert("locations".into(), places);
         }
         self.apply(&mut event);
