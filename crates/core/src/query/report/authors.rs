@@ -1,10 +1,15 @@
 //! The edits that wrote the fields of a reported version.
+//!
+//! A field's last edit is not always its author. A rejection is written with a *revert*, an edit that restores an earlier value. An
+//! approval can leave some changes pending, so that the version has older values there. And an edit stores a whole text or list,
+//! which may have other authors' sentences or items.
 
 mod parts;
 
 use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
+use fasti_events::document::Written;
 use fasti_events::event::{self, Flat, Leaf};
 use fasti_events::policy_terms::Policy;
 use fasti_policy::amendments::path_in;
@@ -19,6 +24,9 @@ use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
+
+/// Merged values with their edits, by path.
+type Values = BTreeMap<String, Written>;
 
 /// A field of the reported version.
 struct Field {
@@ -36,57 +44,42 @@ pub(super) fn written(
     content: &Object,
     is_approved: bool,
 ) -> Vec<WrittenView> {
-    let (Scope { log, calendars, .. }, uid) = (record.scope, &record.uid);
-    let graph = log.graph();
-    let mut fields = history::values_at(log, calendars, uid, includes).unwrap_or_default();
-    // The approved values of the parts whose changes the approval left pending.
+    let Scope { log, calendars, .. } = record.scope;
+    let mut values = history::values_at(log, calendars, &record.uid, includes).unwrap_or_default();
+
     let mut unchanged = Flat::new();
-    let merged = (is_approved && record.scope.rules.has_selections)
-        .then(|| event::unflatten(&history::visible(fields.clone())));
-    if let Some(merged) = merged.filter(|merged| merged != content) {
-        let [old, new] = [content, &merged]
-            .map(|version| substance(version, record.scope.rules.ignoring).unwrap_or_default());
-        let left = selection::differences(&old, &new);
-        let is_left = |path: &String| {
-            selection::key_of(path).is_some_and(|key| left.keys().any(|part| covers(&key, part)))
-        };
-        fields.retain(|path, _| !is_left(path) && (left.is_empty() || path != Policy::KIND_PATH));
-        unchanged.extend(
-            old.into_iter().filter(|(path, _)| is_left(path) && !marks::is_bookkeeping(path)),
-        );
+    if is_approved && record.scope.rules.has_selections {
+        unchanged = remove_pending(record, content, &mut values);
     }
     let mut reverts = Vec::new();
     if record.scope.rules.has_timelines {
-        let visible = marks::visible(
-            fields.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect(),
-        );
-        let is_gone = |day| marks::under(&visible, &path_in(day, "")).next().is_none();
-        fields.retain(|path, _| {
-            visible.contains_key(path) && !marks::is_bookkeeping(path)
-                || marks::removal(path).is_some_and(is_gone)
-        });
+        remove_invisible(&mut values);
         reverts = rejection_reverts(record);
     }
-    // A rejection restores a value that an earlier edit wrote.
-    let original = |later: Option<Index>, field: (String, Option<Leaf>)| {
+
+    // The last edit that set a field to a value, up to the edit `until`. Reverts do not count.
+    let graph = log.graph();
+    let original_edit = |path: &str, value: &Leaf, until: Option<Index>| {
+        let field = (path.to_owned(), Some(value.clone()));
         let wrote_it = |at: &Index| {
             !reverts.contains(at)
                 && includes(*at)
-                && later.is_none_or(|later| graph.is_ancestor(*at, &[later]))
+                && until.is_none_or(|until| graph.is_ancestor(*at, &[until]))
                 && edit_of(graph, *at).is_some_and(|edit| edit.fields.contains(&field))
         };
-        let writers = history::edits(log, calendars, uid).into_iter().filter(wrote_it);
+        let writers = history::edits(log, calendars, &record.uid).into_iter().filter(wrote_it);
         writers.max_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
     };
+
     let mut reported = Vec::new();
     for (path, value) in unchanged {
-        let last = original(None, (path.clone(), Some(value.clone())));
+        let last = original_edit(&path, &value, None);
         reported.push(Field { path, value, last });
     }
-    for (path, value) in fields {
+    for (path, value) in values {
         let Some(mut at) = graph.index_by_prefix(&value.by) else { continue };
         if reverts.contains(&at) {
-            match original(Some(at), (path.clone(), Some(value.leaf.clone()))) {
+            match original_edit(&path, &value.leaf, Some(at)) {
                 Some(earlier) => at = earlier,
                 // A rejected amendment never applied.
                 None if marks::removal(&path).is_some() => continue,
@@ -95,6 +88,7 @@ pub(super) fn written(
         }
         reported.push(Field { path, value: value.leaf, last: Some(at) });
     }
+
     let by_edit = with_coauthors(record, includes, &reverts, &reported);
     let view =
         |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
@@ -104,6 +98,41 @@ pub(super) fn written(
     written
 }
 
+/// Removes the values whose changes an approval left pending. Returns the `approved` values of those parts.
+fn remove_pending(record: &PolicyRecord<'_>, approved: &Object, values: &mut Values) -> Flat {
+    let merged = event::unflatten(&history::visible(values.clone()));
+    if merged == *approved {
+        return Flat::new();
+    }
+
+    let ignoring = record.scope.rules.ignoring;
+    let mut old = substance(approved, ignoring).unwrap_or_default();
+    let new = substance(&merged, ignoring).unwrap_or_default();
+    let pending = selection::differences(&old, &new);
+    let is_pending = |path: &String| {
+        selection::key_of(path).is_some_and(|key| pending.keys().any(|part| covers(&key, part)))
+    };
+
+    values.retain(|path, _| !is_pending(path));
+    if !pending.is_empty() {
+        values.remove(Policy::KIND_PATH);
+    }
+    old.retain(|path, _| is_pending(path) && !marks::is_bookkeeping(path));
+    old
+}
+
+/// Keeps the values that users see, and the mark of each amendment that is removed.
+fn remove_invisible(values: &mut Values) {
+    let stored = values.iter().map(|(path, value)| (path.clone(), value.leaf.clone()));
+    let visible = marks::visible(stored.collect());
+    let is_gone = |day| marks::under(&visible, &path_in(day, "")).next().is_none();
+
+    values.retain(|path, _| {
+        let is_term = visible.contains_key(path) && !marks::is_bookkeeping(path);
+        is_term || marks::removal(path).is_some_and(is_gone)
+    });
+}
+
 /// Groups fields by their last edit. From level 4, a field also belongs to each edit that introduced one of its parts.
 fn with_coauthors(
     record: &PolicyRecord<'_>,
@@ -111,11 +140,13 @@ fn with_coauthors(
     reverts: &[Index],
     fields: &[Field],
 ) -> BTreeMap<Index, Vec<String>> {
-    let (Scope { log, calendars, .. }, graph) = (record.scope, record.scope.log.graph());
+    let Scope { log, calendars, .. } = record.scope;
+    let graph = log.graph();
     let rules = calendars.documents().rules(graph);
     let mut edits = history::edits(log, calendars, &record.uid);
     edits.retain(|at| includes(*at));
     let has_level_4 = edits.len() > 1 && edits.iter().any(|at| rules.is_level_4(*at));
+
     // A value that the first edit wrote cannot have another author's parts.
     let first = edits
         .first()
@@ -125,12 +156,14 @@ fn with_coauthors(
     let traced = fields.iter().filter(|field| has_level_4 && field.last.is_none_or(may_inherit));
     let is_authored = |at| rules.authorship(at).cause == Cause::Authored && !reverts.contains(&at);
     let mut origins = parts::origins(graph, rules, edits, traced, &is_authored);
+
+    // An edit that only takes a value back is listed only if the field has no other writer.
+    let withdraws =
+        |at: Index| reverts.contains(&at) || record.scope.has_no_author(&record.uid, at);
     let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
     for Field { path, last, .. } in fields {
         let mut writers = origins.remove(path.as_str()).unwrap_or_default();
-        let withdraws =
-            |at: &Index| reverts.contains(at) || record.scope.has_no_author(&record.uid, *at);
-        writers.extend(last.filter(|at| writers.is_empty() || !withdraws(at)));
+        writers.extend(last.filter(|at| writers.is_empty() || !withdraws(*at)));
         for at in writers {
             by_edit.entry(at).or_default().push(path.clone());
         }
@@ -140,12 +173,11 @@ fn with_coauthors(
 
 /// The edits by which rejections restored earlier values.
 fn rejection_reverts(record: &PolicyRecord<'_>) -> Vec<Index> {
-    let (Scope { log, calendars, .. }, graph) = (record.scope, record.scope.log.graph());
-    let rejections = record
-        .statements
-        .said
-        .iter()
-        .filter(|(_, said)| matches!(said.what, What::Rejected { .. }));
+    let Scope { log, calendars, .. } = record.scope;
+    let graph = log.graph();
+    let statements = record.statements.said.iter();
+    let rejections = statements.filter(|(_, said)| matches!(said.what, What::Rejected { .. }));
+
     let revert = |rejection: Index| {
         let mut edits = history::edits(log, calendars, &record.uid).into_iter();
         edits.rfind(|edit| {

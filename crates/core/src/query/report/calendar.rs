@@ -29,7 +29,8 @@ impl PolicyCalendarPlan {
     /// If the disk cannot be read.
     pub fn read(&self, disk: &Arc<dyn Disk>) -> Result<Vec<(String, Option<Value>)>, CommandError> {
         self.plan.open(disk, false, None)?.finish(|log, calendars| {
-            let (scope, reader) = (Scope::now(log, calendars), Reader::office(&**disk));
+            let scope = Scope::now(log, calendars);
+            let reader = Reader::office(&**disk);
             let ids = self.plan.uids.iter().filter_map(|uid| policy::candidate_id(uid));
             ids.map(|id| Ok((id.to_owned(), entry(scope, reader, id, self)?))).collect()
         })
@@ -80,18 +81,23 @@ impl PolicyCalendarPlan {
     }
 }
 
+/// One policy, as [`PolicyCalendarPlan::read`] returns it.
 fn entry(
     scope: Scope<'_>,
     reader: Reader<'_>,
     id: &str,
     plan: &PolicyCalendarPlan,
 ) -> Result<Option<Value>, CommandError> {
-    let (Scope { log, calendars, .. }, uid) = (scope, policy::uid(id));
-    let copy = calendars
-        .event(log, &uid)
-        .filter(|copy| policy::id_in(&uid, copy.event.object()).is_some());
-    let Some(copy) = copy.filter(|_| !calendars.private().contains(&uid)) else { return Ok(None) };
-    let (office, today) = (log.origin(), calendars.today());
+    let Scope { log, calendars, .. } = scope;
+    let uid = policy::uid(id);
+    let Some(copy) = calendars.event(log, &uid) else { return Ok(None) };
+    let is_policy = policy::id_in(&uid, copy.event.object()).is_some();
+    if !is_policy || calendars.private().contains(&uid) {
+        return Ok(None);
+    }
+
+    let office = log.origin();
+    let today = calendars.today();
     let mut record = PolicyRecord::of(log, calendars, copy);
     // Clients' edits are compared with the timeline's text, and a renaming does not update the document.
     record.scope.rules.has_current_names = false;
@@ -99,14 +105,16 @@ fn entry(
     if !record.timeline().ever_covers(&office) {
         return Ok(None);
     }
+
     let deadlines = parts::deadlines(adopted.content()).into_iter().map(|(name, day)| {
         let applies = record.timeline().deadline_applies(&office, day);
         json!({ "name": name, "day": day.to_string(), "applies": applies })
     });
-    let (pending, mut values) =
-        (pending_fields(&record), plan.conflict_values.get(&uid).cloned().unwrap_or_default());
+    let pending = pending_fields(&record);
+    let mut values = plan.conflict_values.get(&uid).cloned().unwrap_or_default();
     values.retain(|path, _| !pending.contains(&paths::name(path)));
     let conflicts = Vec::from_iter(plan.conflicts.get(&uid).into_iter().flatten());
+
     let mut policy = json!({
         "standing": record.timeline().standing(&office, today),
         "terms": terms::payload(&record, today),
@@ -125,8 +133,8 @@ fn entry(
 
 /// The adopted version's series of meetings.
 fn meetings(record: &PolicyRecord<'_>, reader: Reader<'_>) -> Result<Vec<Object>, CommandError> {
-    let (all, mut series) =
-        (record.scope.calendars.projection().parts_of(&record.uid), BTreeMap::new());
+    let all = record.scope.calendars.projection().parts_of(&record.uid);
+    let mut series = BTreeMap::new();
     for uid in all.iter().filter(|uid| parts::is_meeting(uid)) {
         series.extend(reader.item_told(uid)?.map(|item| (item.uid, item.event)));
     }
@@ -138,10 +146,11 @@ fn meetings(record: &PolicyRecord<'_>, reader: Reader<'_>) -> Result<Vec<Object>
 
 /// The names of the fields with a change that awaits approval, in any period.
 fn pending_fields(record: &PolicyRecord<'_>) -> BTreeSet<String> {
-    let Some(adopted) = record.lifecycle.separate_content().filter(|_| record.awaits_approval())
-    else {
+    let Some(adopted) = record.lifecycle.separate_content() else { return BTreeSet::new() };
+    if !record.awaits_approval() {
         return BTreeSet::new();
-    };
+    }
+
     let working = record.working().event.object();
     let [old, new] = [adopted, working].map(|version| {
         let mut fields = record_of(version, version);
@@ -152,6 +161,7 @@ fn pending_fields(record: &PolicyRecord<'_>) -> BTreeSet<String> {
     let is_change = |path: &&String| {
         !old.get(*path).zip(new.get(*path)).is_some_and(|(old, new)| old.means(new))
     };
+
     // A record without amendments has an empty list of them.
     let changed =
         old.keys().chain(new.keys()).filter(|path| *path != AMENDMENTS.name).filter(is_change);

@@ -1,5 +1,8 @@
 //! Whether a receipt that names an edit confirms that edit's own result.
 //!
+//! A *receipt* is an office's signed claim that a delivery reached its systems. A version's [`Source`] is a set of log entries that
+//! together give its content.
+//!
 //! A delivery carries the merge of concurrent edits, and its receipt names them all. So an office that confirmed a
 //! concurrent edit no later than this one was sent the merge, in which this edit may have lost.
 
@@ -55,17 +58,17 @@ impl<'a> Rivals<'a> {
         };
         let merged = self.edits.iter().filter(|(_, receipts)| receipts.iter().any(is_earlier));
         let heads: Vec<Index> = merged.map(|(at, _)| at).chain(self.source).copied().collect();
-        heads.len() == self.source.len()
-            || *self.merges.entry(heads).or_insert_with_key(|heads| {
-                let includes = |at| graph.is_ancestor(at, heads);
-                let fields = history::fields_at(self.log, self.calendars, self.uid, includes);
-                let merge = approvals::content(&event::unflatten(&fields.unwrap_or_default()));
-                let version = approvals::content(&self.version.content);
-                approvals::is_same_substance(
-                    &merge,
-                    &version,
-                    approvals::Ignoring::ResponsesAndForm,
-                )
-            })
+        let has_merged_rival = heads.len() > self.source.len();
+        if !has_merged_rival {
+            return true;
+        }
+
+        *self.merges.entry(heads).or_insert_with_key(|heads| {
+            let includes = |at| graph.is_ancestor(at, heads);
+            let fields = history::fields_at(self.log, self.calendars, self.uid, includes);
+            let merge = approvals::content(&event::unflatten(&fields.unwrap_or_default()));
+            let version = approvals::content(&self.version.content);
+            approvals::is_same_substance(&merge, &version, approvals::Ignoring::ResponsesAndForm)
+        })
     }
 }

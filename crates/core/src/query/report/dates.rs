@@ -1,12 +1,15 @@
-//! What dates are worth. Each entry has one by its author's clock, which may be wrong, or lie. But whoever writes upon an entry has
-//! seen it, and whatever it builds upon was there before it: so each office's dates say something of others' entries as well.
+//! Judges the times of log entries. Each has its author's clock time, which may be wrong or false.
 //!
-//! An entry was there by a moment if more offices say so than say otherwise:
-//! - those say so that wrote it, or something upon it, by then;
-//! - those say otherwise that wrote it, or something that it builds upon, after that. What has a date after the report was made
-//!   says nothing.
+//! An entry proves that its author had seen its ancestors. So each office's times are also evidence about other offices' entries.
+//! An entry *existed* at a moment if it has more witnesses for that than against it:
+//! - An office is a witness for it if it wrote the entry, or a descendant, with a time up to that moment.
+//! - An office is a witness against it if it wrote the entry, or an ancestor, with a later time. A time after the report was
+//!   `made` does not count.
 //!
-//! So it takes as many offices to move a date as know better.
+//! For example, Denver backdates an edit to March 1, but it descends from Boston's entry of June 1. One witness for March and one
+//! against are no majority, so the edit is not in a report as of March. Moving a date takes more offices than contradict it.
+//!
+//! A *branch* is a run of one key's entries, and a [`Clock`] selects entries by giving a count for each branch.
 
 use std::collections::BTreeMap;
 
@@ -15,23 +18,27 @@ use fasti_replication::gossip::clocks::APART;
 use fasti_replication::log::graph::{Clock, Graph, Index};
 use fasti_replication::replica::Replica;
 
-/// Two clocks that are apart from the others', one this way and one that, are still taken for right.
+/// The tolerated difference between two clocks, if one is early and the other late.
 const LEEWAY: i64 = 2 * APART;
 
-/// What was there by a moment. What an entry builds upon is in it whenever the entry is: whoever says that this was there has seen
-/// that too.
+/// The entries that existed at the time `until`. They include their ancestors, because a witness for an entry has seen those too.
 pub(super) fn there_by(log: &Replica, until: i64, made: i64) -> Clock {
-    let (graph, said) = (log.graph(), Said::new(log, until, made));
-    let there = |(branch, count)| (branch, said.there(graph, branch, count));
-    graph.now().into_iter().map(there).filter(|it| it.1 > 0).collect()
+    let graph = log.graph();
+    let witnesses = Witnesses::new(log, until, made);
+
+    let branches = graph.now().into_iter();
+    let counts =
+        branches.map(|(branch, length)| (branch, witnesses.count_existing(graph, branch, length)));
+    counts.filter(|(_, count)| *count > 0).collect()
 }
 
-/// The offices by their keys: one that took new ones still is one.
+/// The office of each key. An office that rotated its key is still one witness.
 pub(super) struct Writers(BTreeMap<OfficeId, OfficeIdentity>);
 
 impl Writers {
     pub(super) fn of(log: &Replica) -> Self {
-        let (graph, roster) = (log.graph(), log.roster());
+        let graph = log.graph();
+        let roster = log.roster();
         let tips: Vec<Index> = graph.tips().collect();
         let origin = |key: &OfficeId| (*key, roster.origin(graph, *key, &tips));
         Self(roster.offices().map(origin).collect())
@@ -41,84 +48,130 @@ impl Writers {
         let key = graph.author(at);
         self.0.get(&key).copied().unwrap_or(OfficeIdentity::from_first_key(key))
     }
+
+    /// Each office's latest time, up to `made`, among the last entries of each branch that an entry descends from.
+    fn latest_ancestors(
+        &self,
+        graph: &Graph,
+        at: Index,
+        made: i64,
+    ) -> BTreeMap<OfficeIdentity, i64> {
+        let mut times = BTreeMap::new();
+        for ancestor in graph.ends(&graph.clock([at])) {
+            let time = graph.node(ancestor).time;
+            if time <= made {
+                let latest = times.entry(self.of_entry(graph, ancestor)).or_insert(time);
+                *latest = time.max(*latest);
+            }
+        }
+        times
+    }
+
+    /// Each office's earliest time among its first descendants of an entry.
+    fn earliest_descendants(
+        &self,
+        graph: &Graph,
+        at: Index,
+        inside: &Clock,
+    ) -> BTreeMap<OfficeIdentity, i64> {
+        let mut times = BTreeMap::new();
+        for (key, office) in &self.0 {
+            for descendant in graph.first_descendant(*key, at).filter(|at| graph.is_in(*at, inside))
+            {
+                let time = graph.node(descendant).time;
+                let earliest = times.entry(*office).or_insert(time);
+                *earliest = time.min(*earliest);
+            }
+        }
+        times
+    }
 }
 
-/// What the dates of all entries say of a moment.
-struct Said {
-    /// Of each office what it had seen with all that has a date by then.
+/// The evidence that the entries' times give about one moment.
+struct Witnesses {
+    /// For each office, the entries that it had seen by then.
     seen: BTreeMap<OfficeIdentity, Clock>,
-    /// Of each office from where on its histories have entries with later dates.
+    /// For each office and branch, the position of its first entry with a later time.
     later: BTreeMap<OfficeIdentity, Clock>,
 }
 
-impl Said {
+impl Witnesses {
     fn new(log: &Replica, until: i64, made: i64) -> Self {
-        let (graph, writers) = (log.graph(), Writers::of(log));
-        let (mut last, mut first) = (Vec::new(), Vec::new());
-        for branch in graph.now().into_keys() {
-            let by = graph.last_dated(branch, &(i64::MIN..=until));
-            last.extend(by.and_then(|nth| graph.nth(branch, nth)));
-            let after = graph.first_dated(branch, &(until.saturating_add(1)..=made));
-            first.extend(after.and_then(|nth| graph.nth(branch, nth)).map(|at| (branch, at)));
-        }
-        let mut of_office: BTreeMap<OfficeIdentity, Vec<Index>> = BTreeMap::new();
-        for at in last {
-            of_office.entry(writers.of_entry(graph, at)).or_default().push(at);
-        }
-        let mut later: BTreeMap<OfficeIdentity, Clock> = BTreeMap::new();
-        for (branch, at) in first {
-            later
-                .entry(writers.of_entry(graph, at))
-                .or_default()
-                .insert(branch, graph.node(at).nth);
-        }
-        Self {
-            seen: of_office.into_iter().map(|(office, all)| (office, graph.clock(all))).collect(),
-            later,
-        }
-    }
+        let graph = log.graph();
+        let writers = Writers::of(log);
 
-    /// How many entries of a history were there.
-    fn there(&self, graph: &Graph, branch: u32, count: u32) -> u32 {
-        let was_there =
-            |nth| graph.nth(branch, nth).is_some_and(|at| self.was_there(graph, branch, nth, at));
-        // Mostly all of them were.
-        if count > 0 && was_there(count - 1) {
-            return count;
-        }
-        let (mut there, mut not) = (0, count);
-        while there < not {
-            let middle = there + (not - there) / 2;
-            match was_there(middle) {
-                true => there = middle + 1,
-                false => not = middle,
+        let mut last_entries: BTreeMap<OfficeIdentity, Vec<Index>> = BTreeMap::new();
+        let mut later: BTreeMap<OfficeIdentity, Clock> = BTreeMap::new();
+        for branch in graph.now().into_keys() {
+            let last_before = graph.last_dated(branch, &(i64::MIN..=until));
+            if let Some(at) = last_before.and_then(|nth| graph.nth(branch, nth)) {
+                last_entries.entry(writers.of_entry(graph, at)).or_default().push(at);
+            }
+
+            let first_after = graph.first_dated(branch, &(until.saturating_add(1)..=made));
+            if let Some(at) = first_after.and_then(|nth| graph.nth(branch, nth)) {
+                let office = writers.of_entry(graph, at);
+                later.entry(office).or_default().insert(branch, graph.node(at).nth);
             }
         }
-        there
+
+        let seen = last_entries.into_iter().map(|(office, last)| (office, graph.clock(last)));
+        Self { seen: seen.collect(), later }
     }
 
-    fn was_there(&self, graph: &Graph, branch: u32, nth: u32, at: Index) -> bool {
-        let has = |seen: &&Clock| seen.get(&branch).is_some_and(|count| *count > nth);
-        let say_so = self.seen.values().filter(has).count();
-        if say_so == 0 {
+    /// How many of a branch's first `length` entries existed.
+    fn count_existing(&self, graph: &Graph, branch: u32, length: u32) -> u32 {
+        let existed =
+            |nth| graph.nth(branch, nth).is_some_and(|at| self.existed(graph, branch, nth, at));
+        // Usually, all of them did.
+        if length > 0 && existed(length - 1) {
+            return length;
+        }
+
+        // A binary search for the first one that did not.
+        let mut low = 0;
+        let mut high = length;
+        while low < high {
+            let middle = low + (high - low) / 2;
+            if existed(middle) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        low
+    }
+
+    /// `at` is the `nth` entry of `branch`.
+    fn existed(&self, graph: &Graph, branch: u32, nth: u32, at: Index) -> bool {
+        let in_favor = self.seen.values().filter(|seen| has_entry(seen, branch, nth)).count();
+        if in_favor == 0 {
             return false;
         }
-        let below = graph.clock([at]);
-        let is_below = |first: (&u32, &u32)| below.get(first.0).is_some_and(|it| it > first.1);
-        say_so > self.later.values().filter(|firsts| firsts.iter().any(is_below)).count()
+
+        let ancestors = graph.clock([at]);
+        let wrote_later_ancestor = |firsts: &&Clock| {
+            firsts.iter().any(|(branch, nth)| has_entry(&ancestors, *branch, *nth))
+        };
+        let against = self.later.values().filter(wrote_later_ancestor).count();
+        in_favor > against
     }
 }
 
-/// What others' dates say of one entry.
+fn has_entry(entries: &Clock, branch: u32, nth: u32) -> bool {
+    entries.get(&branch).is_some_and(|count| *count > nth)
+}
+
+/// What other entries' times show about one entry's.
 pub(super) struct Bounds {
-    /// It was not there before.
+    /// The latest time of another office's entry before which this one did not exist.
     pub(super) not_before: Option<i64>,
-    /// Its own date can't be.
+    /// Whether its own time is contradicted by more than [`LEEWAY`].
     pub(super) impossible: bool,
 }
 
 impl Bounds {
-    /// As far as is known from what a report is made of.
+    /// Uses only the descendants `inside` the report.
     pub(super) fn of(
         graph: &Graph,
         writers: &Writers,
@@ -126,32 +179,23 @@ impl Bounds {
         made: i64,
         at: Index,
     ) -> Self {
-        let (author, time) = (writers.of_entry(graph, at), graph.node(at).time);
-        let mut below: BTreeMap<OfficeIdentity, i64> = BTreeMap::new();
-        for last in graph.ends(&graph.clock([at])) {
-            let date = graph.node(last).time;
-            if date <= made {
-                let latest = below.entry(writers.of_entry(graph, last)).or_insert(date);
-                *latest = date.max(*latest);
-            }
-        }
-        let mut above: BTreeMap<OfficeIdentity, i64> = BTreeMap::new();
-        for (key, office) in &writers.0 {
-            let first = graph.first_descendant(*key, at).filter(|it| graph.is_in(*it, inside));
-            for date in first.map(|it| graph.node(it).time) {
-                let earliest = above.entry(*office).or_insert(date);
-                *earliest = date.min(*earliest);
-            }
-        }
-        let there_by = |moment: i64| {
-            let say_so = above.values().filter(|it| **it <= moment).count();
-            say_so > below.values().filter(|it| **it > moment).count()
+        let author = writers.of_entry(graph, at);
+        let time = graph.node(at).time;
+        let ancestors = writers.latest_ancestors(graph, at, made);
+        let descendants = writers.earliest_descendants(graph, at, inside);
+        let existed = |moment: i64| {
+            let in_favor = descendants.values().filter(|time| **time <= moment).count();
+            let against = ancestors.values().filter(|time| **time > moment).count();
+            in_favor > against
         };
-        let others = below.iter().filter(|it| *it.0 != author).map(|it| *it.1);
-        let not_before = others.filter(|date| !there_by(date.saturating_sub(1))).max();
-        let impossible = time > made.saturating_add(LEEWAY)
-            || !there_by(time.saturating_add(LEEWAY))
-            || there_by(time.saturating_sub(LEEWAY));
-        Self { not_before, impossible }
+
+        let of_others = ancestors.iter().filter(|(office, _)| **office != author);
+        let other_times = of_others.map(|(_, time)| *time);
+        let not_before = other_times.filter(|time| !existed(time.saturating_sub(1))).max();
+
+        let is_in_future = time > made.saturating_add(LEEWAY);
+        let is_too_early = !existed(time.saturating_add(LEEWAY));
+        let is_too_late = existed(time.saturating_sub(LEEWAY));
+        Self { not_before, impossible: is_in_future || is_too_early || is_too_late }
     }
 }

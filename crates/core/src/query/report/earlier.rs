@@ -7,9 +7,11 @@ use fasti_base::error::{CommandError, invalid};
 use fasti_base::person::UserRole;
 use fasti_events::event;
 use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 
 use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{AsOf, EventView};
+use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, utc};
 use crate::state::present::{Access, Audience, Presented, present};
 use crate::state::rules::adoption::Scope;
@@ -33,29 +35,16 @@ impl ReadPlan {
         let unknown = || CommandError::UnknownEvent(uid.clone());
         self.open(disk, false, None)?.finish(|log, calendars| {
             let current = calendars.event(log, uid).ok_or_else(unknown)?;
-            // The text that an event had while it was public is as private as the event is now.
-            match meetings::access(log, calendars, &self.actor, uid) {
-                Access::None => return Err(unknown()),
-                Access::Busy => {
-                    let reason = format!("event {uid:?} is private to another user");
-                    return Err(CommandError::NotAllowed(reason));
-                }
-                Access::Full if privacy::other_owners(log, calendars, uid).is_empty() => {}
-                Access::Full => self.actor.require(
-                    UserRole::Operator,
-                    "read earlier versions of another office's private event",
-                )?,
-            }
-            if calendars.private().contains(uid) && history::edits(log, calendars, uid).is_empty() {
-                let reason = format!("event {uid:?} is private and has no history");
-                return Err(CommandError::NotAllowed(reason));
-            }
+            self.check_history_is_visible(log, calendars, uid)?;
+
             let (fields, edits) = history::fields_as_of(log, calendars, uid, as_of)?;
             let time = |at: &Index| log.graph().node(*at).time;
             let updated = edits.iter().map(time).max().unwrap_or_default();
             let mut content = event::unflatten(&fields);
             add_derived(&mut content, uid, edits.iter().map(time).min().map(utc), updated);
             let copy = WorkingCopy::new(uid, current.creator, content);
+
+            // Only editors may learn of a draft.
             if !self.actor.has_role(UserRole::Editor)
                 && was_draft(Scope::now(log, calendars), &copy, &edits, as_of)
             {
@@ -66,6 +55,33 @@ impl ReadPlan {
                 .map(Presented::into_view)
                 .ok_or_else(unknown)
         })
+    }
+
+    /// The text that an event had while it was public is as private as the event is now.
+    fn check_history_is_visible(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+        uid: &str,
+    ) -> Result<(), CommandError> {
+        match meetings::access(log, calendars, &self.actor, uid) {
+            Access::None => return Err(CommandError::UnknownEvent(uid.to_owned())),
+            Access::Busy => {
+                let reason = format!("event {uid:?} is private to another user");
+                return Err(CommandError::NotAllowed(reason));
+            }
+            Access::Full if privacy::other_owners(log, calendars, uid).is_empty() => {}
+            Access::Full => self.actor.require(
+                UserRole::Operator,
+                "read earlier versions of another office's private event",
+            )?,
+        }
+
+        if calendars.private().contains(uid) && history::edits(log, calendars, uid).is_empty() {
+            let reason = format!("event {uid:?} is private and has no history");
+            return Err(CommandError::NotAllowed(reason));
+        }
+        Ok(())
     }
 }
 

@@ -1,4 +1,7 @@
 //! The effects of a policy's past entries and versions, as they were on their day, and the comparison of two versions.
+//!
+//! An *effect* says what differs between two states of a policy, on which days and at which offices. A [`Snapshot`] has a policy's
+//! adopted state and the one after an approval, each as [`Facts`]. A [`Scope`] selects the log entries that make up a state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -52,14 +55,17 @@ impl ReadPlan {
             return Err(CommandError::UnknownEvent(String::new()));
         };
         self.open(disk, false, None)?.finish(|log, calendars| {
-            let (is_public, decisions) =
-                (!calendars.private().contains(uid), calendars.approvals().policy(uid));
+            let is_public = !calendars.private().contains(uid);
+            let decisions = calendars.approvals().policy(uid);
             let has_effects = policy::candidate_id(uid).is_some() && is_public;
+
             let edits = if has_effects { history::edits(log, calendars, uid).len() } else { 0 };
-            let limit = limit.min(SHORTEST_PAGE.max(EDIT_READS_MAX / edits.max(1)));
+            let longest_page = SHORTEST_PAGE.max(EDIT_READS_MAX / edits.max(1));
+            let limit = limit.min(longest_page);
             let cx = Context { log, calendars, actor: &self.actor, now: self.time };
             let Page { items, next } = views::history(cx, uid, before, limit)
                 .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))?;
+
             let mut past = Past::new(Scope::now(log, calendars), uid);
             let mut overruled = BTreeMap::new();
             if has_effects && self.sees_drafts() {
@@ -68,10 +74,15 @@ impl ReadPlan {
                 );
                 overruled = views::overruled::in_history(Scope::now(log, calendars), uid, &page);
             }
+
             let entry = |edit: WrittenView| {
                 let at = log.graph().index(&edit.by.entry);
-                let effects = (at.filter(|_| has_effects))
-                    .map(|at| past.effects_of(at, self.sees_drafts(), Detail::Text));
+                let effects = match at {
+                    Some(at) if has_effects => {
+                        past.effects_of(at, self.sees_drafts(), Detail::Text)
+                    }
+                    _ => Effects::default(),
+                };
                 let Annotation { time, reason, .. } =
                     at.map(|at| Annotation::read(log.graph(), at)).unwrap_or_default();
                 let decision = at.and_then(|at| Some(&decisions?.said.get(&at)?.what));
@@ -82,7 +93,7 @@ impl ReadPlan {
                 HistoryEntry {
                     edit,
                     withdrawal: decision.and_then(views::withdrawal),
-                    effects: effects.unwrap_or_default(),
+                    effects,
                     changed: time.map(|micros| micros.div_euclid(1000)),
                     reason: Some(reason).filter(|text| is_public && !text.is_empty()),
                     overruled: at.and_then(|at| overruled.remove(&at)).unwrap_or_default(),
@@ -141,10 +152,12 @@ impl ReadPlan {
                 ChangeName::Entry(hash) => {
                     let mut past = Past::new(scope, uid);
                     let at = past.find(hash)?;
-                    let submitted =
-                        self.sees_drafts().then(|| of_submitted(record, at, Detail::Values));
-                    let own = || past.effects_of(at, self.sees_drafts(), Detail::Values);
-                    return Some(submitted.flatten().unwrap_or_else(own));
+                    if self.sees_drafts()
+                        && let Some(effects) = of_submitted(record, at, Detail::Values)
+                    {
+                        return Some(effects);
+                    }
+                    return Some(past.effects_of(at, self.sees_drafts(), Detail::Values));
                 }
                 ChangeName::Amendment(day) => {
                     amendments::all(adopted).get(day)?;
@@ -178,7 +191,8 @@ impl VersionState {
     pub fn effects_since(self, older: Self) -> Effects {
         let mut sides = [older.facts, self.facts];
         if let [Some(old), Some(new)] = &mut sides {
-            (old.has_applied, new.has_applied) = (true, true);
+            old.has_applied = true;
+            new.has_applied = true;
             // Otherwise a predecessor would differ from its successor by being superseded.
             if old.id != new.id {
                 old.timeline.successors.clear();
@@ -193,39 +207,39 @@ impl VersionState {
 pub(super) fn of_approval(record: &PolicyRecord<'_>, detail: Detail) -> Option<Effects> {
     let Snapshot { adopted, pending, .. } = Snapshot::of(record)?;
     let approved = Facts { has_applied: true, ..pending? };
-    Some(
-        Comparison::new(Some(&adopted), Some(&approved), record.today)
-            .effects(detail)
-            .into_pending(),
-    )
+    let comparison = Comparison::new(Some(&adopted), Some(&approved), record.today);
+    Some(comparison.effects(detail).into_pending())
 }
 
 /// The effects of each listed version on its day, compared with the previous one.
 pub(super) fn of_versions(record: &PolicyRecord<'_>) -> Vec<Effects> {
-    let (scope, uid, versions) = (record.scope, &record.uid, record.versions());
-    let (mut past, mut all) = (Past::new(scope, uid), Vec::new());
-    let is_complete = versions.numbers(scope).first() == Some(&1);
+    let scope = record.scope;
+    let uid = &record.uid;
+    let versions = record.versions();
+    let lists_first_version = versions.numbers(scope).first() == Some(&1);
+
+    let mut past = Past::new(scope, uid);
+    let mut all = Vec::new();
     for (position, version) in versions.listed.iter().enumerate() {
         let source = &version.sources[0];
         let day = source.iter().map(|at| scope.day_of(*at)).max().unwrap_or(Date::MIN);
         let previous = match position.checked_sub(1) {
             Some(previous) => Some(versions.listed[previous].content.clone()),
-            None if is_complete => None,
-            None => past.working_copy(source, false),
+            None if lists_first_version => None,
+            None => past.working_copy(source, Moment::Before),
         };
-        let facts = |content, is_after| -> Option<Facts> {
-            let state = past.at(source, is_after, |scope| snapshot(scope, uid, content, day));
+
+        let facts = |content, moment| -> Option<Facts> {
+            let state = past.at(source, moment, |scope| snapshot(scope, uid, content, day));
             Some(state?.into_version())
         };
-        let before = previous.and_then(|content| facts(content, false));
+        let before = previous.and_then(|content| facts(content, Moment::Before));
         let before = before.map(|facts| Facts { has_applied: true, ..facts });
-        let after = facts(version.content.clone(), true);
+        let after = facts(version.content.clone(), Moment::After);
+
         let list = effects(before.as_ref(), after.as_ref(), day);
-        all.push(if after.is_some_and(|facts| facts.has_applied) {
-            list
-        } else {
-            list.into_pending()
-        });
+        let has_applied = after.is_some_and(|facts| facts.has_applied);
+        all.push(if has_applied { list } else { list.into_pending() });
     }
     all
 }
@@ -246,7 +260,9 @@ fn of_submitted(record: &PolicyRecord<'_>, at: Index, detail: Detail) -> Option<
     else {
         return None;
     };
-    let (scope, uid) = (record.scope, &record.uid);
+
+    let scope = record.scope;
+    let uid = &record.uid;
     let includes = |other| other != at && scope.precedes(other, at);
     let before = Scope { includes: &includes, ..scope };
     let submitted = WorkingCopy::new(uid, None, content.object(scope.log.graph()));
@@ -265,22 +281,32 @@ fn snapshot(scope: Scope<'_>, uid: &str, content: Object, day: Date) -> Option<S
     Snapshot::of(&PolicyRecord::at(scope, uid, day).with_working(copy))
 }
 
+/// A state relative to some entries: their ancestors alone, or with them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Moment {
+    Before,
+    After,
+}
+
 /// Reads a policy's earlier states.
 struct Past<'a> {
     scope: Scope<'a>,
     uid: &'a str,
-    /// The edits that the last merge left out, and its result. One entry's result is usually the next one's starting point.
-    merged: (Option<Vec<Index>>, Option<Object>),
+    /// The edits that the last merge left out. `None` before the first merge.
+    left_out: Option<Vec<Index>>,
+    /// The last merge's result. One entry's result is usually the next one's starting point.
+    merged: Option<Object>,
 }
 
 impl<'a> Past<'a> {
     fn new(scope: Scope<'a>, uid: &'a str) -> Self {
-        Self { scope, uid, merged: (None, None) }
+        Self { scope, uid, left_out: None, merged: None }
     }
 
     fn effects_of(&mut self, entry: Index, sees_drafts: bool, detail: Detail) -> Effects {
         let day = self.scope.day_of(entry);
-        let [before, after] = [false, true].map(|is_after| self.snapshot(entry, is_after, day));
+        let before = self.snapshot(entry, Moment::Before, day);
+        let after = self.snapshot(entry, Moment::After, day);
         if !sees_drafts && after.as_ref().is_some_and(|after| after.is_draft) {
             return Effects::default();
         }
@@ -295,34 +321,36 @@ impl<'a> Past<'a> {
     /// The working copy after an entry in the policy's history.
     fn content_after(&mut self, hash: &EntryHash, sees_drafts: bool) -> Option<Object> {
         let entry = self.find(hash)?;
-        let snapshot = self.snapshot(entry, true, self.scope.day_of(entry))?;
+        let snapshot = self.snapshot(entry, Moment::After, self.scope.day_of(entry))?;
         (sees_drafts || !snapshot.is_draft).then(|| snapshot.into_version().content)
     }
 
-    fn snapshot(&mut self, entry: Index, is_after: bool, day: Date) -> Option<Snapshot> {
-        let content = self.working_copy(&[entry], is_after)?;
-        self.at(&[entry], is_after, |scope| snapshot(scope, self.uid, content, day))
+    fn snapshot(&mut self, entry: Index, moment: Moment, day: Date) -> Option<Snapshot> {
+        let content = self.working_copy(&[entry], moment)?;
+        self.at(&[entry], moment, |scope| snapshot(scope, self.uid, content, day))
     }
 
-    fn working_copy(&mut self, entries: &[Index], is_after: bool) -> Option<Object> {
+    fn working_copy(&mut self, entries: &[Index], moment: Moment) -> Option<Object> {
         let all = Scope::now(self.scope.log, self.scope.calendars);
-        let left_out = self.at(entries, is_after, |scope| {
-            Some(all.late_edits(self.uid, |at| !(scope.includes)(at)))
-        });
-        if left_out != self.merged.0 {
-            let fields = self.at(entries, is_after, |scope| {
+        let left_out =
+            self.at(entries, moment, |scope| all.late_edits(self.uid, |at| !(scope.includes)(at)));
+
+        if self.left_out.as_ref() != Some(&left_out) {
+            let fields = self.at(entries, moment, |scope| {
                 history::fields_at(scope.log, scope.calendars, self.uid, scope.includes)
             });
-            self.merged = (left_out, fields.map(|fields| event::unflatten(&fields)));
+            self.left_out = Some(left_out);
+            self.merged = fields.map(|fields| event::unflatten(&fields));
         }
-        self.merged.1.clone()
+        self.merged.clone()
     }
 
     /// Reads the state that the authors of some entries knew before or after they wrote them.
-    fn at<T>(&self, entries: &[Index], is_after: bool, read: impl FnOnce(Scope<'_>) -> T) -> T {
+    fn at<T>(&self, entries: &[Index], moment: Moment, read: impl FnOnce(Scope<'_>) -> T) -> T {
         let graph = self.scope.log.graph();
         let known = graph.clock(entries.iter().copied());
-        let includes = |at| graph.is_in(at, &known) && (is_after || !entries.contains(&at));
+        let is_yet_to_come = |at| moment == Moment::Before && entries.contains(&at);
+        let includes = |at| graph.is_in(at, &known) && !is_yet_to_come(at);
         read(Scope { includes: &includes, ..self.scope })
     }
 }

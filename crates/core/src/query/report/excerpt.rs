@@ -1,4 +1,7 @@
 //! Selects the signed entries for a short proof of receipt.
+//!
+//! The proof shows which offices received, confirmed and signed off one version of a policy. Each office's log is a hash chain in
+//! which only some entries are signed. So the proof has *runs*: consecutive entries, up to one with a signature that covers them.
 
 use std::collections::BTreeSet;
 
@@ -31,16 +34,21 @@ pub(crate) fn receipt_proof(
     let graph = log.graph();
     log.levels().require(graph, RECEIPTS)?;
     let (cut, _) = look(log, calendars, EvidenceQuery { policy: Some(id.clone()), as_of }, now)?;
+
+    // Find the version.
     let has = |at| cut.has(graph, at);
     let unpublished = || invalid("as_of", format!("policy {id:?} had no version at that point"));
     let uid = uids(log, calendars, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
     let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
     let record = PolicyRecord::at(scope, &uid, calendars.today());
-    let versions =
-        (!record.lifecycle.is_hidden()).then(|| record.versions()).ok_or_else(unpublished)?;
+    if record.lifecycle.is_hidden() {
+        return Err(unpublished());
+    }
+    let versions = record.versions();
     let current = versions.latest.map(|position| &versions.listed[position]);
     let version = current.or(versions.listed.last()).ok_or_else(unpublished)?;
 
+    // Select its entries, and the receipts and sign-offs of the offices in its audience.
     let mut wanted: BTreeSet<Index> = version.sources.iter().flatten().copied().collect();
     wanted.extend(record.revocations());
     let receipts = wanted.iter().flat_map(|at| {
@@ -58,12 +66,14 @@ pub(crate) fn receipt_proof(
     wanted.extend(claims);
     // A sign-off may name the draft that was then approved without changes.
     wanted.extend(version.signed_entries.iter().copied());
-    // The verifier needs promotions, because a promoted admin can invite. It cannot tell which ones were rejected.
+
+    // Add the membership. The verifier needs promotions, because a promoted admin can invite. It cannot tell which ones were rejected.
     let is_needed = |(at, statement): &&(Index, Statement)| match statement {
         Statement::Amend(_) | Statement::Replace(_) => log.is_accepted(*at),
         _ => true,
     };
     wanted.extend(log.membership().statements().iter().filter(is_needed).map(|(at, _)| *at));
+
     let runs = signed_runs(graph, log.network(), wanted)?;
     Ok(ReceiptProof { network: log.network(), uid, runs })
 }
@@ -74,18 +84,25 @@ pub(crate) fn signed_runs(
     network: NetworkId,
     mut wanted: BTreeSet<Index>,
 ) -> Result<Vec<Run>, CommandError> {
-    let (mut runs, mut bytes) = (Vec::new(), 0);
+    let mut runs = Vec::new();
+    let mut bytes = 0;
     let unreadable = || CommandError::Storage("an entry or its signature is missing".into());
     while let Some(start) = wanted.first().copied() {
-        let (first, mut links) = (graph.node(start), Vec::new());
+        let first = graph.node(start);
+        let mut links = Vec::new();
         let signature = loop {
             let at =
                 graph.nth(first.branch, first.nth + links.len() as u32).ok_or_else(unreadable)?;
-            let (node, stored) = (graph.node(at), graph.said(at).ok_or_else(unreadable)?);
-            let body = match (wanted.remove(&at), stored.body) {
-                (false, Ok(body)) => Err(Erased(body.commitment())),
-                (_, body) => body,
+            let node = graph.node(at);
+            let stored = graph.said(at).ok_or_else(unreadable)?;
+
+            // An entry that only leads to the signature discloses no content.
+            let is_wanted = wanted.remove(&at);
+            let body = match stored.body {
+                Ok(body) if !is_wanted => Err(Erased(body.commitment())),
+                body => body,
             };
+            // The first parent is the previous entry of the same log, which a run implies.
             let parents = node.parents.iter().skip(usize::from(node.seq > 1));
             let link = Link {
                 rules: node.rules,
@@ -96,6 +113,7 @@ pub(crate) fn signed_runs(
                 counter: node.counter,
                 body,
             };
+
             bytes += link.bytes() + HEADER_BYTES;
             if bytes > RECEIPT_PROOF_BYTES_MAX {
                 return Err(invalid(
@@ -108,9 +126,10 @@ pub(crate) fn signed_runs(
                 break signature;
             }
         };
-        let prev = match first.parents.first().filter(|_| first.seq > 1) {
-            Some(prev) => graph.node(*prev).hash,
-            None => first_prev((start > 0).then_some(network)),
+
+        let prev = match first.parents.first() {
+            Some(prev) if first.seq > 1 => graph.node(*prev).hash,
+            _ => first_prev((start > 0).then_some(network)),
         };
         runs.push(Run { log: graph.log_of(&first), first: first.seq, prev, links, signature });
     }

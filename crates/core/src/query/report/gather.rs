@@ -1,4 +1,7 @@
 //! Collects the inputs of a report or bundle that is built off the core's thread.
+//!
+//! A *bundle* is a report with the signed log entries that verify it. The [`Cut`] has the entries that it covers. An entry's *body* is its
+//! content, which an erasure destroys. An *acknowledgment* is an office's signed notice, outside the log, of the entries that it has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,6 +31,7 @@ pub(super) fn gather(
         // A later removal may have cut off every edit that the policy had.
         if found.is_empty() { super::uid_candidates(id).to_vec() } else { Vec::from_iter(found) }
     });
+
     let policies = calendars.approvals().policies().map(|(uid, _)| uid);
     let policies = policies.filter(|uid| uids.as_ref().is_none_or(|uids| uids.contains(uid)));
     let decisions = calendars.approvals().entries_for(policies);
@@ -36,13 +40,16 @@ pub(super) fn gather(
         let past = uids.iter().flat_map(|uid| history::entries(calendars, uid));
         past.chain(decisions.iter().copied()).collect()
     });
-    let statements = (log.membership().statements().iter().map(|(at, _)| *at))
+
+    let membership = log.membership().statements().iter().map(|(at, _)| *at);
+    let statements = membership
         .chain(log.levels().activations())
         .chain(log.erasures().all().iter().copied())
         .chain(calendars.approvals().four_eyes_settings())
         .chain(calendars.settings().entries())
         .chain(decisions)
         .collect();
+
     let notices = acknowledgments(log, calendars, &cut, &question, uids.as_deref());
     let selection = Selection { inside: cut.inside, length: log.graph().len(), bodies, statements };
     Evidence::new(question, selection, notices, &log.writer().signer)
@@ -54,13 +61,16 @@ pub(super) fn check_bodies(
     calendars: &CalendarState,
     evidence: &Evidence,
 ) -> Result<(), CommandError> {
-    let (graph, Selection { inside, bodies, .. }) = (log.graph(), &evidence.selection);
+    let graph = log.graph();
+    let Selection { inside, bodies, .. } = &evidence.selection;
     let is_needed =
         |at: &Index| graph.is_in(*at, inside) && bodies.as_ref().is_none_or(|all| all.contains(at));
     if log.erasures().missing().iter().any(is_needed) {
         let problem = "this node is still fetching some of the entries; try again later";
         return Err(CommandError::Unavailable(problem.into()));
     }
+
+    // An erasure after the cut may have destroyed bodies inside it. Only an erasure inside the cut accounts for a missing body.
     for erasure in log.erasures().all().iter().filter(|at| !graph.is_in(**at, inside)) {
         let Some(Statement::Erase(erase)) = log.statement(*erasure) else { continue };
         for subject in &erase.events {
@@ -88,7 +98,8 @@ fn acknowledgments(
     uids: Option<&[String]>,
 ) -> Vec<SignedNotice> {
     let Some(until) = cut.until else { return Vec::new() };
-    let (graph, kept) = (log.graph(), calendars.acknowledgments());
+    let graph = log.graph();
+    let kept = calendars.acknowledgments();
     let keys = log.roster().offices();
     let notices: Vec<SignedNotice> = match uids {
         _ if question.has_legacy_report() => {
@@ -96,20 +107,34 @@ fn acknowledgments(
         }
         None => keys.flat_map(|key| kept.until(key, until)).collect(),
         Some(uids) => {
-            let (has, mut entries) = (|at| cut.has(graph, at), BTreeSet::new());
-            for uid in uids {
-                let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
-                let record = PolicyRecord::at(scope, uid, calendars.today());
-                let versions = record.versions().listed.iter();
-                entries.extend(versions.flat_map(|version| version.sources.concat()));
-                entries.extend(Subject::of(&record).sources.concat());
-            }
+            // Each office's first acknowledgment of each reported entry.
+            let entries = reported_entries(log, calendars, cut, uids);
             let first =
                 |key| entries.iter().filter_map(move |at| kept.first_covering(graph, key, *at));
             keys.flat_map(first).filter(|notice| notice_time(notice) <= until).collect()
         }
     };
+
     let sorted: BTreeMap<_, _> =
         notices.into_iter().map(|notice| ((notice.office, notice.counter), notice)).collect();
     sorted.into_values().collect()
+}
+
+/// The entries of these policies for which a report shows who received them.
+fn reported_entries(
+    log: &Replica,
+    calendars: &CalendarState,
+    cut: &Cut,
+    uids: &[String],
+) -> BTreeSet<Index> {
+    let is_inside = |at| cut.has(log.graph(), at);
+    let mut entries = BTreeSet::new();
+    for uid in uids {
+        let scope = Scope { includes: &is_inside, ..Scope::now(log, calendars) };
+        let record = PolicyRecord::at(scope, uid, calendars.today());
+        let versions = record.versions().listed.iter();
+        entries.extend(versions.flat_map(|version| version.sources.concat()));
+        entries.extend(Subject::of(&record).sources.concat());
+    }
+    entries
 }

@@ -1,4 +1,10 @@
 //! Each office's evidence for a policy version: when it received it, confirmed it and signed it off.
+//!
+//! The evidence is signed log entries. An office has *received* an entry if it wrote a descendant, such as a *receipt*. It has
+//! *confirmed* it if a receipt says that its systems got it, and it *signs off* when it has implemented the policy.
+//!
+//! A version's [`Source`] is a set of entries that together give its content, so an office needs evidence for each of them. The
+//! [`Cut`] has the entries that the report covers. An entry is *cut off* if its author's removal made it void.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,6 +57,35 @@ pub(super) struct Office {
     pub(super) removal: Option<Index>,
 }
 
+impl Office {
+    /// `members` are the keys of all members as of the report.
+    fn new(
+        log: &Replica,
+        origin: OfficeIdentity,
+        keys: Vec<OfficeId>,
+        members: &BTreeSet<OfficeId>,
+    ) -> Self {
+        let roster = log.roster();
+        // Prefer a member's key, and then one that was not replaced.
+        let is_replaced = |old: &OfficeId| keys.iter().any(|new| roster.succeeds(new, old));
+        let newest = keys.iter().min_by_key(|key| (!members.contains(key), is_replaced(key), *key));
+        let member = newest.and_then(|key| roster.known(key));
+
+        Self {
+            origin,
+            member_keys: keys.iter().copied().filter(|key| members.contains(key)).collect(),
+            newest_key: newest.copied().unwrap_or(origin.first_key()),
+            is_auditor: member.is_some_and(|member| member.roles == [Role::Auditor]),
+            keys,
+            removal: None,
+        }
+    }
+
+    fn is_removed(&self) -> bool {
+        self.member_keys.is_empty()
+    }
+}
+
 impl<'a> Offices<'a> {
     pub(super) fn new(
         log: &'a Replica,
@@ -58,34 +93,23 @@ impl<'a> Offices<'a> {
         cut: &'a Cut,
         day: Date,
     ) -> Self {
-        let (graph, roster) = (log.graph(), log.roster());
+        let graph = log.graph();
+        let roster = log.roster();
         let mut by_origin: BTreeMap<OfficeIdentity, Vec<OfficeId>> = BTreeMap::new();
         for (key, member) in roster.members().iter().chain(roster.removed()) {
             if member.admissions().any(|at| cut.has(graph, at)) {
                 by_origin.entry(roster.origin(graph, *key, &cut.heads)).or_default().push(*key);
             }
         }
+
         let members: BTreeSet<OfficeId> = super::offices(log, cut).into_iter().collect();
-        let office = |(origin, keys): (OfficeIdentity, Vec<OfficeId>)| {
-            let is_replaced = |old: &OfficeId| keys.iter().any(|new| roster.succeeds(new, old));
-            let newest =
-                keys.iter().min_by_key(|key| (!members.contains(key), is_replaced(key), *key));
-            Office {
-                origin,
-                member_keys: keys.iter().copied().filter(|key| members.contains(key)).collect(),
-                newest_key: newest.copied().unwrap_or(origin.first_key()),
-                is_auditor: newest
-                    .and_then(|key| roster.known(key))
-                    .is_some_and(|member| member.roles == [Role::Auditor]),
-                keys,
-                removal: None,
-            }
-        };
+        let office = |(origin, keys)| Office::new(log, origin, keys, &members);
         let mut all: Vec<Office> = by_origin.into_iter().map(office).collect();
         all.sort_by_cached_key(|office| (log.name_of(&office.newest_key), office.origin));
         Self { log, calendars, cut, day, all, is_named: false, closures: BTreeMap::new() }
     }
 
+    /// Keeps only the office that a request named, if it named one.
     pub(super) fn only(mut self, named: Option<OfficeIdentity>) -> Self {
         self.all.retain(|office| named.is_none_or(|named| named == office.origin));
         Self { is_named: named.is_some(), ..self }
@@ -93,22 +117,25 @@ impl<'a> Offices<'a> {
 
     /// Makes former offices count for the days before their removal.
     pub(super) fn find_closures(&mut self, scope: Scope<'_>, today: Date) {
+        if self.is_named {
+            return;
+        }
+
         let roster = self.log.roster();
-        for office in
-            self.all.iter_mut().filter(|office| !self.is_named && office.member_keys.is_empty())
-        {
+        for office in self.all.iter_mut().filter(|office| office.is_removed()) {
             let removals = office.keys.iter().filter_map(|key| roster.known(key)?.removal());
             office.removal = removals.max_by_key(|removal| removal.time).map(|removal| removal.at);
-            self.closures
-                .extend(office.removal.map(|at| (office.origin, scope.day_of(at).min(today))));
+            if let Some(removal) = office.removal {
+                self.closures.insert(office.origin, scope.day_of(removal).min(today));
+            }
         }
     }
 
     /// The members, and the former ones that count.
     pub(super) fn counted(&self) -> impl Iterator<Item = &Office> {
-        self.all.iter().filter(|office| {
-            self.is_named || !office.member_keys.is_empty() || office.removal.is_some()
-        })
+        self.all
+            .iter()
+            .filter(|office| self.is_named || !office.is_removed() || office.removal.is_some())
     }
 
     /// Whether an office had closed by the report's day.
@@ -121,11 +148,13 @@ impl<'a> Offices<'a> {
     pub(super) fn holders(&self, content: &Object, sources: &[Source]) -> Vec<HolderView> {
         let mut holders = Vec::new();
         for office in self.audience(content) {
+            let has_closed = office.removal.is_some();
             let received = self.received(office, sources);
-            let received = received.filter(|found| office.removal.is_none() || !found.cut_off);
-            let is_former = office.removal.is_some() && received.is_some()
-                || self.closed_after(office, sources);
+            let received = received.filter(|found| !has_closed || !found.cut_off);
+            let held_before_closing = has_closed && received.is_some();
+            let is_former = held_before_closing || self.closed_after(office, sources);
             let keys = office.member_keys.iter().chain(is_former.then_some(&office.newest_key));
+
             let since = received.as_ref().map(|evidence| evidence.time);
             // An acknowledgment has no entry, but a later entry may prove the same.
             let entry = received.and_then(|evidence| {
@@ -144,7 +173,7 @@ impl<'a> Offices<'a> {
         holders
     }
 
-    /// `edits` are the policy's UID and the edits that may have been merged with the version.
+    /// Each office's evidence for one version. `edits` are the policy's UID and the edits that may have been merged with the version.
     pub(super) fn report(
         &self,
         edits: (&str, &[Index]),
@@ -152,19 +181,14 @@ impl<'a> Offices<'a> {
         is_current: bool,
         compliance: Option<&Compliance>,
     ) -> VersionReport {
-        let (log, graph) = (self.log, self.log.graph());
-        let requests = Request::all(&version.content);
-        let implement_by = requests
-            .iter()
-            .rfind(|request| is_current && request.period <= self.day)
-            .or(requests.first())
-            .map(|request| request.due);
-        let rows = compliance.into_iter().flat_map(|compliance| &compliance.offices);
-        let overdue =
-            rows.filter(|row| row.duties.iter().any(|duty| duty.state == DutyState::Overdue));
-        let overdue: BTreeSet<OfficeId> = overdue.map(|row| row.office).collect();
+        let log = self.log;
+        let graph = log.graph();
+        let implement_by = self.implement_by(version, is_current);
+        let overdue = compliance.map(overdue_offices).unwrap_or_default();
         // In a bundle of release 0.2, each version needs its own sign-off.
         let is_due = compliance.is_none() && implement_by.is_some_and(|due| due < self.day);
+
+        // Group the confirmations and sign-offs by their authors.
         let confirming = |at: &Index| self.calendars.receipts().naming(*at, Claim::Confirmed);
         let entries = version.sources.iter().flatten();
         let confirmations: BTreeMap<Index, _> =
@@ -179,17 +203,25 @@ impl<'a> Offices<'a> {
 
         let mut offices = Vec::new();
         for office in self.audience(&version.content) {
-            let (key, removed) = (office.newest_key, office.member_keys.is_empty());
+            let key = office.newest_key;
+            let removed = office.is_removed();
             let auditor = office.is_auditor;
             let received = self.received(office, &version.sources);
             if removed && received.is_none() && !self.closed_after(office, &version.sources) {
                 continue;
             }
-            let signed_off = first_of(office, &sign_offs).map(|found| self.with_details(found));
+
             let confirmed = sources.iter_mut().filter_map(|(source, rivals)| {
                 let evidence = completed(source, |at| first_of(office, &confirmations[&at]))?;
-                rivals.was_sent(&office.keys, graph.index(&evidence.entry?)?).then_some(evidence)
+                let receipt = graph.index(&evidence.entry?)?;
+                rivals.was_sent(&office.keys, receipt).then_some(evidence)
             });
+
+            let signed_off = first_of(office, &sign_offs).map(|found| self.with_details(found));
+            let lacks_sign_off = signed_off.as_ref().is_none_or(|evidence| evidence.cut_off);
+            let has_missed_version = is_due && !auditor && !removed && lacks_sign_off;
+            let is_late = overdue.contains(&key) || has_missed_version;
+
             offices.push(OfficeEvidence {
                 office: key,
                 name: log.name_of(&key),
@@ -197,25 +229,17 @@ impl<'a> Offices<'a> {
                 removed,
                 received,
                 confirmed: confirmed.min_by_key(rank),
-                overdue: is_current
-                    && (overdue.contains(&key)
-                        || is_due
-                            && !auditor
-                            && !removed
-                            && signed_off.as_ref().is_none_or(|evidence| evidence.cut_off)),
+                overdue: is_current && is_late,
                 signed_off,
             });
         }
+
+        let title = version.content.get("title").and_then(|title| title.as_str());
         let first_source = version.sources.iter().take(1).flatten().copied();
         let last_entry = first_source.max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash));
         VersionReport {
             version: version.digest.clone(),
-            title: version
-                .content
-                .get("title")
-                .and_then(|title| title.as_str())
-                .unwrap_or_default()
-                .to_owned(),
+            title: title.unwrap_or_default().to_owned(),
             approved: version.is_approved,
             current: is_current,
             by: history::signature(log, last_entry.unwrap_or_default()),
@@ -225,28 +249,43 @@ impl<'a> Offices<'a> {
         }
     }
 
-    /// See [`Compliance::evidence_keys`].
+    /// The due day of a version's first sign-off request or, for the current version, of the latest one whose period has begun.
+    fn implement_by(&self, version: &PolicyVersion, is_current: bool) -> Option<Date> {
+        let requests = Request::all(&version.content);
+        let running = requests.iter().rfind(|request| is_current && request.period <= self.day);
+        running.or(requests.first()).map(|request| request.due)
+    }
+
+    /// The key that signed each piece of evidence, where it is not the key that its office is listed under. See
+    /// [`Compliance::evidence_keys`].
     pub(super) fn evidence_keys(
         &self,
         holders: &[HolderView],
         versions: &[VersionReport],
     ) -> BTreeMap<EntryHash, OfficeId> {
-        let (graph, rekeyed) =
-            (self.log.graph(), self.all.iter().filter(|office| office.keys.len() > 1));
+        let graph = self.log.graph();
+        let rekeyed = self.all.iter().filter(|office| office.keys.len() > 1);
         let rekeyed = BTreeSet::from_iter(rekeyed.flat_map(|office| &office.keys));
-        let evidence = versions.iter().flat_map(|version| &version.offices).flat_map(|row| {
-            [&row.received, &row.confirmed, &row.signed_off]
-                .map(|found| (row.office, found.as_ref().and_then(|found| found.entry)))
-        });
-        let signer = |(listed, entry): (OfficeId, Option<EntryHash>)| {
-            let entry = entry.filter(|_| rekeyed.contains(&listed))?;
-            let key = graph.author(graph.index(&entry)?);
-            (key != listed).then_some((entry, key))
+
+        let mut signers = BTreeMap::new();
+        let mut add = |listed: OfficeId, entry: Option<EntryHash>| {
+            if rekeyed.contains(&listed)
+                && let Some(entry) = entry
+                && let Some(at) = graph.index(&entry)
+                && graph.author(at) != listed
+            {
+                signers.insert(entry, graph.author(at));
+            }
         };
-        evidence
-            .chain(holders.iter().map(|holder| (holder.office, holder.entry)))
-            .filter_map(signer)
-            .collect()
+        for row in versions.iter().flat_map(|version| &version.offices) {
+            for evidence in [&row.received, &row.confirmed, &row.signed_off].into_iter().flatten() {
+                add(row.office, evidence.entry);
+            }
+        }
+        for holder in holders {
+            add(holder.office, holder.entry);
+        }
+        signers
     }
 
     /// Whether an office's removal followed one of these sources, so that it should have received it.
@@ -277,15 +316,20 @@ impl<'a> Offices<'a> {
         self.earliest(office.keys.iter().flat_map(|key| graph.first_descendant(*key, entry)))
     }
 
-    /// Nodes keep different acknowledgments, so one counts only if its office could not write a receipt.
+    /// An *acknowledgment* is a signed notice outside the log. Nodes keep different ones, so one counts only if its office could
+    /// not write a receipt.
     fn acknowledged(&self, key: &OfficeId, entry: Index) -> Option<EvidenceView> {
         let graph = self.log.graph();
         let notice = self.calendars.acknowledgments().first_covering(graph, key, entry)?;
         let has_receipts = notice.acknowledgement()?.understands
             && self.log.levels().at(graph, &[entry]) >= RECEIPTS.level;
+        if has_receipts {
+            return None;
+        }
+
         let time = notice_time(&notice);
-        (!has_receipts && time <= self.cut.until?)
-            .then(|| EvidenceView { time, ..Default::default() })
+        let until = self.cut.until?;
+        (time <= until).then(|| EvidenceView { time, ..Default::default() })
     }
 
     fn by_author(&self, entries: Vec<Index>) -> BTreeMap<OfficeId, Vec<Index>> {
@@ -298,7 +342,8 @@ impl<'a> Offices<'a> {
 
     /// The earliest of these entries inside the cut. One that a removal cut off comes last.
     fn earliest(&self, entries: impl Iterator<Item = Index>) -> Option<EvidenceView> {
-        let (log, graph) = (self.log, self.log.graph());
+        let log = self.log;
+        let graph = log.graph();
         let ranked = entries.filter(|at| self.cut.has(graph, *at)).map(|at| {
             let node = graph.node(at);
             (log.roster().is_cut(graph, &graph.author(at), at), node.time, node.hash, at)
@@ -307,6 +352,7 @@ impl<'a> Offices<'a> {
         Some(EvidenceView { time, entry: Some(hash), cut_off, person: None, note: None })
     }
 
+    /// Adds a sign-off's user and note.
     fn with_details(&self, evidence: EvidenceView) -> EvidenceView {
         let Some(at) = evidence.entry.and_then(|hash| self.log.graph().index(&hash)) else {
             return evidence;
@@ -323,6 +369,13 @@ impl<'a> Offices<'a> {
     }
 }
 
+fn overdue_offices(compliance: &Compliance) -> BTreeSet<OfficeId> {
+    let rows = compliance.offices.iter();
+    let overdue = rows.filter(|row| row.duties.iter().any(|duty| duty.state == DutyState::Overdue));
+    overdue.map(|row| row.office).collect()
+}
+
+/// The earliest evidence that completed any of these sources.
 fn first_completed(
     sources: &[Source],
     evidence_for: impl Fn(Index) -> Option<EvidenceView>,

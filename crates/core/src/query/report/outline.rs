@@ -1,4 +1,7 @@
 //! Reads policies' days and duties at this office, for an index that follows the change feed.
+//!
+//! A *duty* is a sign-off that a policy requests from an office. An outline also lists the work that users lost: to a rejection, to
+//! another user's discard or retraction (*ended*), or to another user's edit (*overruled*).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -68,19 +71,29 @@ impl PolicyCalendarPlan {
 
 fn outline(scope: Scope<'_>, uid: &str, depth: Depth) -> Option<PolicyOutline> {
     let Scope { log, calendars, .. } = scope;
-    let id = policies::id_of(log, calendars, uid).filter(|_| !calendars.private().contains(uid))?;
+    let id = policies::id_of(log, calendars, uid)?;
+    if calendars.private().contains(uid) {
+        return None;
+    }
+
     let record = PolicyRecord::now(log, calendars, uid).existing()?;
-    let (view, timeline, today) = (record.reviewed(), record.timeline(), record.today);
-    let requests = Request::all(stated(&record)).into_iter().filter(|_| !timeline.is_draft);
+    let view = record.reviewed();
+    let timeline = record.timeline();
+    let today = record.today;
+    let requests = if timeline.is_draft { Vec::new() } else { Request::all(stated(&record)) };
+    let duties = requests.iter().map(|request| record.duty(log.origin(), request, today));
+
+    // A new first proposal supersedes the rejection of an earlier one.
     let rejection = view
         .filter(|view| !timeline.is_draft || view.proposed.is_empty())
         .and_then(|view| view.rejected.last());
     let entry = rejection.and_then(|rejection| log.graph().index(&rejection.by.entry));
+
     let mut outline = PolicyOutline {
         title: record.title_in(stated(&record), today).unwrap_or(id).to_owned(),
         disputed: view.is_some_and(|view| view.disputed),
         spans: spans(&timeline.periods(&log.origin())),
-        duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
+        duties: duties.collect(),
         changed: view.is_some_and(|view| view.changed),
         discarded: !approval::discarded(&record).is_empty(),
         ended: Vec::new(),
@@ -132,6 +145,7 @@ fn ended_work(record: &PolicyRecord<'_>) -> Vec<EndedWork> {
     endings::of(record).into_iter().map(view).collect()
 }
 
+/// The recent rejections of only some changes, except the `last` rejection.
 fn separate_rejections(record: &PolicyRecord<'_>, last: Option<Index>) -> Vec<SeparateRejection> {
     let rejections =
         record.statements.said.iter().rev().filter_map(|(at, said)| match &said.what {
@@ -146,6 +160,7 @@ fn separate_rejections(record: &PolicyRecord<'_>, last: Option<Index>) -> Vec<Se
     rejections.take(REJECTIONS_MAX).filter_map(separate).collect()
 }
 
+/// The first and last day of each span in which the policy is in force.
 fn spans(periods: &[Period]) -> Vec<(Date, Option<Date>)> {
     periods
         .chunk_by(|a, b| a.standing == b.standing)

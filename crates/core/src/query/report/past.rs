@@ -1,4 +1,7 @@
 //! Builds a report about a time before a removal, in time that does not depend on unrelated entries.
+//!
+//! Removing an office can *cut off* its last entries, which then no longer count. A report about an earlier time must still show
+//! them. So this loads a second replica with only the entries up to that time, the [`Cut`], and validates the relevant ones again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,10 +34,13 @@ impl Evidence {
     /// # Errors
     /// If the disk cannot be read, or the report is too large.
     pub fn dated_report(&self, disk: Arc<dyn Disk>) -> Result<DatedReport, ProofError> {
-        let (question, selection) = (&self.question, &self.selection);
+        let question = &self.question;
+        let selection = &self.selection;
+
         let mut calendars = CalendarState::open(question.network, &disk);
         // The replica writes nothing, so its key is irrelevant.
-        let (signer, limits) = (Signer::from_seed(&[0; 32]), Limits::default());
+        let signer = Signer::from_seed(&[0; 32]);
+        let limits = Limits::default();
         let mut log =
             Replica::new(question.network, signer, Arc::new(Ed25519), disk, [0; 32], limits);
         log.load_as_of(&mut calendars, &selection.inside, &selection.statements)
@@ -42,6 +48,8 @@ impl Evidence {
         if log.graph().len() < selection.length {
             return Err(ProofError::Storage("the snapshot is older than the request".into()));
         }
+
+        // Validate the reported policies' entries without the later removals.
         let mut cut = Cut::of(log.graph(), selection.inside.clone(), &question.as_of);
         let uids = match &question.policy {
             Some(id) => uid_candidates(id).into(),
@@ -55,6 +63,7 @@ impl Evidence {
                 log.refresh_verdict(&calendars, at);
             }
         }
+
         let report = view(&log, &calendars, &cut, question, None, None);
         // A failed read looks like missing data until the write buffers are taken.
         log.take_writes()?;

@@ -1,7 +1,11 @@
-//! A report that proves itself to whoever is no member: with all entries under its heads, the signatures by which
-//! they were authenticated, and offices' signed words of what they hold. Whoever makes one and whoever checks it do
-//! the same: take the entries into an empty replica, judge them by the same rules as a node does that opens its folder,
-//! and make the report of that. So what else a node holds can't show in it. The file around it is the store's.
+//! Exports and verifies a *bundle*: a report that a non-member can check offline.
+//!
+//! A bundle has the signed [`Question`] that the report answers, the log entries up to its *heads*, their signatures, and offices'
+//! signed acknowledgments. The exporter and the verifier do the same: they load the entries into an empty replica, validate them
+//! as a starting node does, and build the report from that. So nothing else on the exporting node can affect it.
+//!
+//! Each office's log is a hash chain in which only some entries are signed. A *run* is a piece of that chain that ends with a
+//! signature. An entry's *body* is its content. The store crate defines the file that holds the [`Record`]s.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,11 +39,11 @@ use crate::model::{Compliance, DatedReport, ReportView};
 use crate::query::report::{Bundle, legacy, report_of_all};
 use crate::state::{CalendarState, derive};
 
-/// Most bytes of entries, by a count that is above what they need in memory: some 400,000 changes of an event. What a
-/// stranger gives us to check must not take more, and what we make must be taken elsewhere.
+/// The limit on a bundle's entries, by an upper estimate of their memory: about 400,000 changes of an event. It bounds the
+/// memory for an untrusted bundle. It also applies to exports, so that other nodes can verify them.
 pub const PROOF_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
-/// What an entry counts for besides twice its body and its parents: it lies in memory before it is judged and after.
+/// The estimated memory for an entry, apart from its content. An entry is in memory both before and after validation.
 const ENTRY_BYTES: usize = 1536;
 
 /// With scratch storage, the memory for an entry that leaves nothing there but its index.
@@ -48,105 +52,115 @@ const INDEX_BYTES: usize = 16;
 /// Batches of events that are merged between two writes to the scratch storage.
 const MERGES_PER_STEP: usize = 64;
 
-/// Bytes of a piece of the report.
+/// The size of each [`Record::Report`].
 pub const PIECE_BYTES: usize = 64 * 1024;
 
-/// What a notice counts for besides its body.
+/// The estimated memory for a notice, apart from its body.
 const NOTICE_BYTES: usize = 512;
 
-/// A run of which the last entries may lie beyond the heads: they are there because only the last one is signed, and
-/// are not judged.
+/// A run whose last entries may be after the report's heads. Those only lead to the signature, and are not validated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sealed {
-    /// All of it.
+    /// The whole run.
     pub run: Run,
-    /// How many of its entries lie beyond.
+    /// The number of its entries that are after the heads.
     pub beyond: u32,
 }
 
-/// One thing in a bundle. The order of the variants is the format, and also the order in which they come.
+/// One record of a bundle. The order of the variants is part of the format, and is also the order of the records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Record {
-    /// The first, and its signature.
+    /// The report's query, and the exporting office's signature of it.
     Question(Question, Signature),
-    /// Entries, after all that they build upon.
+    /// Entries, which come after all their ancestors.
     Entries(Vec<Sealed>),
-    /// By office.
+    /// An acknowledgment. They are sorted by office.
     Notice(SignedNotice),
     /// The next piece of the report: canonical JSON, as of [`Verified::report`].
     Report(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
 impl Record {
-    /// Takes the first of the records that these bytes hold.
+    /// Decodes the first record in these bytes, and returns the rest.
     ///
     /// # Errors
-    /// Bytes that are none.
+    /// If the bytes do not start with a record.
     pub fn take(bytes: &[u8]) -> Result<(Self, &[u8]), postcard::Error> {
         postcard::take_from_bytes(bytes)
     }
 
-    /// As [`Record::take`] reads it.
+    /// The bytes that [`Record::take`] decodes.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// As [`Record::take`], of bytes that hold nothing else.
+    /// Like [`Record::take`], for exactly one record.
     ///
     /// # Errors
-    /// Bytes that are none.
+    /// If the bytes are anything else.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         exactly(bytes)
     }
 }
 
 impl Evidence {
-    /// Gives the entries that belong to it, from the disk of who made it.
+    /// Reads the bundle's entries from the exporting node's disk, and passes them to `take`.
     ///
     /// # Errors
-    /// The disk's, or what `take` says.
+    /// If the disk cannot be read, or `take` fails.
     pub fn entries<E: From<DiskError>>(
         &self,
         disk: &dyn Disk,
         mut take: impl FnMut(Record) -> Result<(), E>,
     ) -> Result<(), E> {
         let Selection { inside: clock, length, bodies, .. } = &self.selection;
-        let (mut entries, mut chunks) = (Entries::new(disk), Chunks::new());
-        // Entries that are not signed, and on which none of their log has followed.
-        let mut open: BTreeSet<EntryHash> = BTreeSet::new();
+        let mut entries = Entries::new(disk);
+        let mut chunks = Chunks::new();
+        // The last entry of each run that has not reached a signature yet.
+        let mut unsigned: BTreeSet<EntryHash> = BTreeSet::new();
+        // The entries outside the report that are needed to reach one.
         let mut beyond = BTreeSet::new();
+
         for at in 0.. {
-            if at >= *length && open.is_empty() {
+            if at >= *length && unsigned.is_empty() {
                 break;
             }
-            let inside = at < *length && entries.is_in(at, clock)?;
-            if !inside && open.is_empty() {
+            let is_inside = at < *length && entries.is_in(at, clock)?;
+            if !is_inside && unsigned.is_empty() {
                 continue;
             }
+
             let mut row = entries.row(at)?;
-            let link = &mut row.entry.link;
-            if let (Some(bodies), Ok(body)) = (bodies, &link.body)
-                && !bodies.contains(&at)
-                && !is_for_all(link.kind)
-                // Receipts contain only hashes.
-                && link.kind != RECEIPT
-            {
-                link.body = Err(Erased(body.commitment()));
-            }
-            if !open.remove(&row.entry.prev) && !inside {
+            let continues_run = unsigned.remove(&row.entry.prev);
+            if !is_inside && !continues_run {
                 continue;
             }
-            if !inside {
+
+            if bodies.as_ref().is_some_and(|wanted| !wanted.contains(&at)) {
+                omit_body(&mut row.entry.link);
+            }
+            if !is_inside {
                 beyond.insert(row.hash);
             }
             if row.signature.is_none() {
-                open.insert(row.hash);
+                unsigned.insert(row.hash);
             }
             if let Some(bundle) = chunks.add(row) {
                 take(seal(bundle, &beyond))?;
             }
         }
         take(seal(chunks.finish(), &beyond))
+    }
+}
+
+/// Replaces the body of an entry about another event with its hash.
+fn omit_body(link: &mut Link) {
+    // Receipts contain only hashes.
+    if is_for_all(link.kind) || link.kind == RECEIPT {
+        return;
+    }
+    if let Ok(body) = &link.body {
+        link.body = Err(Erased(body.commitment()));
     }
 }
 
@@ -159,30 +173,30 @@ fn seal(bundle: Vec<Run>, beyond: &BTreeSet<EntryHash>) -> Record {
     Record::Entries(bundle.into_iter().map(sealed).collect())
 }
 
-/// Why a report isn't proved by what came with it.
+/// Why a bundle does not prove its report.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProofError {
     /// The records are not in their order.
     #[error("its parts are out of order: {0}")]
     Order(&'static str),
-    /// More than is taken.
+    /// It exceeds [`PROOF_BYTES_MAX`].
     #[error("it exceeds the memory limit; request an earlier time")]
     TooLarge,
-    /// The office's signature over the question.
+    /// The signature of the question is invalid.
     #[error(
         "its signature does not match the exporting office ({office}): it is forged, or its query, time or entries were changed"
     )]
     NotSigned {
-        /// Who is said to have made it.
+        /// The office that the bundle names as its exporter.
         office: OfficeId,
     },
-    /// Over a run.
+    /// The signature of a run is invalid.
     #[error(
         "entry {entry} (number {seq} of office {office}) is not signed with that office's key, or an earlier entry was changed \
          or removed"
     )]
     EntryNotSigned {
-        /// The run's last.
+        /// The run's last entry.
         entry: EntryHash,
         /// Its author.
         office: OfficeId,
@@ -192,49 +206,49 @@ pub enum ProofError {
     /// The bundle's entries don't fit together.
     #[error("the entries of office {office} from number {seq} are invalid: {problem}")]
     Unsound {
-        /// An author.
+        /// The run's author.
         office: OfficeId,
-        /// The first place of the run.
+        /// The number of the run's first entry.
         seq: u64,
         /// What is wrong.
         problem: String,
     },
-    /// Something that others build upon.
+    /// An ancestor of other entries is missing.
     #[error("entry {0} is missing, but other entries depend on it")]
     Missing(EntryHash),
-    /// Something that the report is as of.
+    /// One of the report's heads is missing.
     #[error("entry {0} is missing, but the report is as of that entry")]
     HeadMissing(EntryHash),
-    /// Something on top of it.
+    /// An entry is after the report's heads.
     #[error("it contains entry {0}, which is outside the report's scope")]
     Beyond(EntryHash),
-    /// The founding entry.
+    /// The founding entry is missing.
     #[error("the founding entry of network {0} is missing")]
     NoFounding(NetworkId),
-    /// Something about the policy that is asked for.
+    /// An entry about the requested policy has no body.
     #[error("entry {0} concerns the policy, but its body was omitted")]
     LeftOut(EntryHash),
-    /// An acknowledgement.
+    /// The signature of an acknowledgment is invalid.
     #[error("an acknowledgment of office {0} is not signed with that office's key")]
     NoticeNotSigned(OfficeId),
     /// The acknowledgements don't match what the office signed.
     #[error("an acknowledgment was added or removed after the export")]
     Notices,
-    /// The core's answer.
+    /// Building the report failed.
     #[error("cannot build a report from its entries: {0}")]
     NoReport(CommandError),
-    /// The report isn't the one.
+    /// The bundle's report differs from the one that its entries give.
     #[error(
         "the report does not match the entries: at byte {at} it has {said:?} instead of {follows:?}{hint}"
     )]
     Differs {
-        /// Where.
+        /// The offset of the first differing byte.
         at: usize,
-        /// A little of what is there.
+        /// The bundle's text around that byte.
         said: String,
-        /// A little of what should be.
+        /// The expected text.
         follows: String,
-        /// Another version made it.
+        /// Advice, if another version exported the bundle.
         hint: String,
     },
     /// The node's disk or the scratch storage failed.
@@ -248,7 +262,7 @@ impl From<DiskError> for ProofError {
     }
 }
 
-/// Takes a bundle record by record. Needs memory for the entries, up to [`PROOF_BYTES_MAX`]; see [`Check::with_scratch`].
+/// Verifies a bundle record by record. Needs memory for the entries, up to [`PROOF_BYTES_MAX`]; see [`Check::with_scratch`].
 pub struct Check {
     scratch: Option<Arc<dyn Scratch>>,
     verifier: Arc<dyn Verifier>,
@@ -261,6 +275,7 @@ enum State {
     Comparing(Box<Verified>),
 }
 
+/// The state while entries and acknowledgments arrive.
 struct Gathering {
     question: Question,
     log: Replica,
@@ -271,23 +286,24 @@ struct Gathering {
     notices: Vec<SignedNotice>,
 }
 
-/// What was found right.
+/// The result of a successful verification.
 #[derive(Clone, Debug)]
 pub struct Verified {
-    /// What was asked, and who vouches for it that nothing was left out.
+    /// The query, and the office that vouches for the bundle's completeness.
     pub question: Question,
-    /// The report, made anew.
+    /// The report, rebuilt from the entries.
     pub report: ReportView,
     /// The same as canonical JSON, without newer fields if [`Question::has_legacy_report`].
     pub json: Vec<u8>,
-    /// How many entries were judged.
+    /// The number of validated entries.
     pub entries: u64,
-    /// Of these nobody is told what they say, as they are not about the policy that is asked for.
+    /// How many of them have no body, because they are not about the requested policy.
     pub left_out: u64,
-    /// Of the others these count for nothing.
+    /// How many of the others were rejected.
     pub rejected: u64,
-    /// Of these this version of the program doesn't understand: a later one may find another report.
+    /// How many this release does not understand. A later release may build a different report.
     pub deferred: u64,
+    /// The number of bytes of `json` that the bundle's report has matched so far.
     compared: usize,
     compliance: Vec<Option<Compliance>>,
 }
@@ -307,7 +323,7 @@ impl Check {
     /// Takes the next record.
     ///
     /// # Errors
-    /// [`ProofError`]; nothing more is to be given then.
+    /// [`ProofError`]. Pass no more records after an error.
     pub fn take(&mut self, record: Record) -> Result<(), ProofError> {
         match (&mut self.state, record) {
             (State::Beginning, Record::Question(question, signature)) => {
@@ -322,26 +338,31 @@ impl Check {
             (State::Gathering(_) | State::Comparing(_), Record::Question(..)) => {
                 Err(ProofError::Order("it has two queries"))
             }
-            (State::Gathering(it), Record::Entries(sealed)) if it.notices.is_empty() => {
-                it.entries(sealed, &*self.verifier)
+            (State::Gathering(gathering), Record::Entries(sealed))
+                if gathering.notices.is_empty() =>
+            {
+                gathering.entries(sealed, &*self.verifier)
             }
-            (State::Gathering(it), Record::Notice(notice)) => it.notice(notice, &*self.verifier),
+            (State::Gathering(gathering), Record::Notice(notice)) => {
+                gathering.notice(notice, &*self.verifier)
+            }
             (State::Gathering(_), Record::Report(piece)) => self.judge()?.compare(&piece),
-            (State::Comparing(it), Record::Report(piece)) => it.compare(&piece),
+            (State::Comparing(verified), Record::Report(piece)) => verified.compare(&piece),
             (_, Record::Entries(_)) => Err(ProofError::Order("an entry is out of order")),
             (_, Record::Notice(_)) => Err(ProofError::Order("an acknowledgment is out of order")),
         }
     }
 
-    /// Judges what has come, and makes the report of it; what comes now is compared with that.
+    /// Validates the records so far, and builds their report. Later records are compared with it.
     ///
     /// # Errors
     /// [`ProofError`]
     pub fn judge(&mut self) -> Result<&mut Verified, ProofError> {
         if let State::Gathering(_) = &self.state
-            && let State::Gathering(it) = std::mem::replace(&mut self.state, State::Beginning)
+            && let State::Gathering(gathering) =
+                std::mem::replace(&mut self.state, State::Beginning)
         {
-            let verified = it.judge()?;
+            let verified = gathering.judge()?;
             self.state = State::Comparing(Box::new(verified));
         }
         match &mut self.state {
@@ -350,7 +371,7 @@ impl Check {
         }
     }
 
-    /// After the last record.
+    /// Completes the verification after the last record.
     ///
     /// # Errors
     /// [`ProofError`]
@@ -374,11 +395,14 @@ impl Gathering {
         verifier: &Arc<dyn Verifier>,
         scratch: Option<Arc<dyn Scratch>>,
     ) -> Self {
-        let (signer, is_in_memory) = (Signer::from_seed(&[0; 32]), scratch.is_none());
+        let signer = Signer::from_seed(&[0; 32]);
+        let is_in_memory = scratch.is_none();
         let disk = scratch.unwrap_or_else(|| Arc::new(Memory::default()));
+
         // Entries that the bundle's author deferred must be deferred here too, or the report would differ.
         let level = Level::untag(&question.version).1.min(Level::NEWEST);
-        let (network, limits) = (question.network, Limits { level, ..Limits::default() });
+        let limits = Limits { level, ..Limits::default() };
+        let network = question.network;
         let log =
             Replica::new(network, signer, Arc::clone(verifier), disk.clone(), [0; 32], limits);
         let calendars = CalendarState::open(network, &(disk.clone() as Arc<dyn Disk>));
@@ -387,28 +411,20 @@ impl Gathering {
 
     fn entries(&mut self, sealed: Vec<Sealed>, verifier: &dyn Verifier) -> Result<(), ProofError> {
         let mut runs = Vec::new();
-        for Sealed { mut run, beyond } in sealed {
-            let (office, seq) = (run.log.author, run.first);
-            let unsound =
-                |problem: &str| ProofError::Unsound { office, seq, problem: problem.into() };
-            run.check_shape().map_err(unsound)?;
-            let last = run.last();
-            if let Some(entry) = run.hashes().last()
-                && !verifier.verify(&office, &entry.0, &run.signature)
-            {
-                return Err(ProofError::EntryNotSigned { entry: *entry, office, seq: last });
-            }
-            let inside = run.links.len().saturating_sub(beyond as usize);
-            run.links.truncate(inside);
-            if inside > 0 {
+        for sealed in sealed {
+            let run = unseal(sealed, verifier)?;
+            if !run.links.is_empty() {
                 runs.push(run);
             }
         }
+
         let bytes = runs.iter().flat_map(|run| &run.links).map(|link| self.memory_for(link));
         self.bytes = bytes.fold(self.bytes, usize::saturating_add);
         if self.bytes.saturating_add(self.log.graph().histories() * ENTRY_BYTES) > PROOF_BYTES_MAX {
             return Err(ProofError::TooLarge);
         }
+
+        // An error names the first run.
         let first = runs.first().map(|run| (run.log.author, run.first));
         let (office, seq) = first.unwrap_or((self.question.office, 0));
         let held = self.log.graph().len() as usize;
@@ -426,7 +442,8 @@ impl Gathering {
     }
 
     fn memory_for(&self, link: &Link) -> usize {
-        if self.is_in_memory || link.body.is_ok() && is_replayed(link.kind) {
+        let is_always_loaded = link.body.is_ok() && is_replayed(link.kind);
+        if self.is_in_memory || is_always_loaded {
             4 * link.size() + ENTRY_BYTES
         } else {
             INDEX_BYTES
@@ -461,12 +478,14 @@ impl Gathering {
         Ok(())
     }
 
-    fn judge(mut self) -> Result<Verified, ProofError> {
-        let Self { question, log, notices, .. } = &self;
+    /// Checks that the bundle has exactly the entries and acknowledgments that its question names.
+    fn check_complete(&self) -> Result<(), ProofError> {
+        let Self { question, log, notices, .. } = self;
         let network = question.network;
         if log.graph().index(&EntryHash(network.0)).is_none() {
             return Err(ProofError::NoFounding(network));
         }
+
         let heads: BTreeSet<EntryHash> = log.graph().heads().into_iter().collect();
         let asked: BTreeSet<EntryHash> = question.heads.iter().copied().collect();
         if let Some(head) = asked.difference(&heads).next() {
@@ -475,37 +494,56 @@ impl Gathering {
         if let Some(head) = heads.difference(&asked).next() {
             return Err(ProofError::Beyond(*head));
         }
+
         if digest(notices) != question.notices {
             return Err(ProofError::Notices);
         }
-        while self.calendars.merge_queue().is_pending() {
-            (0..MERGES_PER_STEP)
-                .for_each(|_| derive::merge_queued(&mut self.log, &mut self.calendars));
-            self.finish_step()?;
-        }
-        let Self { question, mut log, mut calendars, notices, .. } = self;
-        let left_out = log.erasures().missing();
-        let uids = question.policy.iter().flat_map(|id| [policy::uid(id), id.clone()]);
-        let abouts: Vec<About> = uids.map(|uid| About::event(&network, &uid)).collect();
-        let is_of_it = |at: &&Index| {
-            let about = log.graph().said(**at).map(|it| it.about);
-            abouts.is_empty() || about.is_some_and(|about| abouts.contains(&about))
+        Ok(())
+    }
+
+    /// Checks that the report needs none of the omitted bodies, and returns their number.
+    fn check_omitted(&self, rules: &ReportRules) -> Result<u64, ProofError> {
+        let graph = self.log.graph();
+        let omitted = self.log.erasures().missing();
+
+        // A report on all policies needs every body.
+        let uids = self.question.policy.iter().flat_map(|id| [policy::uid(id), id.clone()]);
+        let subjects = Vec::from_iter(uids.map(|uid| About::event(&self.question.network, &uid)));
+        let is_reported = |at: &&Index| {
+            let about = graph.said(**at).map(|entry| entry.about);
+            subjects.is_empty() || about.is_some_and(|about| subjects.contains(&about))
         };
-        if let Some(at) = left_out.iter().find(is_of_it) {
-            return Err(ProofError::LeftOut(log.graph().node(*at).hash));
+        if let Some(at) = omitted.iter().find(is_reported) {
+            return Err(ProofError::LeftOut(graph.node(*at).hash));
         }
+
         // Without an activation's body, all later entries would be deferred and missing from the report.
-        if let Some(at) = left_out.iter().find(|at| log.graph().deferred.contains(*at)) {
-            return Err(ProofError::Missing(log.graph().node(*at).hash));
+        if let Some(at) = omitted.iter().find(|at| graph.deferred.contains(*at)) {
+            return Err(ProofError::Missing(graph.node(*at).hash));
         }
-        let rules = ReportRules::of_bundle(&question.version);
+
         // Releases 0.1 and 0.2 omit the four-eyes settings, which their reports do not mention.
         if rules.has_timelines
-            && let Some(at) = left_out.iter().find(|at| log.graph().node(**at).kind == FOUR_EYES)
+            && let Some(at) = omitted.iter().find(|at| graph.node(**at).kind == FOUR_EYES)
         {
-            return Err(ProofError::Missing(log.graph().node(*at).hash));
+            return Err(ProofError::Missing(graph.node(*at).hash));
         }
-        let left_out = left_out.len() as u64;
+        Ok(omitted.len() as u64)
+    }
+
+    fn judge(mut self) -> Result<Verified, ProofError> {
+        self.check_complete()?;
+        while self.calendars.merge_queue().is_pending() {
+            for _ in 0..MERGES_PER_STEP {
+                derive::merge_queued(&mut self.log, &mut self.calendars);
+            }
+            self.finish_step()?;
+        }
+        let rules = ReportRules::of_bundle(&self.question.version);
+        let left_out = self.check_omitted(&rules)?;
+
+        // Build the report.
+        let Self { question, mut log, mut calendars, notices, .. } = self;
         let mut latest = LatestNotices::default();
         for notice in notices {
             calendars.acknowledgments_mut().push(&notice);
@@ -517,10 +555,9 @@ impl Gathering {
         // A failed read looks like missing data until the write buffers are taken.
         log.take_writes()?;
         calendars.take_writes()?;
-        let json = canonical(&match rules.has_versions {
-            true => dated.to_json(),
-            false => legacy::json(&dated.report),
-        });
+
+        let json = if rules.has_versions { dated.to_json() } else { legacy::json(&dated.report) };
+        let json = canonical(&json);
         Ok(Verified {
             question,
             report: dated.report,
@@ -533,6 +570,24 @@ impl Gathering {
             compared: 0,
         })
     }
+}
+
+/// Verifies a run's signature, and returns the run without its entries after the report's heads.
+fn unseal(Sealed { mut run, beyond }: Sealed, verifier: &dyn Verifier) -> Result<Run, ProofError> {
+    let office = run.log.author;
+    let seq = run.first;
+    let unsound = |problem: &str| ProofError::Unsound { office, seq, problem: problem.into() };
+    run.check_shape().map_err(unsound)?;
+
+    if let Some(entry) = run.hashes().last()
+        && !verifier.verify(&office, &entry.0, &run.signature)
+    {
+        return Err(ProofError::EntryNotSigned { entry: *entry, office, seq: run.last() });
+    }
+
+    let inside = run.links.len().saturating_sub(beyond as usize);
+    run.links.truncate(inside);
+    Ok(run)
 }
 
 impl Verified {

@@ -49,7 +49,7 @@ impl ReadPlan {
     pub fn review(&self, disk: &Arc<dyn Disk>) -> Result<PolicyReview, CommandError> {
         self.with_policy(disk, |record| PolicyReview {
             version: record.view().version.clone(),
-            sign_offs: owed(&record.if_approved()),
+            sign_offs: open_sign_offs(&record.if_approved()),
             collisions: Vec::new(),
             effects: super::effects::of_approval(record, Detail::Text).unwrap_or_default(),
         })
@@ -71,23 +71,24 @@ impl ReadPlan {
     }
 }
 
-fn owed(record: &PolicyRecord<'_>) -> Vec<OwedSignOff> {
+/// The sign-offs that the adopted version requests, and that offices have not given.
+fn open_sign_offs(record: &PolicyRecord<'_>) -> Vec<OwedSignOff> {
     let Scope { log, calendars, .. } = record.scope;
     let cut = Cut::of(log.graph(), log.graph().now(), &AsOf::Now);
     let offices = Offices::new(log, calendars, &cut, record.today);
     let Some(adopted) = record.adopted() else { return Vec::new() };
 
-    let mut owed = Vec::new();
+    let mut requested = Vec::new();
     for request in Request::all(adopted.content()) {
         for office in offices.counted().filter(|office| !office.is_auditor) {
             let DutyView { request, due, state, .. } =
                 record.duty(office.origin, &request, record.today);
             if matches!(state, DutyState::Open | DutyState::Overdue) {
-                let (name, overdue) =
-                    (log.name_of(&office.newest_key), state == DutyState::Overdue);
-                owed.push(OwedSignOff { name, request, due, overdue });
+                let name = log.name_of(&office.newest_key);
+                let overdue = state == DutyState::Overdue;
+                requested.push(OwedSignOff { name, request, due, overdue });
             }
         }
     }
-    owed
+    requested
 }

@@ -1,4 +1,7 @@
 //! The version that a policy's `written` and `holders` describe.
+//!
+//! In a report, `written` lists the edits that wrote this version's fields, and `holders` lists the offices that have received it.
+//! A [`Source`] is a set of log entries that together give a version's content.
 
 use fasti_base::error::Object;
 use fasti_replication::log::graph::Index;
@@ -14,6 +17,7 @@ pub(super) struct Subject<'r> {
     pub(super) content: &'r Object,
     /// An office that has any of these is a holder.
     pub(super) sources: Vec<Source>,
+    /// Selects the edits that the version has.
     has_edit: Box<dyn Fn(Index) -> bool + 'r>,
     is_approved: bool,
 }
@@ -32,7 +36,10 @@ impl<'r> Subject<'r> {
 
     /// The first approval in effect, or else the working copy. Bundles of release 0.5 and earlier use this for every policy.
     pub(super) fn approved_or_latest(record: &'r PolicyRecord<'_>) -> Self {
-        let (scope, graph, view) = (record.scope, record.scope.log.graph(), record.view());
+        let scope = record.scope;
+        let graph = scope.log.graph();
+        let view = record.view();
+
         let approved = view.approved.first();
         let approval = approved.and_then(|version| graph.index(&version.by.first()?.entry));
         let last_edit = || {

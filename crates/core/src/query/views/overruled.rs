@@ -1,4 +1,7 @@
 //! Words the values that an edit overruled, for their authors' notices and for a policy's history.
+//!
+//! An edit *overrules* another user's value if it ends a conflict against that value, or replaces it while it awaits approval.
+//! A [`Candidate`] is an edit that may have done so, and a [`Loser`] is such a value. `rules::conflicts::overruled` finds both.
 
 use std::collections::BTreeMap;
 
@@ -54,8 +57,8 @@ pub(crate) fn notices(record: &PolicyRecord<'_>, ended: &[EndedWork]) -> Vec<Ove
         });
         let mut values = describe(scope, &record.uid, &losers);
         if !values.is_empty() {
-            let told = already_told(record, candidate.edit, ended);
-            values.retain(|value| !told.iter().any(|author| is_same_signer(author, &value.by)));
+            let notified = notified_otherwise(record, candidate.edit, ended);
+            values.retain(|value| !notified.iter().any(|author| is_same_signer(author, &value.by)));
         }
         if values.is_empty() {
             continue;
@@ -99,7 +102,11 @@ pub(crate) fn in_history(
 }
 
 /// The authors who learn of an edit as a discard, or as part of a rejection.
-fn already_told(record: &PolicyRecord<'_>, edit: Index, ended: &[EndedWork]) -> Vec<SignatureView> {
+fn notified_otherwise(
+    record: &PolicyRecord<'_>,
+    edit: Index,
+    ended: &[EndedWork],
+) -> Vec<SignatureView> {
     let by = signature(record.scope.log, edit);
     let discards = ended.iter().filter(|work| work.is_discarded && is_same_signer(&work.by, &by));
     let mut authors = Vec::from_iter(discards.flat_map(|work| work.authors.clone()));
@@ -142,19 +149,18 @@ fn describe(scope: Scope<'_>, uid: &str, losers: &[Loser]) -> Vec<OverruledValue
 
 /// The lost value and the kept one. Of two texts, only the passages that differ.
 fn excerpts(Loser { path, value, kept, .. }: &Loser) -> [String; 2] {
-    let values = [value, kept];
-    let passages = if value.is_string() { merge::passages(path, &values) } else { Vec::new() };
+    let passages =
+        if value.is_string() { merge::passages(path, &[value, kept]) } else { Vec::new() };
+    if passages.is_empty() {
+        return [shortened(&describe_value(path, value)), shortened(&describe_value(path, kept))];
+    }
 
-    [0, 1].map(|nth| {
-        if passages.is_empty() {
-            return shortened(&describe_value(path, values[nth]));
-        }
-        let own = passages.iter().filter_map(|passage| passage.values[nth].as_str());
-        match Vec::from_iter(own.filter(|text| !text.is_empty())).join(" … ") {
-            text if text.is_empty() => describe_value(path, &Value::Null),
-            text => shortened(&text),
-        }
-    })
+    let excerpt = |side: usize| {
+        let own = passages.iter().filter_map(|passage| passage.values[side].as_str());
+        let text = Vec::from_iter(own.filter(|text| !text.is_empty())).join(" … ");
+        if text.is_empty() { describe_value(path, &Value::Null) } else { shortened(&text) }
+    };
+    [excerpt(0), excerpt(1)]
 }
 
 fn shortened(text: &str) -> String {

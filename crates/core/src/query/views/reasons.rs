@@ -1,4 +1,7 @@
 //! The reasons that authors gave for their changes and decisions.
+//!
+//! From feature level 4, a log entry can have a reason in its [`Annotation`]. A policy's entries are its edits and its *statements*,
+//! such as proposals, approvals and rejections.
 
 use std::collections::BTreeSet;
 
@@ -21,18 +24,26 @@ pub(crate) fn all(record: &PolicyRecord<'_>) -> Vec<ReasonView> {
 
 /// The reasons for the work that awaits a decision, for the decisions in effect, and for the latest entry.
 pub(crate) fn current(record: &PolicyRecord<'_>) -> Vec<ReasonView> {
-    let (scope, statements, view) = (record.scope, &*record.statements, record.view());
-    let (graph, edits) = (scope.log.graph(), scope.edits(&record.uid));
+    let scope = record.scope;
+    let statements = &*record.statements;
+    let view = record.view();
+    let graph = scope.log.graph();
+    let edits = scope.edits(&record.uid);
+
+    // The open proposals, the decisions in effect, and the latest entry.
     let proposals = view.proposed.iter().flat_map(|version| &version.by);
     let mut shown = BTreeSet::from_iter(proposals.filter_map(|by| graph.index(&by.entry)));
     shown.extend(&statements.decisions);
     shown.extend(entries(record).max_by_key(|at| order(scope, *at)));
+
+    // The edits that await a decision.
     if record.lifecycle.was_adopted() {
         shown.extend(record.pending().changes.iter().flat_map(|change| &change.edits));
     } else {
         let decided = Vec::from_iter(&statements.decisions | &statements.rejections);
         shown.extend(edits.iter().filter(|at| !graph.is_ancestor(**at, &decided)));
     }
+
     // A command's reason is in its first entry, such as the edit before a publisher's approval.
     let is_first = |edit: &Index| shown.iter().any(|at| scope.is_written_with(*edit, *at));
     let first = Vec::from_iter(edits.into_iter().rev().take(ENTRIES_MAX).filter(is_first));
@@ -55,22 +66,28 @@ fn describe(record: &PolicyRecord<'_>, entries: BTreeSet<Index>) -> Vec<ReasonVi
     let rules = calendars.documents().rules(log.graph());
     let mut entries = Vec::from_iter(entries.into_iter().filter(|at| rules.is_level_4(*at)));
     entries.sort_by_key(|at| order(record.scope, *at));
-    let view = |at: &Index| {
-        let what = record.statements.said.get(at).map(|said| &said.what);
-        // That approval belongs to the successor's history.
-        if matches!(what, Some(What::Superseded(_))) {
-            return None;
-        }
-        let reason = Annotation::read(log.graph(), *at).reason;
-        let decision = what.map(super::decision);
-        let withdrawal =
-            if record.scope.rules.has_stages { what.and_then(super::withdrawal) } else { None };
-        (!reason.is_empty()).then(|| ReasonView {
-            by: signature(log, *at),
-            decision,
-            withdrawal,
-            reason,
-        })
-    };
-    entries[entries.len().saturating_sub(ENTRIES_MAX)..].iter().filter_map(view).collect()
+
+    let latest = &entries[entries.len().saturating_sub(ENTRIES_MAX)..];
+    latest.iter().filter_map(|at| reason_of(record, *at)).collect()
+}
+
+/// `None` for an entry without a reason.
+fn reason_of(record: &PolicyRecord<'_>, at: Index) -> Option<ReasonView> {
+    let log = record.scope.log;
+    // `None` for an edit.
+    let statement = record.statements.said.get(&at).map(|said| &said.what);
+    // That approval belongs to the successor's history.
+    if matches!(statement, Some(What::Superseded(_))) {
+        return None;
+    }
+
+    let reason = Annotation::read(log.graph(), at).reason;
+    if reason.is_empty() {
+        return None;
+    }
+
+    let decision = statement.map(super::decision);
+    let withdrawal =
+        if record.scope.rules.has_stages { statement.and_then(super::withdrawal) } else { None };
+    Some(ReasonView { by: signature(log, at), decision, withdrawal, reason })
 }

@@ -1,4 +1,7 @@
 //! Finds the edit that introduced each part of a value. An edit stores a whole value, which can have other authors' parts.
+//!
+//! A *part* is a text's sentence or a list's item. For example, Boston writes two sentences, and Denver changes the second. Denver's
+//! edit stores both, but *inherits* the first, so both edits are the text's *origins*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -47,21 +50,28 @@ pub(super) fn origins<'a>(
     }
     // The order of arrival differs between nodes.
     edits.sort_by_cached_key(|at| (graph.node(*at).counter, graph.node(*at).hash));
+
+    // Start a history for each field. Fields with the same last edit have the same level.
     let mut levels = BTreeMap::new();
     let mut all = BTreeMap::from_iter(fields.map(|field| {
         let last = field.last.or(edits.last().copied());
         // The value can be a merge with any edit that its last one did not know.
         let is_side = |at: &Index| Some(*at) == last || !graph.is_ancestor(*at, last.as_slice());
         let lowest = || rules.lowest_level(edits.iter().copied().filter(is_side));
-        (field.path.as_str(), History::new(field, *levels.entry(last).or_insert_with(lowest)))
+        let level = *levels.entry(last).or_insert_with(lowest);
+        (field.path.as_str(), History::new(field, level))
     }));
+
     for at in edits {
         for (path, leaf) in edit_of(graph, at).into_iter().flat_map(|edit| edit.fields) {
             // A mark removes a whole amendment.
-            if let Some(day) = marks::removal(&path).filter(|_| leaf.is_some()) {
+            if leaf.is_some()
+                && let Some(day) = marks::removal(&path)
+            {
                 let prefix = path_in(day, "");
-                let removed = all.iter_mut().filter(|(other, _)| other.starts_with(&prefix));
-                removed.for_each(|(_, history)| history.push(graph, at, None));
+                for (_, history) in all.iter_mut().filter(|(other, _)| other.starts_with(&prefix)) {
+                    history.push(graph, at, None);
+                }
             } else if let Some(history) = all.get_mut(path.as_str()) {
                 history.push(graph, at, leaf);
             }
@@ -72,7 +82,8 @@ pub(super) fn origins<'a>(
 
 impl<'a> History<'a> {
     fn new(field: &'a Field, level: Level) -> Self {
-        let (mut parts, mut positions) = (Vec::new(), BTreeMap::new());
+        let mut parts = Vec::new();
+        let mut positions = BTreeMap::new();
         for part in merge::parts(level, &field.path, &field.value.to_json()) {
             positions.entry(part.into_owned()).or_insert_with_key(|part: &String| {
                 parts.push(part.clone());
@@ -87,16 +98,20 @@ impl<'a> History<'a> {
         if self.field.last.is_some_and(|last| last != at && graph.is_ancestor(last, &[at])) {
             return;
         }
+
         let value = value.map(|leaf| leaf.to_json());
-        let (mut has, mut hasher, mut next) =
-            (vec![false; self.parts.len()], DefaultHasher::new(), 0);
+        let mut hasher = DefaultHasher::new();
         value.hash(&mut hasher);
+
+        let mut has = vec![false; self.parts.len()];
+        let mut next = 0;
         for part in value.iter().flat_map(|value| merge::parts(self.level, &self.field.path, value))
         {
             // Most parts keep their order, which spares a search.
             let in_order = self.parts.get(next).is_some_and(|own| *own == part).then_some(next);
             if let Some(position) = in_order.or_else(|| self.positions.get(&*part).copied()) {
-                (has[position], next) = (true, position + 1);
+                has[position] = true;
+                next = position + 1;
             }
         }
         self.writes.push(Write { at, has, digest: hasher.finish() });
@@ -104,28 +119,33 @@ impl<'a> History<'a> {
 
     /// Follows each part back from the last write that has it, to the write that did not inherit it.
     fn origins(&self, graph: &Graph, is_authored: &dyn Fn(Index) -> bool) -> BTreeSet<Index> {
+        // The parts that are still being followed, by the position of the write that they have reached.
         let mut open: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for part in 0..self.parts.len() {
             if let Some(last) = self.writes.iter().rposition(|write| write.has[part]) {
                 open.entry(last).or_default().push(part);
             }
         }
+
         let precedes = |old: &Write, new: &Write| graph.is_ancestor(old.at, &[new.at]);
         let mut origins = BTreeSet::new();
         while let Some((position, mut parts)) = open.pop_last() {
-            let (write, mut earlier) = (&self.writes[position], &self.writes[..position]);
+            let write = &self.writes[position];
+            let mut earlier = &self.writes[..position];
             let is_own = is_authored(write.at);
+
             // A restored value has the authors that it had before.
             let is_restored = |old: &Write| old.digest == write.digest && precedes(old, write);
             if !is_own && let Some(original) = earlier.iter().rposition(is_restored) {
                 earlier = &earlier[..=original];
             }
+
+            // An author inherits only from a write that was still current. Typing a removed sentence again introduces it.
             for (source, old) in earlier.iter().enumerate().rev() {
                 let replaces = |other: &Write| precedes(old, other) && precedes(other, write);
-                if parts.iter().any(|part| old.has[*part])
-                    && precedes(old, write)
-                    && !(is_own && earlier[source + 1..].iter().any(replaces))
-                {
+                let is_out_of_reach = || is_own && earlier[source + 1..].iter().any(replaces);
+                let shares_part = parts.iter().any(|part| old.has[*part]);
+                if shares_part && precedes(old, write) && !is_out_of_reach() {
                     let inherited = parts.extract_if(.., |part| old.has[*part]);
                     open.entry(source).or_default().extend(inherited);
                 }
@@ -133,7 +153,10 @@ impl<'a> History<'a> {
                     break;
                 }
             }
-            origins.extend((is_own && !parts.is_empty()).then_some(write.at));
+
+            if is_own && !parts.is_empty() {
+                origins.insert(write.at);
+            }
         }
         origins
     }
