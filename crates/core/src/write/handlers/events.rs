@@ -211,22 +211,34 @@ pub(super) fn upload(
         claims::follow_edit(tx, &uid, before, after)?;
     }
 
-    // `None` unless this is an edit of an approved policy. Such an edit also removes an earlier note.
+    let written = apply_with_note(tx, &uid, interpretation, is_approved)?;
+    Ok(Written { created, ..written })
+}
+
+/// Like [`apply`], and updates the note in the user's copy. Any edit of an approved policy removes an earlier note.
+fn apply_with_note(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    interpretation: Interpretation,
+    is_approved: bool,
+) -> Result<Written, CommandError> {
+    let edits_approved = is_approved && matches!(interpretation, Interpretation::Edit(_));
     let replaces_pending = match &interpretation {
         Interpretation::Edit(edit) if is_approved => {
-            Some(edit.effect().outcomes.iter().any(|field| field.outcome == OutcomeKind::Conflict))
+            edit.effect().outcomes.iter().any(|field| field.outcome == OutcomeKind::Conflict)
         }
-        _ => None,
+        _ => false,
     };
 
-    let written = apply(tx, &uid, interpretation)?;
+    let written = apply(tx, uid, interpretation)?;
+
     let replacement = if written.pending { SUBMITTED_IN_PLACE } else { REPLACED_PENDING };
-    let note = (replaces_pending == Some(true)).then(|| replacement.to_owned());
-    let note = ended_conflicts::added_to(tx, &uid, note);
-    if replaces_pending.is_some() || note.is_some() {
+    let note = replaces_pending.then(|| replacement.to_owned());
+    let note = ended_conflicts::added_to(tx, uid, note);
+    if edits_approved || note.is_some() {
         note_replacement(tx, &written, note.as_deref());
     }
-    Ok(Written { created, ..written })
+    Ok(written)
 }
 
 /// An app shows no outcomes, so its copy gets a note if the user's last edit replaced a pending change or ended a conflict.

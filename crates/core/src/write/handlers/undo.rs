@@ -240,29 +240,59 @@ fn omitted_kind(tx: &Transaction<'_>, at: Index, statement: &Statement) -> Optio
     }
 }
 
+/// What undoing the selection does to one event.
+struct Plan {
+    title: String,
+    /// Empty if there is a `problem`.
+    edits: FieldEdits,
+    /// Whether the edits cancel an event that the user created.
+    cancels_event: bool,
+    /// The statement that takes back the user's proposal or decision, or the reason why none can.
+    reversal: Option<Result<Reversal, CommandError>>,
+    reopening: Reopening,
+    kept: Vec<KeptFieldView>,
+    problem: Option<String>,
+}
+
 /// Undoes the selected edits and decisions about one event. `None` if there is nothing to undo or report.
 fn undo_event(
     tx: &mut Transaction<'_>,
     uid: String,
     selection: &Selection<'_>,
 ) -> Option<UndoOutcome> {
-    let log = tx.log();
-    let calendars = tx.calendars();
-    if calendars.private().contains(&uid) {
+    if tx.calendars().private().contains(&uid) {
         // Private details have no history.
         return None;
     }
 
-    // Plan the edit. `later` has the other edits that the selected ones had not seen.
-    let (selected, mut later): (Vec<Index>, Vec<Index>) = history::edits(log, calendars, &uid)
-        .into_iter()
-        .partition(|at| selection.contains(log, *at));
+    let plan = plan_event(tx, &uid, selection)?;
+    let is_empty = plan.edits.is_empty()
+        && plan.kept.is_empty()
+        && plan.reversal.is_none()
+        && !plan.reopening.needs_proposal
+        && plan.problem.is_none();
+    if is_empty {
+        return None;
+    }
+    Some(carry_out(tx, uid, plan, selection.request.preview))
+}
+
+/// `None` if the event does not exist.
+fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Option<Plan> {
+    let log = tx.log();
+    let calendars = tx.calendars();
+    let is_selected = |at: Index| selection.contains(log, at);
+
+    // `later` has the other edits that the selected ones had not seen.
+    let (selected, mut later): (Vec<Index>, Vec<Index>) =
+        history::edits(log, calendars, uid).into_iter().partition(|at| is_selected(*at));
     later.retain(|at| !log.graph().is_ancestor(*at, &selected));
-    let target = Target::load(log, calendars, &uid);
+    let target = Target::load(log, calendars, uid);
     let event = &target.current()?.event;
 
+    // Plan the edit.
     let without =
-        history::fields_at(log, calendars, &uid, |at| !selected.contains(&at)).unwrap_or_default();
+        history::fields_at(log, calendars, uid, |at| !selected.contains(&at)).unwrap_or_default();
     let existed = event::is_created(&without);
     let mut edits = if existed {
         event::replace(target.fields(), &without)
@@ -272,7 +302,7 @@ fn undo_event(
     } else {
         FieldEdits::new()
     };
-    let mut problem =
+    let problem =
         align_days(&target, &mut edits, Authority::Terms).err().map(|error| error.to_string());
     if problem.is_some() {
         edits.clear();
@@ -280,25 +310,24 @@ fn undo_event(
 
     // Plan the changes to proposals and approvals.
     let cancels_event = !existed && !edits.is_empty();
-    let reversal =
-        approvals::plan(tx, &uid, &|at| selection.contains(log, at), cancels_event).transpose();
-    let Reopening { needs_review, needs_proposal } =
-        approvals::reopening(tx, &uid, &selected, &|at| selection.contains(log, at));
-    let needs_proposal = needs_proposal && !cancels_event;
-    let kept = kept_fields(log, &selected, &later, &edits, existed);
-    if edits.is_empty()
-        && kept.is_empty()
-        && reversal.is_none()
-        && !needs_proposal
-        && problem.is_none()
-    {
-        return None;
+    let reversal = approvals::plan(tx, uid, &is_selected, cancels_event).transpose();
+    let mut reopening = approvals::reopening(tx, uid, &selected, &is_selected);
+    if cancels_event {
+        reopening.needs_proposal = false;
     }
 
-    // Carry out both plans. A failure is reported for this event, and does not end the batch.
+    let kept = kept_fields(log, &selected, &later, &edits, existed);
     let title = event.title().to_owned();
+    Some(Plan { title, edits, cancels_event, reversal, reopening, kept, problem })
+}
+
+/// Writes nothing for a preview. A failure is reported for this event, and does not end the batch.
+fn carry_out(tx: &mut Transaction<'_>, uid: String, plan: Plan, is_preview: bool) -> UndoOutcome {
+    let Plan { title, mut edits, cancels_event, reversal, reopening, kept, mut problem } = plan;
+    let Reopening { needs_review, needs_proposal } = reopening;
+
+    // Write the edit.
     let mut fields = Vec::from_iter(edits.keys().cloned());
-    let is_preview = selection.request.preview;
     let is_reopened = needs_review && !edits.is_empty();
     if is_reopened {
         edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
@@ -311,6 +340,7 @@ fn undo_event(
         fields.clear();
     }
 
+    // Take back the proposal or decision.
     let mut effect = None;
     if let Some(reversal) = reversal {
         let result = reversal.and_then(|Reversal { statement, effect }| {
@@ -323,6 +353,7 @@ fn undo_event(
     }
     let withdrawn = effect.is_some();
 
+    // Propose the work again.
     if needs_proposal
         && !is_preview
         && problem.is_none()
@@ -337,7 +368,7 @@ fn undo_event(
 
     let made = cancels_event && !fields.is_empty();
     let event = UndoneView { uid, title, fields, made, withdrawn, kept, problem };
-    Some(UndoOutcome { event, effect })
+    UndoOutcome { event, effect }
 }
 
 /// The fields that `undo_edits` leave alone because of `later` edits. If the event `existed` without the selected edits,

@@ -66,15 +66,11 @@ pub(super) fn resolve(
 
     // In `months` and `hold`, `None` leaves the rule as it is, and `Some(None)` removes it.
     let KeepEdit { what: name, months, hold } = edit;
-    let requested =
-        Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() };
-    if !requested.is_sound() {
-        let problem = format!(
-            "expected a calendar's id, or an event's uid without months; 1 to {MONTHS_MAX} months; and a reason of 1 to \
-             {HOLD_BYTES_MAX} bytes"
-        );
-        return Err(invalid("", problem));
-    }
+    check_sound(&Keep {
+        what: name.clone(),
+        months: months.flatten(),
+        hold: hold.clone().flatten(),
+    })?;
 
     // A mistyped name must not list other users' private calendars.
     let visible = calendars(tx.log(), tx.calendars(), tx.actor());
@@ -85,11 +81,13 @@ pub(super) fn resolve(
     matched.retain(|id| hold.is_some() || *id == name);
     let is_id = matched.contains(&name);
 
+    // Load the holds that the edit can change, and change them.
     let aliases = aliases(tx);
     let mut holds = Holds::new();
     if hold.is_some() {
-        let own = (matched.is_empty() || before.hold.is_some()).then_some(&name);
-        holds.extend(matched.iter().chain(own).map(|id| (id.clone(), in_force(tx, &aliases, id))));
+        let has_own_rule = matched.is_empty() || before.hold.is_some();
+        let ids = matched.iter().chain(has_own_rule.then_some(&name));
+        holds.extend(ids.map(|id| (id.clone(), in_force(tx, &aliases, id))));
     }
     let earlier = holds.clone();
     match (&hold, only) {
@@ -108,35 +106,31 @@ pub(super) fn resolve(
             release_aliases(tx, &names, &aliases, &name, &mut holds);
         }
     }
-
-    let remaining = reasons(holds.values().flatten());
     let released = released_reasons(&earlier, &holds);
     let several = match &hold {
-        Some(None) if released.len() > 1 => {
-            Some(format!("this releases {} legal holds: {released:?}", released.len()))
-        }
-        Some(Some(_)) if remaining.len() > 1 => Some(format!(
-            "several legal holds apply: {remaining:?}; release each by its reason, because a release without one ends them all"
-        )),
-        _ => None,
+        Some(Some(_)) => several_remain_warning(&holds),
+        Some(None) => several_released_warning(&released),
+        None => None,
     };
 
     // The name's statement comes first, so that the others count as its copies.
+    let mut statements = Vec::new();
     let own_hold = holds.remove(&name);
-    let own = (own_hold.is_some() || months.is_some() || hold.is_none()).then(|| Keep {
-        what: name.clone(),
-        months: months.unwrap_or(before.months),
-        hold: own_hold.unwrap_or_else(|| before.hold.clone()),
-    });
-    let others = holds.into_iter().map(|(id, hold)| Keep { hold, ..stored(tx, &id) });
-    let statements: Vec<Keep> = own.into_iter().chain(others).collect();
+    if own_hold.is_some() || months.is_some() || hold.is_none() {
+        statements.push(Keep {
+            what: name.clone(),
+            months: months.unwrap_or(before.months),
+            hold: own_hold.unwrap_or_else(|| before.hold.clone()),
+        });
+    }
+    statements.extend(holds.into_iter().map(|(id, hold)| Keep { hold, ..stored(tx, &id) }));
     check_lengths(&statements)?;
 
     // Removing a misnamed rule needs no warning.
-    let misses_hold =
-        matched.is_empty() && hold.is_some_and(|hold| hold.is_some() || before.hold.is_none());
-    let misses_period =
-        !is_id && months.is_some_and(|months| months.is_some() || before.months.is_none());
+    let removes_hold = hold == Some(None) && before.hold.is_some();
+    let removes_period = months == Some(None) && before.months.is_some();
+    let misses_hold = hold.is_some() && matched.is_empty() && !removes_hold;
+    let misses_period = months.is_some() && !is_id && !removes_period;
     let warning = unknown_name_warning(&name, &visible, misses_hold, misses_period);
     Ok(Resolution {
         statements,
@@ -144,6 +138,32 @@ pub(super) fn resolve(
         released,
         warnings: [notice, several, warning].into_iter().flatten().collect(),
     })
+}
+
+fn check_sound(requested: &Keep) -> Result<(), CommandError> {
+    if requested.is_sound() {
+        return Ok(());
+    }
+    let problem = format!(
+        "expected a calendar's id, or an event's uid without months; 1 to {MONTHS_MAX} months; and a reason of 1 to \
+         {HOLD_BYTES_MAX} bytes"
+    );
+    Err(invalid("", problem))
+}
+
+fn several_remain_warning(holds: &Holds) -> Option<String> {
+    let remaining = reasons(holds.values().flatten());
+    if remaining.len() < 2 {
+        return None;
+    }
+    Some(format!(
+        "several legal holds apply: {remaining:?}; release each by its reason, because a release without one ends them all"
+    ))
+}
+
+fn several_released_warning(released: &[String]) -> Option<String> {
+    let count = released.len();
+    (count > 1).then(|| format!("this releases {count} legal holds: {released:?}"))
 }
 
 /// The warning for a hold or a period whose name matches nothing at this office.

@@ -7,13 +7,13 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Object, Written};
-use fasti_events::event::unflatten;
+use fasti_events::event::{Flat, unflatten};
 use fasti_events::status::Status;
 use fasti_policy::fields::SUSPENDED;
 use fasti_policy::outcomes::OutcomeKind::{Applied, Pending};
 use fasti_policy::sender_time::{self, Sender};
 use fasti_policy::write_back::record_of;
-use fasti_policy::{PolicyEvent, STATUS, amendments, paths};
+use fasti_policy::{PolicyEvent, PolicyKind, STATUS, amendments, paths};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -30,7 +30,9 @@ pub(crate) fn publish(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
 ) -> Result<Written, CommandError> {
-    let untimed = || matches!(request.condition, Condition::Matches(_)).then(Sender::default);
+    // `sender` has the publication's time, and the times of the values that it may replace.
+    let has_etag = matches!(request.condition, Condition::Matches(_));
+    let untimed = || has_etag.then(Sender::default);
     let Some(mut sender) = sender::load(tx, request, None).or_else(untimed) else {
         return events::publish(tx, request);
     };
@@ -45,7 +47,8 @@ pub(crate) fn publish(
 
     let from = paths::from_day(&fields);
     let begun = amendments::begun(&event, today);
-    // Without a day, a stay begins today, and another field corrects the amendment that supplies it.
+    // The stored paths that a payload's field can mean. Without a day, a stay begins today, and another field corrects the
+    // amendment that supplies it.
     let aliases = |path: &str| {
         let supplier = begun.iter().rfind(|(_, amendment)| amendments::sets(amendment, path));
         let day = if path == SUSPENDED.name { Some(today) } else { supplier.map(|(day, _)| *day) };
@@ -53,7 +56,7 @@ pub(crate) fn publish(
     };
 
     // Drop the fields that have a newer value. A matching ETag shows that the sender has seen every value.
-    let has_base = tx.is_level_4() && matches!(request.condition, Condition::Matches(_));
+    let has_base = tx.is_level_4() && has_etag;
     let mut outcomes = Vec::new();
     let mut repeats = Vec::new();
     if !event.is_empty() && !has_base {
@@ -66,29 +69,22 @@ pub(crate) fn publish(
             adopted.compare_repeats(kind, &fields, &mut sender);
             let unchanged = BTreeSet::from_iter(repeats.iter().map(|repeat| repeat.path.clone()));
             let known = (&sender, &unchanged);
-            outcomes.extend(sender_time::drop_overtaken(
-                &mut kind,
-                &mut fields,
-                &event,
-                known,
-                &aliases,
-            ));
+            let overtaken =
+                sender_time::drop_overtaken(&mut kind, &mut fields, &event, known, &aliases);
+            outcomes.extend(overtaken);
         }
     }
 
     let stated = if has_base { AuthorTime::WithBase } else { AuthorTime::WithoutBase };
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, stated));
-    let mut written = if outcomes.is_empty() {
-        events::publish(tx, request)?
-    } else if sender_time::is_empty(kind, &fields) {
-        let nothing = events::write(tx, &uid, Change::Fields([].into()), &request.condition)?;
-        Written { pending: false, warnings: request.warnings.clone(), ..nothing }
+    let has_dropped_fields = !outcomes.is_empty();
+    let mut written = if has_dropped_fields {
+        publish_rest(tx, request, kind, &fields)?
     } else {
-        let rest = request.with_fields(kind, &fields)?;
-        events::publish(tx, &PolicyEvent { warnings: request.warnings.clone(), ..rest })?
+        events::publish(tx, request)?
     };
 
-    // A field that only repeats the adopted value does not wait with the others.
+    // Give each remaining field its outcome. One that only repeats the adopted value does not wait with the others.
     let versions = adopted_and_working_terms(tx, &uid, from.unwrap_or(today));
     for path in sender_time::set_by(kind, &fields) {
         sender.record(&aliases(path));
@@ -108,6 +104,24 @@ pub(crate) fn publish(
     sender::store(tx, &uid, sender, first_new);
     tx.report(outcomes, false, &mut written.warnings);
     Ok(written)
+}
+
+/// Writes what is left of a publication after some fields were dropped. If nothing is, its condition is still checked.
+fn publish_rest(
+    tx: &mut Transaction<'_>,
+    request: &PolicyEvent,
+    kind: PolicyKind,
+    fields: &Flat,
+) -> Result<Written, CommandError> {
+    let warnings = request.warnings.clone();
+    if sender_time::is_empty(kind, fields) {
+        let no_change = Change::Fields([].into());
+        let unchanged = events::write(tx, &request.uid(), no_change, &request.condition)?;
+        return Ok(Written { pending: false, warnings, ..unchanged });
+    }
+
+    let rest = request.with_fields(kind, fields)?;
+    events::publish(tx, &PolicyEvent { warnings, ..rest })
 }
 
 /// The terms of both versions on a day, as in a payload. `None` if the policy has no protected version.

@@ -1,4 +1,10 @@
 //! Keeps a list from doubling when its rows get new UIDs or IDs.
+//!
+//! For example, a register is renumbered, so that "Travel" from January 1 is now P-7 instead of P-3. A row with an unknown ID, its
+//! *key*, is compared with the imported items that have its title and start. If one matches, the user decides whether it is that item.
+//!
+//! A *source* is a list that is imported repeatedly. For each of its rows, this node keeps a [`SourceRow`], whose *baseline* has the
+//! hashes of the last imported cells. Rows without a UID that have the same title and start are *twins*.
 
 use std::collections::BTreeSet;
 
@@ -31,6 +37,36 @@ pub(super) struct Former {
     pub(super) key: Option<String>,
 }
 
+/// How closely a stored item matches a row. An event is compared by location and then by description. A policy has both or neither.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Likeness {
+    main_details: bool,
+    other_details: bool,
+}
+
+/// A stored item that the row may be.
+struct Candidate {
+    /// Whether an earlier import has matched it with this row, so that the user need not decide again.
+    is_chosen: bool,
+    likeness: Likeness,
+    item: Former,
+}
+
+/// The search for one row's former item.
+struct Search<'a> {
+    source: &'a Source<'a>,
+    event: Event,
+    /// The fingerprint of the row's key.
+    own_key: String,
+    /// The hashes of the row's title and start, as in a baseline.
+    title: Tag,
+    start: Tag,
+    /// The beginnings of the key fingerprints of the file's other rows with this title and start.
+    namesakes: &'a [String],
+    /// For a row without a UID, the hash that it shares with its twins.
+    identity: Option<&'a str>,
+}
+
 /// `calendar` is the one that the import names. Events at two locations are different events.
 pub(super) fn of_event(
     tx: &Transaction<'_>,
@@ -41,13 +77,19 @@ pub(super) fn of_event(
     let key = event.get("uid").and_then(Value::as_str).unwrap_or_default();
     let start = event.get("start").and_then(Value::as_str).unwrap_or_default();
     find(tx, source, key, event, start, |stored, _| {
-        let [location, description] =
-            ["locations", "description"].map(|name| merge::repeats(stored.object(), event, name));
-        let lacks_location =
-            [stored.object(), event].iter().any(|it| !it.contains_key("locations"));
-        let is_here = calendar.is_none_or(|calendar| calendar == stored.calendar());
-        (is_here && stored.policy().is_none() && (location || lacks_location))
-            .then_some([location, description])
+        let is_in_calendar = calendar.is_none_or(|calendar| calendar == stored.calendar());
+        if !is_in_calendar || stored.policy().is_some() {
+            return None;
+        }
+
+        let same_location = merge::repeats(stored.object(), event, "locations");
+        let have_locations =
+            stored.object().contains_key("locations") && event.contains_key("locations");
+        if have_locations && !same_location {
+            return None;
+        }
+        let same_description = merge::repeats(stored.object(), event, "description");
+        Some(Likeness { main_details: same_location, other_details: same_description })
     })
 }
 
@@ -67,7 +109,8 @@ pub(super) fn of_policy(
         let is_same = cells.iter().all(|(name, cell)| {
             name == ID.name || terms.get(name) == Some(cell) || policy::cells::is_unset(name, cell)
         });
-        (is_same || is_in_source).then_some([is_same; 2])
+        (is_same || is_in_source)
+            .then_some(Likeness { main_details: is_same, other_details: is_same })
     })
 }
 
@@ -79,55 +122,103 @@ fn find(
     key: &str,
     event: &Object,
     start_cell: &str,
-    likeness: impl Fn(&Event, bool) -> Option<[bool; 2]>,
+    likeness: impl Fn(&Event, bool) -> Option<Likeness>,
 ) -> Result<Option<Former>, CommandError> {
-    let choice = source.context.keeps_former_ids;
-    let Some(namesakes) = source.context.namesakes.as_ref().filter(|_| choice != Some(false))
-    else {
+    let keeps_former_ids = source.context.keeps_former_ids;
+    let Some(namesakes) = &source.context.namesakes else { return Ok(None) };
+    if keeps_former_ids == Some(false) {
+        return Ok(None);
+    }
+
+    let event = Event::new(event.clone());
+    let search = Search {
+        source,
+        own_key: fingerprint(&[key]),
+        title: Tag::of(event.title()),
+        start: Tag::of(start_cell),
+        event,
+        namesakes,
+        // The keys of rows without a UID are positions among their twins, and identify nothing.
+        identity: if key.ends_with(NO_UID) { key.split(['-', '@']).next() } else { None },
+    };
+
+    let marked = tx.calendars().imports().marked([search.title, search.start], NAMESAKES_MAX);
+    let simultaneous = tx.calendars().projection().starting_with(&search.event, SIMULTANEOUS_MAX);
+    let uids = BTreeSet::from_iter(marked.into_iter().chain(simultaneous));
+    let candidates = uids.into_iter().filter_map(|uid| search.candidate(tx, uid, &likeness));
+    let Some(best) = candidates.max_by_key(|found| (found.is_chosen, found.likeness)) else {
         return Ok(None);
     };
-    let (event, own_key) = (Event::new(event.clone()), fingerprint(&[key]));
-    let (title, start) = (Tag::of(event.title()), Tag::of(start_cell));
-    let is_listed = |key: &str| namesakes.iter().any(|prefix| key.starts_with(prefix));
-    // The keys of rows without a UID are positions among their twins, and identify nothing.
-    let identity = key.ends_with(NO_UID).then(|| key.split(['-', '@']).next()).flatten();
-    let is_twin = |row: &SourceRow| identity.is_some_and(|hash| row.traits.starts_with(hash));
-    let candidate = |uid: String| {
+
+    if !best.is_chosen && keeps_former_ids.is_none() {
+        return Err(invalid("ID", UNDECIDED));
+    }
+    Ok(Some(best.item))
+}
+
+impl Search<'_> {
+    /// `None` if the row cannot be the item with this UID.
+    fn candidate(
+        &self,
+        tx: &Transaction<'_>,
+        uid: String,
+        likeness: &impl Fn(&Event, bool) -> Option<Likeness>,
+    ) -> Option<Candidate> {
+        // Each source that has imported the item, with its key and row.
         let rows = tx.calendars().imports().rows_about(&uid);
-        let marks = |field: &str| {
+        let own_row = rows.iter().find(|(source, ..)| *source == self.source.tag);
+        let imported = |field: &str| {
             let field = Tag::of(field);
             rows.iter().map(move |(.., row)| row.baseline.get(&field))
         };
-        let titles = || marks(TITLE.name);
-        let own_row = rows.iter().find(|(tag, ..)| *tag == source.tag);
-        let is_ruled_out = titles().all(|other| other.is_some_and(|other| *other != title))
-            || is_listed(&fingerprint(&[&uid]))
-            || rows.iter().any(|(_, key, row)| row.is_canceled || is_listed(key) && !is_twin(row))
-            || own_row.is_some_and(|(.., row)| is_twin(row))
-            || source.other_owner(tx, &uid).is_some()
+
+        let has_only_other_titles =
+            imported(TITLE.name).all(|title| title.is_some_and(|title| *title != self.title));
+        let is_other_row = |key: &str, row: &SourceRow| self.is_in_file(key) && !self.is_twin(row);
+        let is_ruled_out = has_only_other_titles
+            || self.is_in_file(&fingerprint(&[&uid]))
+            || rows.iter().any(|(_, key, row)| row.is_canceled || is_other_row(key, row))
+            || own_row.is_some_and(|(.., row)| self.is_twin(row))
+            || self.source.other_owner(tx, &uid).is_some()
             || meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid).is_err();
-        let stored = (!is_ruled_out).then(|| tx.working_copy(&uid)).flatten()?;
-        let has_title = stored.title() == event.title() || titles().any(|it| it == Some(&title));
-        let has_start = stored.object().get("start") == event.object().get("start")
-            || marks(START.name).any(|mark| mark == Some(&start));
-        let likeness = likeness(&stored, own_row.is_some()).filter(|_| has_title && has_start)?;
+        if is_ruled_out {
+            return None;
+        }
+
+        // The item must have the row's title and start, now or in an import.
+        let stored = tx.working_copy(&uid)?;
+        let has_title = stored.title() == self.event.title()
+            || imported(TITLE.name).any(|title| title == Some(&self.title));
+        let has_start = stored.object().get("start") == self.event.object().get("start")
+            || imported(START.name).any(|start| start == Some(&self.start));
+        if !has_title || !has_start {
+            return None;
+        }
+        let likeness = likeness(&stored, own_row.is_some())?;
+
         // Another edition may already have chosen this item for this row.
-        let is_chosen = match rows.iter().any(|(.., row)| is_twin(row)) {
-            true if likeness == [true; 2] => true,
-            // `placement::namesakes` has found that this is another event.
-            true if uid.ends_with(SCOPED) || uid.ends_with(NO_UID) => return None,
-            true => false,
-            false => rows.iter().any(|(_, key, _)| *key == own_key),
+        let is_chosen = if rows.iter().any(|(.., row)| self.is_twin(row)) {
+            let is_equal = likeness.main_details && likeness.other_details;
+            let has_generated_uid = uid.ends_with(SCOPED) || uid.ends_with(NO_UID);
+            if !is_equal && has_generated_uid {
+                // `placement::namesakes` has found that this is another event.
+                return None;
+            }
+            is_equal
+        } else {
+            rows.iter().any(|(_, key, _)| *key == self.own_key)
         };
+
         let key = own_row.map(|(_, key, _)| key.clone());
-        Some((is_chosen, likeness, Former { uid, key }))
-    };
-    let marked = tx.calendars().imports().marked([title, start], NAMESAKES_MAX);
-    let simultaneous = tx.calendars().projection().starting_with(&event, SIMULTANEOUS_MAX);
-    let uids = BTreeSet::from_iter(marked.into_iter().chain(simultaneous));
-    let candidates = uids.into_iter().filter_map(candidate);
-    match candidates.max_by_key(|(is_chosen, likeness, _)| (*is_chosen, *likeness)) {
-        Some((false, ..)) if choice.is_none() => Err(invalid("ID", UNDECIDED)),
-        best => Ok(best.map(|(.., former)| former)),
+        Some(Candidate { is_chosen, likeness, item: Former { uid, key } })
+    }
+
+    /// Whether another row of the file has the key with this fingerprint.
+    fn is_in_file(&self, key: &str) -> bool {
+        self.namesakes.iter().any(|prefix| key.starts_with(prefix))
+    }
+
+    fn is_twin(&self, row: &SourceRow) -> bool {
+        self.identity.is_some_and(|hash| row.traits.starts_with(hash))
     }
 }

@@ -1,4 +1,7 @@
 //! Keeps a running list from bringing back the records that retention destroyed.
+//!
+//! A calendar's *retention period* makes its events *expire* some months after they end. A list that still has such a row would
+//! create the event again at each import, so the row is skipped. An item that a user *erased* comes back, with a warning.
 
 use fasti_base::error::Object;
 use fasti_events::parsed::Event;
@@ -21,19 +24,24 @@ pub(super) fn event_refusal(
     event: &Object,
     overwrite: bool,
 ) -> Option<&'static str> {
-    let (log, calendars, event) = (tx.log(), tx.calendars(), Event::new(event.clone()));
+    let event = Event::new(event.clone());
     let expired_at = expired_at(tx, uid);
     let is_new = expired_at.is_some() || tx.working_copy(uid).is_none();
     // The date decides too, because another office, or a new UID, does not find the destroyed event.
     if is_new
         && !event.object().contains_key(Policy::FIELD)
-        && expiry::is_past_period(log, calendars, uid, &event, tx.time() / 1000)
+        && expiry::is_past_period(tx.log(), tx.calendars(), uid, &event, tx.time() / 1000)
     {
         return Some(PAST_PERIOD);
     }
+    if overwrite {
+        return None;
+    }
+
     // A list may reuse the UID for a later event.
-    let expired_at = expired_at.filter(|_| !overwrite)?;
-    (event.series().ok()?.last_second()? <= expired_at / 1000).then_some(EXPIRED)
+    let expiry_second = expired_at? / 1000;
+    let last_second = event.series().ok()?.last_second()?;
+    (last_second <= expiry_second).then_some(EXPIRED)
 }
 
 /// The reason to skip a policy's row. A register may reuse the ID for a later policy.
@@ -43,7 +51,11 @@ pub(super) fn policy_refusal(
     cells: &Object,
     overwrite: bool,
 ) -> Option<&'static str> {
-    let expired_at = expired_at(tx, uid).filter(|_| !overwrite)?;
+    if overwrite {
+        return None;
+    }
+
+    let expired_at = expired_at(tx, uid)?;
     let day = tx.policy(uid).scope.day_at(expired_at);
     let start = cells.get(START.name).and_then(Value::as_str).and_then(parse_day);
     start.is_none_or(|start| start < day).then_some(EXPIRED)
@@ -54,11 +66,12 @@ pub(super) fn warning(tx: &Transaction<'_>, uid: &str) -> Option<String> {
     history::is_destroyed(tx.log(), tx.calendars(), uid).then(|| ERASED.into())
 }
 
-/// A Unix time in milliseconds. A confidential event has no erasure that could tell it, so its time is now.
+/// When an event expired, as a Unix time in milliseconds. A confidential event has no erasure that could tell it, so its time is now.
 fn expired_at(tx: &Transaction<'_>, uid: &str) -> Option<i64> {
-    let (log, calendars) = (tx.log(), tx.calendars());
-    history::has_expired(log, calendars, uid).then(|| {
-        let erasure = history::erasures(log, calendars, uid).pop();
-        erasure.map_or(tx.time(), |at| log.graph().node(at).time)
-    })
+    let log = tx.log();
+    if !history::has_expired(log, tx.calendars(), uid) {
+        return None;
+    }
+    let erasure = history::erasures(log, tx.calendars(), uid).pop();
+    Some(erasure.map_or(tx.time(), |at| log.graph().node(at).time))
 }

@@ -1,4 +1,7 @@
 //! Keeps a row from putting a policy into force, or taking one out of it, unless the user asked for that.
+//!
+//! A row of a spreadsheet has `cells` with a policy's terms, and may have a *status*: current, draft or ended. A policy's *standing*
+//! says whether it binds an office on a day. An *amendment* changes its terms from a given day, and keeps the earlier ones on record.
 
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
@@ -15,7 +18,8 @@ use crate::write::transaction::Transaction;
 
 /// A policy's standing today at the office that it binds most. `None` if there is no such policy.
 pub(super) fn standing(tx: &Transaction<'_>, uid: &str) -> Option<Standing> {
-    let (record, roster) = (tx.policy(uid).existing()?, tx.log().roster());
+    let record = tx.policy(uid).existing()?;
+    let roster = tx.log().roster();
     let offices = Vec::from_iter(roster.members().keys().map(|key| roster.identity(key)));
     Some(record.timeline().standing_among(&offices, record.today))
 }
@@ -62,10 +66,14 @@ pub(super) fn later_start(
     period: Period,
     before: Option<Standing>,
 ) -> Option<Date> {
+    let start = day(cells, START.name)?;
+    let timeline = Timeline::of(event);
+    if start <= timeline.first || !matches!(period, Period::Current(_)) {
+        return None;
+    }
+
     let is_running = matches!(before, Some(Standing::InForce | Standing::Suspended));
-    let start = day(cells, START.name).filter(|start| *start > Timeline::of(event).first)?;
-    let is_amended = || Timeline::of(event).amendments.contains(&start);
-    (matches!(period, Period::Current(_)) && (is_running || is_amended())).then_some(start)
+    (is_running || timeline.amendments.contains(&start)).then_some(start)
 }
 
 /// Whether a row with a [`later_start`] has the terms from that day on. Once they are an amendment, later imports edit that.
@@ -75,40 +83,40 @@ pub(super) fn is_version(
     row: &SourceRow,
     start: Date,
 ) -> bool {
-    let last = row.baseline.get(&Tag::of(START.name));
-    context.amends
-        || Timeline::of(event).amendments.contains(&start)
-            && last.is_none_or(|last| *last == Tag::of(&start.to_string()))
+    if context.amends {
+        return true;
+    }
+    let last_imported = row.baseline.get(&Tag::of(START.name));
+    let is_unchanged = last_imported.is_none_or(|last| *last == Tag::of(&start.to_string()));
+    is_unchanged && Timeline::of(event).amendments.contains(&start)
 }
 
-/// For the changed cells of a row with a [`later_start`]: whether to skip the row, and a warning about amending.
-pub(super) fn offer(
-    start: Date,
-    changes: &Object,
-    event: &Object,
-    today: Date,
-) -> Option<(bool, String)> {
-    let amendments = Timeline::of(event).amendments;
-    let has_terms = changes.keys().any(|name| name != START.name && name != END.name);
-    let offer = format!("--amend keeps the earlier terms until {start}");
+/// A message that suggests amending a policy instead of moving its first day.
+pub(super) enum Offer {
+    /// The row is skipped.
+    Skip(String),
+    /// The row is imported.
+    Warn(String),
+}
+
+/// The offer for the changed cells of a row with a [`later_start`].
+pub(super) fn offer(start: Date, changes: &Object, event: &Object, today: Date) -> Option<Offer> {
     // Moving only the first day loses no terms, and has the usual warning if the policy goes out of force.
-    if !changes.contains_key(START.name) || !has_terms && amendments.is_empty() {
+    let changes_terms = changes.keys().any(|name| name != START.name && name != END.name);
+    let loses_terms = changes_terms || !Timeline::of(event).amendments.is_empty();
+    if !changes.contains_key(START.name) || !loses_terms {
         return None;
     }
-    Some(match start > today {
-        true => (
-            true,
-            format!(
-                "skipped: the new first day would take this policy out of force; {offer}, and --overwrite replaces them"
-            ),
-        ),
-        false => (
-            false,
-            format!(
-                "the new first day replaces this policy's earlier terms; for a new version, {offer} (run `fasti undo` first)"
-            ),
-        ),
-    })
+
+    let offer = format!("--amend keeps the earlier terms until {start}");
+    if start > today {
+        return Some(Offer::Skip(format!(
+            "skipped: the new first day would take this policy out of force; {offer}, and --overwrite replaces them"
+        )));
+    }
+    Some(Offer::Warn(format!(
+        "the new first day replaces this policy's earlier terms; for a new version, {offer} (run `fasti undo` first)"
+    )))
 }
 
 fn day(cells: &Object, name: &str) -> Option<Date> {

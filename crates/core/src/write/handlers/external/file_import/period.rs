@@ -1,4 +1,7 @@
 //! The period of a policy that a spreadsheet's row describes.
+//!
+//! A policy has its *original* terms, and *amendments* that change them from a given day. A row with a day in its "Amended from"
+//! column is an amendment. With that cell empty, it has the original terms. Without the column, it has today's.
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event;
@@ -66,7 +69,10 @@ impl Period {
         original: &Object,
     ) -> Result<Vec<String>, CommandError> {
         let Self::Amendment(day) = self else { return Ok(Vec::new()) };
-        let (mut fields, mut cleared) = (Object::new(), Object::new());
+
+        // An empty cell means that the amendment no longer sets the field. `REMOVED` means that it removes the field's value.
+        let mut fields = Object::new();
+        let mut cleared = Object::new();
         for (name, cell) in std::mem::take(cells) {
             if [START.name, END.name].contains(&name.as_str()) {
                 // A copy of the policy's row repeats its dates.
@@ -82,6 +88,7 @@ impl Period {
                 fields.insert(name, if cell == REMOVED { Value::Null } else { cell });
             }
         }
+
         cells.insert(AMENDMENTS.name.into(), json!({ day.to_string(): fields }));
         Ok(event::flatten(&cleared)?.keys().map(|name| amendments::path_in(day, name)).collect())
     }

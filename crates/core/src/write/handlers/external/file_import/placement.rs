@@ -1,4 +1,9 @@
 //! Decides which stored event an imported one is, or under which UID it is new.
+//!
+//! A file's UID is not always enough. Two lists may both number their rows from 1, a row may have no UID, and one event may be
+//! imported into two calendars. Such an event gets a UID of its own: one that is *scoped* to this office and user, one *beside* the
+//! original for another calendar, or a fingerprint of its title and start. A *source* is a list that is imported repeatedly, and
+//! this node records which event each of its rows became.
 
 mod namesakes;
 
@@ -26,87 +31,117 @@ const NAMESAKE: &str =
 pub(super) struct Placement<'a> {
     pub(super) source: &'a Source<'a>,
     pub(super) incoming: &'a Incoming,
+    /// Another UID under which an earlier import may have stored it.
     pub(super) former_uid: Option<String>,
     pub(super) calendar: Option<&'a str>,
     pub(super) overwrite: bool,
 }
 
+/// Where an imported event is stored.
+pub(super) struct Destination {
+    pub(super) uid: String,
+    /// The UID for calendar apps, if it differs.
+    pub(super) known_as: Option<String>,
+    /// The privacy of the events that it may copy.
+    pub(super) inherited_privacy: Privacy,
+}
+
 impl Placement<'_> {
-    /// The UID to store the event under, the UID for calendar apps if it differs, and the privacy of the events that it may copy.
     pub(super) fn find(
         &self,
         tx: &Transaction<'_>,
         warnings: &mut Vec<String>,
-    ) -> Result<(String, Option<String>, Privacy), CommandError> {
-        // Warnings quote the stored event.
-        let check_visible = |uid: &str| {
-            meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid)
-                .map_err(|_| meetings::private_to_another_user(uid))
-        };
-        let is_unrelated = |uid: &str| {
-            Some(merge::is_unrelated(tx.working_copy(uid)?.object(), self.incoming, false))
-        };
-        // A list's UID column decides alone. Unrelated downloads, which have timestamps, can share a file name and a UID.
-        let is_list =
-            !self.source.context.source.name.is_empty() && self.incoming.modified.is_none();
-        let recorded = self.source.row(tx, self.text("uid")).filter(|row| {
-            is_unrelated(&row.uid).is_some_and(|differs| match row.is_foreign {
-                true => is_list && !differs,
-                false => is_list || !differs,
-            })
-        });
-        if let Some(row) = recorded {
-            check_visible(&row.uid)?;
-            return Ok((row.uid, None, Privacy::Public));
+    ) -> Result<Destination, CommandError> {
+        if let Some(uid) = self.recorded_uid(tx) {
+            check_visible(tx, &uid)?;
+            return Ok(Destination { uid, known_as: None, inherited_privacy: Privacy::Public });
         }
-        let key = self.text("uid");
-        let (own, privacy) = match self.lacks_uid().then(|| namesakes::find(self, tx, key)) {
-            None => (self.identity(tx, warnings)?, None),
-            Some(Match::Stored(uid)) => (uid, None),
-            Some(Match::New { uid, namesakes }) => {
-                warnings.extend(namesakes.map(|_| NAMESAKE.to_owned()));
-                (uid, namesakes)
+
+        // Find the event, in any calendar.
+        let (own, namesakes_privacy) = if self.lacks_uid() {
+            match namesakes::find(self, tx, self.text("uid")) {
+                Match::Stored(uid) => (uid, None),
+                Match::New { uid, namesakes } => (uid, namesakes),
             }
+        } else {
+            (self.identity(tx, warnings)?, None)
         };
-        let original = tx.working_copy(&own).filter(|stored| {
-            check_visible(&own).is_ok()
-                && !merge::is_unrelated(stored.object(), self.incoming, false)
-        });
-        let privacy = privacy.or(original.map(|stored| Privacy::of(stored.object())));
-        let needs_copy = tx.working_copy(&own).is_some_and(|stored| {
-            let is_moved = self.source.context.moves
-                && (self.overwrite || !merge::is_unrelated(stored.object(), self.incoming, true));
-            self.calendar.is_some_and(|calendar| calendar != stored.calendar())
-                && !is_moved
-                && !merge::is_addressed_to(stored.object(), self.incoming)
-        });
+        if namesakes_privacy.is_some() {
+            warnings.push(NAMESAKE.to_owned());
+        }
+        let inherited_privacy = namesakes_privacy
+            .or_else(|| self.privacy_of_original(tx, &own))
+            .unwrap_or(Privacy::Public);
+
         // In another calendar the event keeps its UID for calendar apps. One calendar cannot have it twice.
+        let needs_copy = self.needs_copy(tx, &own);
         let beside = self.calendar.map(|calendar| uid_beside(&own, calendar));
         let beside = beside.filter(|uid| needs_copy || tx.working_copy(uid).is_some());
         let uid = beside.as_ref().unwrap_or(&own).clone();
-        check_visible(&uid)?;
-        let privacy = privacy.unwrap_or(Privacy::Public);
-        let is_taken = tx.working_copy(&uid).is_some_and(|stored| {
-            // Programs that count their events can make UIDs that look unique.
-            let sources = tx.calendars().imports().sources(&uid);
-            let is_elsewhere = match merge::is_unique(key) {
-                true => !sources.is_empty() && !sources.contains(&self.source.tag),
-                false => is_list && self.is_numbered(),
-            };
-            merge::is_unrelated(stored.object(), self.incoming, is_elsewhere)
-        });
-        if self.overwrite || !is_taken {
-            return Ok((uid, beside.map(|_| own), privacy));
+        check_visible(tx, &uid)?;
+        if self.overwrite || !self.is_taken(tx, &uid) {
+            let known_as = beside.is_some().then_some(own);
+            return Ok(Destination { uid, known_as, inherited_privacy });
         }
+
+        // The UID belongs to a different event.
         let other = fingerprint(&[&uid, self.text("title"), self.text("start")]);
-        check_visible(&other)?;
+        check_visible(tx, &other)?;
         if let (Some(stored), None) = (tx.working_copy(&uid), tx.working_copy(&other)) {
             warnings.push(format!(
                 "UID {own:?} belongs to a different event, {:?}; both are kept, and this one has the UID {other}",
                 stored.title()
             ));
         }
-        Ok((other, None, privacy))
+        Ok(Destination { uid: other, known_as: None, inherited_privacy })
+    }
+
+    /// The event that this row became in the source's last import, if it still is that event.
+    fn recorded_uid(&self, tx: &Transaction<'_>) -> Option<String> {
+        let row = self.source.row(tx, self.text("uid"))?;
+        let stored = tx.working_copy(&row.uid)?;
+        let is_alike = !merge::is_unrelated(stored.object(), self.incoming, false);
+
+        // A list's UID column decides alone. Unrelated downloads, which have timestamps, can share a file name and a UID.
+        let is_same =
+            if row.is_foreign { self.is_list() && is_alike } else { self.is_list() || is_alike };
+        is_same.then_some(row.uid)
+    }
+
+    /// Whether the event is a row of a named list, and not a download.
+    fn is_list(&self) -> bool {
+        !self.source.context.source.name.is_empty() && self.incoming.modified.is_none()
+    }
+
+    /// The privacy of the event with this UID, if that is the imported event and the user may see it.
+    fn privacy_of_original(&self, tx: &Transaction<'_>, uid: &str) -> Option<Privacy> {
+        let stored = tx.working_copy(uid)?;
+        check_visible(tx, uid).ok()?;
+        let is_unrelated = merge::is_unrelated(stored.object(), self.incoming, false);
+        (!is_unrelated).then(|| Privacy::of(stored.object()))
+    }
+
+    /// Whether the event with this UID stays in another calendar than the import names.
+    fn needs_copy(&self, tx: &Transaction<'_>, uid: &str) -> bool {
+        let Some(stored) = tx.working_copy(uid) else { return false };
+        let is_elsewhere = self.calendar.is_some_and(|calendar| calendar != stored.calendar());
+        let may_move =
+            || self.overwrite || !merge::is_unrelated(stored.object(), self.incoming, true);
+        let is_moved = self.source.context.moves && may_move();
+        is_elsewhere && !is_moved && !merge::is_addressed_to(stored.object(), self.incoming)
+    }
+
+    /// Whether a different event has this UID.
+    fn is_taken(&self, tx: &Transaction<'_>, uid: &str) -> bool {
+        let Some(stored) = tx.working_copy(uid) else { return false };
+        let sources = tx.calendars().imports().sources(uid);
+        let may_be_of_other_list = if merge::is_unique(self.text("uid")) {
+            // Programs that count their events can make UIDs that look unique.
+            !sources.is_empty() && !sources.contains(&self.source.tag)
+        } else {
+            self.is_list() && self.is_numbered()
+        };
+        merge::is_unrelated(stored.object(), self.incoming, may_be_of_other_list)
     }
 
     /// Each list numbers its rows from 1, so a number needs both the title and the start to match another list's.
@@ -117,8 +152,8 @@ impl Placement<'_> {
     /// Whether the file's reader generated the UID.
     pub(super) fn lacks_uid(&self) -> bool {
         // An export names a generated UID as its own, and always has a modification time.
-        self.text("uid").ends_with(NO_UID)
-            && (self.former_uid.is_some() || self.incoming.modified.is_none())
+        let is_export = self.former_uid.is_none() && self.incoming.modified.is_some();
+        self.text("uid").ends_with(NO_UID) && !is_export
     }
 
     /// The stored UID for the file's UID, whatever its calendar.
@@ -127,11 +162,14 @@ impl Placement<'_> {
         tx: &Transaction<'_>,
         warnings: &mut Vec<String>,
     ) -> Result<String, CommandError> {
-        let (source, key) = (self.source, self.text("uid"));
+        let source = self.source;
+        let key = self.text("uid");
         // Outlook's UIDs can exceed the limit.
         if !key.is_empty() && !event::is_uid(key) {
             return Ok(format!("{}@long-uid", fingerprint(&[key])));
         }
+
+        // An earlier import may have stored the row under a scoped or a former UID.
         let is_own =
             |uid: &String| tx.working_copy(uid).is_some() && source.other_owner(tx, uid).is_none();
         let scoped = source.scoped_uid(&source.user_name, key);
@@ -144,19 +182,24 @@ impl Placement<'_> {
                 _ => key.into(),
             });
         };
-        let is_local = !merge::is_unique(key)
+
+        // An event has this UID. If that is only meaningful within one list, it may be another owner's unrelated event.
+        let is_local_to_list = !merge::is_unique(key)
             && self.incoming.modified.is_none()
             && !merge::is_addressed_to(stored.object(), self.incoming);
-        let Some(owner) = source.other_owner(tx, key).filter(|_| is_local) else {
+        if !is_local_to_list {
             return Ok(key.into());
-        };
-        if meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), key).is_err() {
+        }
+        let Some(owner) = source.other_owner(tx, key) else { return Ok(key.into()) };
+        if check_visible(tx, key).is_err() {
             return Ok(scoped);
         }
+
         let is_number = self.is_numbered();
-        if !merge::is_unrelated(stored.object(), self.incoming, is_number)
-            || self.overwrite && (!is_number || stored.title() == self.text("title"))
-        {
+        let is_same_event = !merge::is_unrelated(stored.object(), self.incoming, is_number);
+        let can_overwrite = !is_number || stored.title() == self.text("title");
+        let overwrites = self.overwrite && can_overwrite;
+        if is_same_event || overwrites {
             return Ok(key.into());
         }
         warnings.push(format!("{owner} has a different event with the UID {key:?}; both are kept"));
@@ -182,4 +225,10 @@ impl Placement<'_> {
     fn text(&self, name: &str) -> &str {
         self.incoming.event.get(name).and_then(Value::as_str).unwrap_or_default()
     }
+}
+
+/// Refuses another user's private event, because warnings quote the stored event.
+fn check_visible(tx: &Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid)
+        .map_err(|_| meetings::private_to_another_user(uid))
 }

@@ -1,4 +1,7 @@
 //! Selects the cells of a policy's row that its author changed, by comparing the file, the policy and the last import.
+//!
+//! A row's *baseline* maps each field to its last imported cell, both as hashed [`Tag`]s. For example, a sheet has the limit 50, a user
+//! raises it to 60 in Fasti, and the sheet is imported again. Its cell equals the baseline, so it is *stale*, and 60 stays.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -41,35 +44,53 @@ impl Selection {
         empty: &[String],
         overwrites: bool,
     ) -> Self {
-        let (mut selection, earlier) = (Self::default(), LazyCell::new(earlier));
-        let of = |fields: &Object, name: &str| tag(name, fields.get(name).unwrap_or(&Value::Null));
+        let mut selection = Self::default();
+        let earlier = LazyCell::new(earlier);
+
         cells.retain(|name, cell| {
-            let (theirs, base) = (tag(name, cell), baseline.get(&Tag::of(name)));
-            // A status export, or a file that another source imported, has no baseline here.
-            let is_earlier = || earlier.iter().any(|version| of(version, name) == theirs);
-            let is_base = |value: Option<&Value>| {
-                let value = tag(name, value.unwrap_or(&Value::Null));
-                base == Some(&value) || value == theirs && !is_unset(name, cell) && is_earlier()
-            };
-            if theirs == of(current, name) {
+            let in_file = tag(name, cell);
+            if in_file == tag_of_field(current, name) {
                 return false;
             }
+            if overwrites {
+                return true;
+            }
+
+            // A status export, or a file that another source imported, has no baseline here. So a cell with the value of
+            // an earlier version also counts as unchanged.
+            let last_imported = baseline.get(&Tag::of(name));
+            let is_earlier_value = || {
+                !is_unset(name, cell)
+                    && earlier.iter().any(|version| tag_of_field(version, name) == in_file)
+            };
+            let is_base = |value: Option<&Value>| {
+                let value = tag(name, value.unwrap_or(&Value::Null));
+                if last_imported == Some(&value) {
+                    return true;
+                }
+                value == in_file && is_earlier_value()
+            };
+
             let outcome = three_way::merge(current.get(name), Some(cell), is_base);
             match outcome {
-                _ if overwrites => return true,
                 Outcome::Stale => selection.kept.push(name.clone()),
-                Outcome::Conflict => selection.replaced.extend(base.map(|_| name.clone())),
-                Outcome::Same | Outcome::Applied => {}
+                Outcome::Conflict if last_imported.is_some() => {
+                    selection.replaced.push(name.clone())
+                }
+                Outcome::Conflict | Outcome::Same | Outcome::Applied => {}
             }
             outcome != Outcome::Stale
         });
+
+        // An empty cell clears only a value that this source supplied.
         for name in empty {
             if current.get(name).is_none_or(|value| is_unset(name, value)) {
                 continue;
             }
-            if overwrites || baseline.get(&Tag::of(name)) == Some(&of(current, name)) {
-                cells
-                    .insert(name.clone(), if name == "end_date" { json!("") } else { Value::Null });
+            let is_imported = baseline.get(&Tag::of(name)) == Some(&tag_of_field(current, name));
+            if overwrites || is_imported {
+                let no_value = if name == "end_date" { json!("") } else { Value::Null };
+                cells.insert(name.clone(), no_value);
             } else {
                 selection.not_cleared.push(name.clone());
             }
@@ -94,18 +115,24 @@ impl Selection {
     }
 }
 
+fn tag_of_field(fields: &Object, name: &str) -> Tag {
+    tag(name, fields.get(name).unwrap_or(&Value::Null))
+}
+
 /// Cells are text. A field that was published as a number, flag or structure stays one, also in a new amendment.
 pub(super) fn restore_types(cells: &mut Object, current: &Object, event: &Object) {
     let periods = LazyCell::new(|| period::all(event));
     for (name, cell) in cells {
-        let typed = cell.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok());
+        let Some(text) = cell.as_str() else { continue };
+        let Ok(typed) = serde_json::from_str::<Value>(text) else { continue };
         let mut values =
             [current].into_iter().chain(&*periods).filter_map(|fields| fields.get(name));
-        if let Some((typed, known)) =
-            typed.zip(values.find(|value| !value.is_null() && *value != REMOVED))
-            && !known.is_string()
-            && std::mem::discriminant(&typed) == std::mem::discriminant(known)
-        {
+        let Some(known) = values.find(|value| !value.is_null() && *value != REMOVED) else {
+            continue;
+        };
+
+        let has_same_type = std::mem::discriminant(&typed) == std::mem::discriminant(known);
+        if has_same_type && !known.is_string() {
             *cell = typed;
         }
     }
@@ -146,7 +173,8 @@ pub(super) fn adopt_export(
     baseline: &mut BTreeMap<Tag, Tag>,
 ) {
     let Some(digests) = &context.exported else { return };
-    let (marker, export) = (Tag::of("fasti:export"), Tag::of(digests));
+    let marker = Tag::of("fasti:export");
+    let export = Tag::of(digests);
     if baseline.get(&marker) != Some(&export) {
         *baseline = BTreeMap::from([(marker, export)]);
     }
@@ -195,9 +223,8 @@ pub(super) fn check_former(
 ) -> Vec<String> {
     let is_export = context.update_only || context.exported.is_some();
     let unchanged = original.iter().filter(|(name, value)| {
-        value.is_string()
-            && !cells.contains_key(*name)
-            && (is_export || !context.former_fields.contains_key(*name))
+        let follows_column = !is_export && context.former_fields.contains_key(*name);
+        value.is_string() && !cells.contains_key(*name) && !follows_column
     });
     let warnings = unchanged.filter_map(|(name, _)| {
         let header = name.replace('_', "");
@@ -209,6 +236,7 @@ pub(super) fn check_former(
     warnings.collect()
 }
 
+/// The baseline that a row leaves for the next import.
 pub(super) fn baseline(cells: &Object, empty: &[String]) -> BTreeMap<Tag, Tag> {
     let empty = empty.iter().map(|name| (name, &Value::Null));
     empty.chain(cells).map(|(name, cell)| (Tag::of(name), tag(name, cell))).collect()
@@ -219,20 +247,10 @@ pub(super) fn versions(tx: &Transaction<'_>, uid: &str, period: Period) -> Vec<O
     let edits = history::edits(tx.log(), tx.calendars(), uid);
     let version = |last| {
         let includes = |at| at <= last && tx.log().is_accepted(at);
-        period.fields(&event::unflatten(&history::fields_at(
-            tx.log(),
-            tx.calendars(),
-            uid,
-            includes,
-        )?))
+        let fields = history::fields_at(tx.log(), tx.calendars(), uid, includes)?;
+        period.fields(&event::unflatten(&fields))
     };
-    edits
-        .iter()
-        .rev()
-        .skip(1)
-        .take(VERSIONS_MAX)
-        .chain(edits.first())
-        .copied()
-        .filter_map(version)
-        .collect()
+
+    let before_current = edits.iter().rev().skip(1).take(VERSIONS_MAX);
+    before_current.chain(edits.first()).copied().filter_map(version).collect()
 }

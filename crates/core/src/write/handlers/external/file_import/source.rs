@@ -1,4 +1,8 @@
 //! The source of an import: the rows that it supplied before, and the events that its user may change.
+//!
+//! A *source* is a list that is imported repeatedly. This node records a [`SourceRow`] for each of its rows, under the fingerprint of
+//! the row's *key*: its UID or policy ID. A list of policies that was recognized under a new name also keeps its *first source*
+//! up to date. A row is *foreign* if it matched an event that its source does not own.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
@@ -16,11 +20,14 @@ pub(super) const SCOPED: &str = "@import";
 
 pub(super) struct Source<'a> {
     pub(super) context: &'a ItemContext,
+    /// The hash under which its rows are recorded.
     pub(super) tag: Tag,
+    /// The hash under which the sources with its name are listed.
     name_tag: Option<Tag>,
     /// The owner or the importing user. Empty for the office's token.
     pub(super) user_name: String,
     user: Option<User>,
+    /// Part of each [`Self::scoped_uid`].
     secret: String,
 }
 
@@ -37,12 +44,14 @@ impl<'a> Source<'a> {
             }
             None => tx.actor().clone(),
         };
-        // It is derived so that a restored node finds the same UIDs, and stored so that it outlives a key rotation.
+
+        // The secret is derived so that a restored node finds the same UIDs, and stored so that it outlives a key rotation.
         let secret = tx.calendars().imports().secret().unwrap_or_else(|| {
             let secret = hex::encode(tx.log().writer().signer.derive_secret("fasti import"));
             tx.imports_mut().set_secret(&secret);
             secret
         });
+
         let user_name = actor.account().map_or("", |account| account.first_author()).to_owned();
         let name_tag = context.source.name_tag(&user_name);
         let namesakes = name_tag.map(|name| tx.calendars().imports().namesakes(name));
@@ -62,10 +71,8 @@ impl<'a> Source<'a> {
 
     /// The row in the list's first source, which has the cells of the latest edition under any name.
     pub(super) fn latest_row(&self, tx: &Transaction<'_>, key: &str) -> Option<SourceRow> {
-        tx.calendars()
-            .imports()
-            .row(self.first_tag()?, &fingerprint(&[key]))
-            .filter(|row| !row.is_foreign)
+        let row = tx.calendars().imports().row(self.first_tag()?, &fingerprint(&[key]));
+        row.filter(|row| !row.is_foreign)
     }
 
     fn first_tag(&self) -> Option<Tag> {
@@ -81,9 +88,14 @@ impl<'a> Source<'a> {
         key: &str,
     ) -> Option<(String, SourceRow)> {
         let exported = serde_json::from_str::<(String, Option<String>)>(key).ok();
-        let Some((id, amendment)) = exported.filter(|_| self.context.source.has_policies) else {
-            return Some((key.to_owned(), tx.calendars().imports().row(self.tag, key)?));
+        let (id, amendment) = match exported {
+            Some(name) if self.context.source.has_policies => name,
+            _ => {
+                let recorded = tx.calendars().imports().row(self.tag, key)?;
+                return Some((key.to_owned(), recorded));
+            }
         };
+
         let uid = policy::uid(&id);
         meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid).ok()?;
         let (key, traits) = match &amendment {
@@ -93,14 +105,18 @@ impl<'a> Source<'a> {
         Some((fingerprint(&[&key]), SourceRow { uid, amendment, traits, ..SourceRow::default() }))
     }
 
+    /// Remembers a row for the next import.
     pub(super) fn record(&self, tx: &mut Transaction<'_>, key: &str, row: SourceRow) {
-        let sheet = match (fingerprint(&[&self.context.sheet]), self.context.list) {
-            (sheet, 0) => sheet,
-            (sheet, list) => format!("{sheet} {list}"),
-        };
+        let mut sheet = fingerprint(&[&self.context.sheet]);
+        if self.context.list != 0 {
+            sheet = format!("{sheet} {}", self.context.list);
+        }
         let row = SourceRow { sheet, traits: self.context.traits.clone(), ..row };
         tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
-        if let Some(first) = self.first_tag().filter(|_| !row.is_foreign) {
+
+        if !row.is_foreign
+            && let Some(first) = self.first_tag()
+        {
             let sheet = self.latest_row(tx, key).map_or(row.sheet, |old| old.sheet);
             tx.imports_mut().set_row(first, &fingerprint(&[key]), &SourceRow { sheet, ..row });
         }
@@ -120,8 +136,8 @@ impl<'a> Source<'a> {
             return Some(office);
         }
         let people = tx.calendars().people().of(uid);
-        let is_own = people.author.is_none() && people.owner.is_none()
-            || self.user.as_ref().is_some_and(|user| people.belongs_to(user));
+        let has_no_user = people.author.is_none() && people.owner.is_none();
+        let is_own = has_no_user || self.user.as_ref().is_some_and(|user| people.belongs_to(user));
         (!is_own).then(|| "another user".into())
     }
 

@@ -1,5 +1,9 @@
 //! Finds where the event of a synced item belongs.
 //!
+//! An *item* is an entry in an external calendar that this office syncs. It is either the *original*, which a user created there, or
+//! a *copy* that Fasti wrote, with a mark that names the writing office. The event's [`Home`] decides what a change to the item
+//! may do: see [`super::table`]. An [`ImportEdit`] has the item's change, and an [`Observation`] has the facts about its calendar.
+//!
 //! The import that creates an event records its home. For an event that came from Fasti, from another office or from an
 //! earlier release, the author of its first edit tells.
 
@@ -25,54 +29,24 @@ use crate::write::transaction::Transaction;
 pub(super) fn of(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) -> (Home, bool) {
     let uid = &edit.uid;
     if parts::is_part(uid) {
-        return (
-            if parts::is_meeting(uid) { Home::PolicyMeeting } else { Home::PolicyDate },
-            false,
-        );
+        let home = if parts::is_meeting(uid) { Home::PolicyMeeting } else { Home::PolicyDate };
+        return (home, false);
     }
     let Ok(current) = tx.event(uid) else { return (Home::Here, false) };
     if current.event.policy().is_some() {
         let is_approved = tx.policy(uid).lifecycle.was_approved();
-        return (if is_approved { Home::ApprovedPolicy } else { Home::Policy }, false);
+        let home = if is_approved { Home::ApprovedPolicy } else { Home::Policy };
+        return (home, false);
     }
+
+    // Whether the item is in the calendar of the event's organizer.
     let event = current.event.object();
     let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
     let is_organizers = edit.owner == CopyOwner::Organizer
         || organizer.is_some_and(|uri| Some(address::in_uri(uri)) == observed.address);
     let is_original = is_original(tx, edit, observed, event, is_organizers);
-    // Fasti writes another calendar's meeting without its participants.
-    let mut versions = edit.event.iter().chain(edit.before.iter().map(|(before, _)| before));
-    let is_uninvited = edit.owner == CopyOwner::Shared
-        && is_invited_elsewhere(event)
-        && !versions.any(|copy| copy.contains_key("participants"));
-    // Another office's private event may have attendees that this office cannot see.
-    let is_hidden =
-        Privacy::of(event) != Privacy::Public && !tx.calendars().private().contains(uid);
-    let first = history::edits(tx.log(), tx.calendars(), uid).first().copied();
-    let home = match () {
-        () if is_uninvited => Home::Organizer,
-        () if is_original == Some(true) || is_hidden && has_details(tx, edit, observed) => {
-            Home::Here
-        }
-        () if is_hidden => Home::Organizer,
-        // Inviting guests to another calendar's event does not transfer its ownership.
-        () if is_organizers && first.is_some_and(|at| names_organizer(tx, at)) => Home::Here,
-        () if is_organizers || observed.is_peer(&edit.owner, event) => {
-            beginning(tx, uid, first, observed)
-        }
-        () if event.contains_key(ORGANIZER_CONNECTED) => Home::Organizer,
-        () if is_inviter(tx, uid) => beginning(tx, uid, first, observed),
-        // Older releases did not record whether the first calendar was the organizer's, so this one may be.
-        // Its version counts as unverified.
-        () if edit.before.is_none()
-            && is_original.is_none()
-            && first.is_some_and(|at| level_of(tx, at) < Level(3)) =>
-        {
-            Home::Here
-        }
-        () => Home::Organizer,
-    };
-    let home = match home {
+
+    let home = match of_event(tx, edit, observed, event, is_organizers, is_original) {
         Home::User if is_organizers => Home::Here,
         Home::OtherOffice if is_organizers && !is_inviter(tx, uid) => Home::Here,
         home => home,
@@ -80,7 +54,60 @@ pub(super) fn of(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation
     (home, is_original.is_none())
 }
 
-/// `None` if neither the item nor this office's record tells.
+/// The home of an ordinary event. The first rule that applies decides.
+fn of_event(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+    observed: &Observation,
+    event: &Object,
+    is_organizers: bool,
+    is_original: Option<bool>,
+) -> Home {
+    let uid = &edit.uid;
+
+    // Fasti writes another calendar's meeting without its participants.
+    let mut versions = edit.event.iter().chain(edit.before.iter().map(|(before, _)| before));
+    let is_uninvited = edit.owner == CopyOwner::Shared
+        && is_invited_elsewhere(event)
+        && !versions.any(|copy| copy.contains_key("participants"));
+    if is_uninvited {
+        return Home::Organizer;
+    }
+    if is_original == Some(true) {
+        return Home::Here;
+    }
+
+    // Another office's private event may have attendees that this office cannot see.
+    let is_hidden =
+        Privacy::of(event) != Privacy::Public && !tx.calendars().private().contains(uid);
+    if is_hidden {
+        return if has_details(tx, edit, observed) { Home::Here } else { Home::Organizer };
+    }
+
+    // Inviting guests to another calendar's event does not transfer its ownership.
+    let first = history::edits(tx.log(), tx.calendars(), uid).first().copied();
+    if is_organizers && first.is_some_and(|at| names_organizer(tx, at)) {
+        return Home::Here;
+    }
+    if is_organizers || observed.is_peer(&edit.owner, event) {
+        return beginning(tx, uid, first, observed);
+    }
+    if event.contains_key(ORGANIZER_CONNECTED) {
+        return Home::Organizer;
+    }
+    if is_inviter(tx, uid) {
+        return beginning(tx, uid, first, observed);
+    }
+
+    // Older releases did not record whether the first calendar was the organizer's, so this one may be.
+    // Its version counts as unverified.
+    let may_be_organizers = edit.before.is_none()
+        && is_original.is_none()
+        && first.is_some_and(|at| level_of(tx, at) < Level(3));
+    if may_be_organizers { Home::Here } else { Home::Organizer }
+}
+
+/// Whether the item counts as the event's original. `None` if neither the item nor this office's record tells.
 fn is_original(
     tx: &Transaction<'_>,
     edit: &ImportEdit,
@@ -88,22 +115,40 @@ fn is_original(
     event: &Object,
     is_organizers: bool,
 ) -> Option<bool> {
+    // An invitee's role limits their edits.
+    if observed.calendar.is_none() || edit.owner.invitee().is_some() {
+        return Some(true);
+    }
+    if observed.provenance == Some(Provenance::Copy) {
+        return Some(false);
+    }
+
     let is_recorded = observed.provenance.is_some()
         || recorded(tx, &edit.uid) == Some(RecordedHome::Calendar(edit.subscription));
-    let is_meeting = event.contains_key("participants");
-    match Privacy::of(event) {
-        // An invitee's role limits their edits.
-        _ if observed.calendar.is_none() || edit.owner.invitee().is_some() => Some(true),
-        _ if observed.provenance == Some(Provenance::Copy) => Some(false),
+    let privacy = Privacy::of(event);
+    if is_organizers {
         // Only a public event has a whole history.
-        privacy if is_organizers => (is_recorded || privacy != Privacy::Public).then_some(true),
-        _ if is_meeting && !is_invited_elsewhere(event) => Some(false),
-        // These services report the owner's role in a meeting.
-        _ if is_meeting && observed.scheduling == Scheduling::Service => Some(true),
-        _ if is_meeting && event.contains_key(ORGANIZER_CONNECTED) => None,
-        Privacy::Secret if !observed.has_rival => Some(true),
-        _ => (is_recorded || unverified_sources(event).eq(&observed.calendar)).then_some(true),
+        return (is_recorded || privacy != Privacy::Public).then_some(true);
     }
+
+    let is_meeting = event.contains_key("participants");
+    if is_meeting {
+        if !is_invited_elsewhere(event) {
+            return Some(false);
+        }
+        // These services report the owner's role in a meeting.
+        if observed.scheduling == Scheduling::Service {
+            return Some(true);
+        }
+        if event.contains_key(ORGANIZER_CONNECTED) {
+            return None;
+        }
+    }
+
+    if privacy == Privacy::Secret && !observed.has_rival {
+        return Some(true);
+    }
+    (is_recorded || unverified_sources(event).eq(&observed.calendar)).then_some(true)
 }
 
 /// Whether a newly found item has the details of a private event that this office lacks, and may supply them.
@@ -116,15 +161,20 @@ fn has_details(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) 
 
 /// The home by where the event began.
 fn beginning(tx: &Transaction<'_>, uid: &str, first: Option<Index>, item: &Observation) -> Home {
-    let (log, is_copy) = (tx.log(), item.provenance == Some(Provenance::Copy));
+    let log = tx.log();
+    let is_copy = item.provenance == Some(Provenance::Copy);
     let author = tx.calendars().people().of(uid).author;
-    let in_fasti = match author {
-        _ if first.is_some_and(|at| !is_creators_calendar(tx, at, author, item)) => {
-            Home::OtherOffice
-        }
-        Some(_) => Home::User,
-        None => Home::Here,
+
+    // The home if the event was created in Fasti.
+    let in_fasti = if first.is_some_and(|at| !is_creators_calendar(tx, at, author, item)) {
+        Home::OtherOffice
+    } else if author.is_some() {
+        Home::User
+    } else {
+        Home::Here
     };
+
+    // The first edit names a user, a synced system, or no one.
     match first.map(|at| (at, log.person_of(at))) {
         _ if is_copy && recorded(tx, uid).is_some() => Home::OtherCalendar,
         Some((_, Some(name))) if !name.starts_with(SYSTEM_PREFIX) => in_fasti,
@@ -146,7 +196,8 @@ fn is_creators_calendar(
     author: Option<Tag>,
     item: &Observation,
 ) -> bool {
-    let (log, office) = (tx.log(), tx.log().origin_of(first));
+    let log = tx.log();
+    let office = log.origin_of(first);
     let is_office = |prefix: &str| {
         log.roster().keys(&office).iter().any(|key| key.to_string().starts_with(prefix))
     };
@@ -212,13 +263,16 @@ pub(super) fn check_arrived(
 
 /// Whether the meeting came from the system that is being imported.
 pub(super) fn is_inviter(tx: &Transaction<'_>, uid: &str) -> bool {
-    let (log, calendars) = (tx.log(), tx.calendars());
-    history::last_writer(log, calendars, uid, |path| path.starts_with("replyTo/"))
-        .or_else(|| {
-            history::last_writer(log, calendars, uid, |path| path.ends_with("/sendTo/imip"))
-        })
-        .or_else(|| history::edits(log, calendars, uid).first().copied())
-        .is_some_and(|at| tx.is_author_of(at))
+    let log = tx.log();
+    let calendars = tx.calendars();
+    let organizer_edit =
+        history::last_writer(log, calendars, uid, |path| path.starts_with("replyTo/"));
+    let attendee_edit =
+        || history::last_writer(log, calendars, uid, |path| path.ends_with("/sendTo/imip"));
+    let first_edit = || history::edits(log, calendars, uid).first().copied();
+
+    let invitation = organizer_edit.or_else(attendee_edit).or_else(first_edit);
+    invitation.is_some_and(|at| tx.is_author_of(at))
 }
 
 /// Whether the event's first edit came from the system that is being imported.

@@ -1,6 +1,8 @@
 //! Matches a source's new row, which has no UID, with the imported events that share its title and start.
 //!
-//! A row's key holds its position among such rows of one file, so it says nothing about another file's rows.
+//! Those are its *namesakes*, such as two meetings called "Training" at 9:00 in different rooms. A row's *key* is a hash of its
+//! title and start, followed by its position among such rows of one file. So the position says nothing about another file's rows,
+//! and the location and the description decide. A *source* is a list that is imported repeatedly.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::NO_UID;
@@ -35,16 +37,20 @@ struct Namesake {
 }
 
 pub(super) fn find(row: &Placement<'_>, tx: &Transaction<'_>, key: &str) -> Match {
-    let (stored, unused) = uids(row, tx, key, row.former_uid.clone());
+    let Uids { stored, unused } = uids(row, tx, key, row.former_uid.clone());
     let identity = key.split(['-', '@']).next().unwrap_or_default();
-    let position = |number: usize| match number {
+    let key_at = |position: usize| match position {
         0 => format!("{identity}{NO_UID}"),
-        _ => format!("{identity}-{number}{NO_UID}"),
+        _ => format!("{identity}-{position}{NO_UID}"),
     };
+
     // Most rows are the first with their title and start, and need no search.
-    let count = if stored.is_empty() && key == position(0) { 0 } else { POSITIONS_MAX };
-    let others = (0..count).map(position).filter(|other| other != key);
-    let all = stored.into_iter().chain(others.flat_map(|other| uids(row, tx, &other, None).0));
+    let count = if stored.is_empty() && key == key_at(0) { 0 } else { POSITIONS_MAX };
+    let other_keys = (0..count).map(key_at).filter(|other| other != key);
+    let of_other_keys = other_keys.flat_map(|other| uids(row, tx, &other, None).stored);
+    let all = stored.into_iter().chain(of_other_keys);
+
+    // Take the first free event that matches in everything.
     let mut found = Vec::new();
     for event in all.filter_map(|uid| compare(row, tx, uid)) {
         if !event.is_taken && event.same_location && event.same_description {
@@ -52,6 +58,8 @@ pub(super) fn find(row: &Placement<'_>, tx: &Transaction<'_>, key: &str) -> Matc
         }
         found.push(event);
     }
+
+    // Otherwise, take a free one that is the only match of a weaker rule.
     let rules: [fn(&Namesake) -> bool; 3] = [
         |event| event.same_location,
         |event| event.lacks_location && event.same_description,
@@ -67,29 +75,30 @@ pub(super) fn find(row: &Placement<'_>, tx: &Transaction<'_>, key: &str) -> Matc
     Match::New { uid: unused, namesakes: found.iter().map(|event| event.privacy).max() }
 }
 
-/// The UIDs of the events that were created from rows with this key, and the UID for the next one.
-fn uids(
-    row: &Placement<'_>,
-    tx: &Transaction<'_>,
-    key: &str,
-    former_uid: Option<String>,
-) -> (Vec<String>, String) {
+/// The UIDs for the rows with one key.
+struct Uids {
+    /// Those of the events that were created from such rows.
+    stored: Vec<String>,
+    /// The one for the next event.
+    unused: String,
+}
+
+fn uids(row: &Placement<'_>, tx: &Transaction<'_>, key: &str, former_uid: Option<String>) -> Uids {
     let source = row.source;
-    let series = |user: &str| {
-        let (mut stored, mut next) = (Vec::new(), source.scoped_uid(user, key));
-        while tx.working_copy(&next).is_some() {
-            stored.push(next);
-            next = source.scoped_uid(user, &format!("{key}\n{}", stored.len()));
-        }
-        (stored, next)
-    };
-    let (mut stored, unused) = series(&source.user_name);
+    let Uids { mut stored, unused } = uids_of_user(row, tx, &source.user_name, key);
+
+    // A user's row can also be an event that was imported with the office's token.
     let is_private = |uid: &String| {
         Privacy::of(&row.incoming.event) != Privacy::Public
             || tx.calendars().private().contains(uid)
     };
-    let mut of_office = if source.user_name.is_empty() { Vec::new() } else { series("").0 };
+    let mut of_office = if source.user_name.is_empty() {
+        Vec::new()
+    } else {
+        uids_of_user(row, tx, "", key).stored
+    };
     of_office.retain(|uid| source.context.owner.is_some() || !is_private(uid));
+
     // Releases 0.1 and 0.2 used the same UID at every office.
     for uid in former_uid.into_iter().chain([key.to_owned()]).chain(of_office) {
         if !stored.contains(&uid)
@@ -99,7 +108,18 @@ fn uids(
             stored.push(uid);
         }
     }
-    (stored, unused)
+    Uids { stored, unused }
+}
+
+/// One user's events with a key are numbered without gaps.
+fn uids_of_user(row: &Placement<'_>, tx: &Transaction<'_>, user: &str, key: &str) -> Uids {
+    let mut stored = Vec::new();
+    let mut next = row.source.scoped_uid(user, key);
+    while tx.working_copy(&next).is_some() {
+        stored.push(next);
+        next = row.source.scoped_uid(user, &format!("{key}\n{}", stored.len()));
+    }
+    Uids { stored, unused: next }
 }
 
 /// `None` for an event that only this source lists, because the file's reader has ruled it out.
@@ -111,8 +131,11 @@ fn compare(row: &Placement<'_>, tx: &Transaction<'_>, uid: String) -> Option<Nam
     if copy.is_none() && sources == [row.source.tag] {
         return None;
     }
-    let (stored, incoming) = (tx.working_copy(target)?.into_object(), &row.incoming.event);
-    let (ours, theirs) = (locations(&stored), locations(incoming));
+
+    let stored = tx.working_copy(target)?.into_object();
+    let incoming = &row.incoming.event;
+    let ours = locations(&stored);
+    let theirs = locations(incoming);
     Some(Namesake {
         uid,
         privacy: Privacy::of(&stored),
