@@ -20,14 +20,13 @@ pub(crate) const CATCHING_UP: &[u8] = b"catching-up";
 /// The value of [`CATCHING_UP`] on a node that started without any entries.
 pub(crate) const REBUILDING: [u8; 1] = [2];
 
-/// A row as it is in a backup, which is how the node that is restored from that begins with it; none if it begins
-/// without.
+/// A row's value in a backup, with which a restored node starts. `None` if the backup omits the row.
 ///
-/// What was delivered is left out: nobody knows what was delivered since, nor what came of it. So external systems are
-/// told everything again.
+/// The record of deliveries is omitted, because a restored node cannot know what was delivered since the backup. So external
+/// systems get everything again.
 ///
 /// # Errors
-/// A row that can't be read.
+/// If the row cannot be decoded.
 pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
     Ok(match table {
         Table::Meta if OF_ONE_NODE.iter().any(|name| name.as_bytes() == key) => None,

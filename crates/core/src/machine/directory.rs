@@ -16,10 +16,20 @@ const LEVEL: Level = Level(2);
 #[derive(Default)]
 pub(super) struct DirectorySync {
     /// The versions of all inputs at the last update.
-    seen: Option<([u64; 3], usize, Level)>,
+    seen: Option<Inputs>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Inputs {
+    local_users: u64,
+    remote_users: u64,
+    presences: u64,
+    member_count: usize,
+    level: Level,
 }
 
 impl DirectorySync {
+    /// Announces this office's users, and gives the directory the addresses of all offices' users.
     pub(super) fn update(
         &mut self,
         log: &Replica,
@@ -27,13 +37,23 @@ impl DirectorySync {
         gossip: &mut Gossip,
         now: Now,
     ) {
-        let (latest, members) = (&gossip.latest, log.roster().members());
-        let versions = [directory.version(), latest.user_lists(), latest.presences()];
-        let inputs = Some((versions, members.len(), log.levels().active()));
-        if versions[..2] == [0, 0] || std::mem::replace(&mut self.seen, inputs) == inputs {
+        let latest = &gossip.latest;
+        let members = log.roster().members();
+        let inputs = Inputs {
+            local_users: directory.version(),
+            remote_users: latest.user_lists(),
+            presences: latest.presences(),
+            member_count: members.len(),
+            level: log.levels().active(),
+        };
+        let has_no_users = inputs.local_users == 0 && inputs.remote_users == 0;
+        if has_no_users || self.seen == Some(inputs) {
             return;
         }
-        let (office, accounts) = (log.address_name_of(&log.office()), directory.accounts());
+        self.seen = Some(inputs);
+
+        let office = log.address_name_of(&log.office());
+        let accounts = directory.accounts();
         let local: Vec<Vec<String>> = accounts
             .into_iter()
             .flatten()
@@ -43,6 +63,7 @@ impl DirectorySync {
         let lists = others
             .filter_map(|office| latest.about(office, Topic::Users).and_then(SignedNotice::users));
         let remote = lists.flat_map(Users::into_addresses).collect();
+
         if accounts.is_some()
             && log.levels().active() >= LEVEL
             && levels::below(log, gossip, LEVEL).is_empty()

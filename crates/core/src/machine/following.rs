@@ -25,7 +25,8 @@ impl Following {
 
     /// Removes and returns an event that is due.
     pub(super) fn next(&mut self, now: Instant) -> Option<String> {
-        let uid = self.waiting.iter().find(|(_, (_, due))| *due <= now)?.0.clone();
+        let (uid, _) = self.waiting.iter().find(|(_, (_, due))| *due <= now)?;
+        let uid = uid.clone();
         self.waiting.remove(&uid);
         Some(uid)
     }

@@ -109,9 +109,15 @@ impl RevocationLog {
         handled.retain(|id| self.adopt(pages, *id));
         let earlier: BTreeMap<AccessId, i64> = rows(pages, GRANTED);
         for id in BTreeSet::from_iter(earlier.keys().chain(granted.keys()).copied()) {
-            let (old, new) = (earlier.get(&id), granted.get(&id));
+            let old = earlier.get(&id);
+            let new = granted.get(&id);
+            if new == old {
+                continue;
+            }
+
             let is_loss = new < old && !handled.contains(&id);
-            if new == old || is_loss && (is_catching_up || self.lost.contains_key(&id)) {
+            let is_on_hold = is_catching_up || self.lost.contains_key(&id);
+            if is_loss && is_on_hold {
                 continue;
             }
             if is_loss {
