@@ -1,6 +1,8 @@
-//! What compliance asks: which version of a policy was approved, by whom and when, who wrote it, and which offices held
-//! it, as of now, of a moment, or of what some office held. All of it follows from entries, and from offices' own
-//! signed words of what they hold, so that whoever has the same can find the same.
+//! The compliance report: which version of each policy was approved, by whom and when, who wrote it, and which offices held it.
+//!
+//! A report is as of now, of a time, or of given log entries. Its [`Cut`] selects the entries that it covers. It follows only from
+//! those and from offices' signed acknowledgments, so any node with the same inputs builds the same report. A *bundle* is a report
+//! with those inputs, which [`proof`] verifies offline.
 
 mod authors;
 mod calendar;
@@ -51,8 +53,8 @@ use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::versions::Listing;
 use crate::state::rules::{history, policies};
 
-/// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
-/// gives us to check must not fill our memory.
+/// The limit on the pairs of a policy and an office in a report: 10,000 policies at 100 offices. It bounds the memory for
+/// verifying an untrusted bundle.
 const HOLDERS_MAX: usize = 1_000_000;
 
 /// The inputs that only a bundle's report has.
@@ -67,9 +69,9 @@ pub(crate) struct Bundle<'a> {
 #[derive(Clone)]
 struct Cut {
     inside: Clock,
-    /// Those without children inside.
+    /// The entries inside that have no descendant inside.
     heads: Vec<Index>,
-    /// Milliseconds since 1970: what offices said of themselves until then counts as well.
+    /// The Unix time in milliseconds up to which acknowledgments count. `None` if none do.
     until: Option<i64>,
     /// Policies that existed then, but whose every edit a later removal may have cut off.
     vanished: BTreeSet<String>,
@@ -103,13 +105,13 @@ impl Cut {
         Self { heads: graph.heads_of(&inside), inside, until, vanished: BTreeSet::new() }
     }
 
-    /// The same as when its heads were found.
+    /// Restores the cut of an earlier page from its heads.
     fn again(self, graph: &Graph, heads: &[EntryHash]) -> Self {
         let heads: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
         Self { inside: graph.clock(heads.iter().copied()), heads, ..self }
     }
 
-    /// The heads by their names, sorted: the same on every node.
+    /// The heads' hashes, sorted: the same on every node.
     fn hashes(&self, graph: &Graph) -> Vec<EntryHash> {
         let mut hashes: Vec<_> = self.heads.iter().map(|at| graph.node(*at).hash).collect();
         hashes.sort();
@@ -127,7 +129,7 @@ impl Cut {
     }
 }
 
-/// Answers at once where it can.
+/// One page of a report or, if later membership changes would distort it, the inputs for building it from a snapshot.
 pub(crate) fn report(
     log: &Replica,
     calendars: &CalendarState,
@@ -136,20 +138,22 @@ pub(crate) fn report(
 ) -> Result<Reported, CommandError> {
     let ReportQuery { policy, as_of, after } = query;
     let (mut cut, question) = look(log, calendars, EvidenceQuery { policy, as_of }, now)?;
-    let after = after.map(|(heads, uid)| {
-        cut = cut.clone().again(log.graph(), &heads);
-        uid
-    });
+    let mut after_uid = String::new();
+    if let Some((heads, uid)) = after {
+        cut = cut.again(log.graph(), &heads);
+        after_uid = uid;
+    }
+
     if stands_alone(log, &cut) {
-        let some = Some((after.unwrap_or_default(), POLICIES_AT_ONCE));
-        view(log, calendars, &cut, &question, some, None)
+        let page = Some((after_uid, POLICIES_AT_ONCE));
+        view(log, calendars, &cut, &question, page, None)
             .map(|dated| Reported::Report(dated.report))
     } else {
         Ok(Reported::Evidence(Box::new(gather(log, calendars, cut, question))))
     }
 }
 
-/// Gives all that a report follows from, but the entries themselves, which are on the disk.
+/// The inputs of a bundle, except the entries themselves, which are on the disk.
 pub(crate) fn evidence(
     log: &Replica,
     calendars: &CalendarState,
@@ -177,6 +181,7 @@ pub(crate) fn report_of_all(
     view(log, calendars, &cut, question, None, Some(bundle))
 }
 
+/// Turns a query into the entries that it covers, and the question that a bundle signs.
 fn look(
     log: &Replica,
     calendars: &CalendarState,
@@ -184,7 +189,7 @@ fn look(
     now: i64,
 ) -> Result<(Cut, Question), CommandError> {
     let EvidenceQuery { policy, as_of } = query;
-    // Who asks for a policy that there never was has mistyped it.
+    // An ID that never existed is probably mistyped, so it is an error and not an empty report.
     if let Some(id) = &policy {
         policies::find(log, calendars, id)?;
     }
@@ -204,18 +209,24 @@ fn look(
     Ok((cut, question))
 }
 
-/// Whether these entries count for the same here as where nothing else is held. Else a removal cuts some of them off,
-/// or an office has another name or role.
+/// Whether the cut's entries have the same verdicts here as in a replica that has only them. Otherwise, a later removal has cut
+/// some of them off, or an office has another name or role.
 fn stands_alone(log: &Replica, cut: &Cut) -> bool {
-    let (graph, roster) = (log.graph(), log.roster());
-    let has = |at: Index| cut.has(graph, at);
-    let offices = roster.offices().filter_map(|office| roster.known(office));
-    let mut statements = log.membership().statements().iter();
-    statements.all(|(at, statement)| {
-        !matches!(statement, Statement::Amend(_) | Statement::Replace(_)) || has(*at)
-    }) && offices.into_iter().all(|member| {
-        let admissions: BTreeSet<bool> = member.admissions().map(has).collect();
-        member.removals.values().all(|removal| has(removal.at)) && admissions.len() < 2
+    let roster = log.roster();
+    let has = |at: Index| cut.has(log.graph(), at);
+
+    let has_later_change = log.membership().statements().iter().any(|(at, statement)| {
+        matches!(statement, Statement::Amend(_) | Statement::Replace(_)) && !has(*at)
+    });
+    if has_later_change {
+        return false;
+    }
+
+    let mut members = roster.offices().filter_map(|office| roster.known(office));
+    members.all(|member| {
+        let has_later_removal = member.removals.values().any(|removal| !has(removal.at));
+        let is_admitted_again = member.admissions().any(has) && !member.admissions().all(has);
+        !has_later_removal && !is_admitted_again
     })
 }
 
@@ -406,7 +417,7 @@ fn describe(
     Ok(DatedReport { report, compliance, drafts })
 }
 
-/// Who erased something by then.
+/// The accepted erasures inside the cut, oldest first.
 fn erased(log: &Replica, cut: &Cut) -> Vec<ErasedView> {
     let counts = |at: &&Index| log.is_accepted(**at) && cut.has(log.graph(), **at);
     let view = |at: &Index| {
@@ -414,11 +425,11 @@ fn erased(log: &Replica, cut: &Cut) -> Vec<ErasedView> {
         ErasedView { by: history::signature(log, *at), events }
     };
     let mut all: Vec<ErasedView> = log.erasures().all().iter().filter(counts).map(view).collect();
-    all.sort_by_key(|it| (it.by.time, it.by.entry));
+    all.sort_by_key(|erasure| (erasure.by.time, erasure.by.entry));
     all
 }
 
-/// The policies that there may have been then: all, or one by its number or uid.
+/// The UIDs of the policies that may have existed inside the cut: all, or the one with an ID or UID.
 fn uids(
     log: &Replica,
     calendars: &CalendarState,
@@ -428,11 +439,8 @@ fn uids(
     let has = |at| cut.has(log.graph(), at);
     match policy {
         Some(id) => {
-            let mut named = uid_candidates(id).into_iter();
-            named
-                .find(|uid| history::fields_at(log, calendars, uid, has).is_some())
-                .into_iter()
-                .collect()
+            let existed = |uid: &String| history::fields_at(log, calendars, uid, has).is_some();
+            BTreeSet::from_iter(uid_candidates(id).into_iter().find(existed))
         }
         None => &policies::uids(log, calendars, &has) | &cut.vanished,
     }
@@ -443,13 +451,13 @@ fn uid_candidates(id: &str) -> [String; 2] {
     [policy::uid(id), id.to_owned()]
 }
 
-/// Who were members then.
+/// The keys that were members as of the cut.
 fn offices(log: &Replica, cut: &Cut) -> Vec<OfficeId> {
     let roster = log.roster();
     let all = roster.members().iter().chain(roster.removed());
     let was_member = all.filter(|(_, member)| {
         let has = |at| cut.has(log.graph(), at);
-        member.admissions().any(has) && !member.removals.values().any(|it| has(it.at))
+        member.admissions().any(has) && !member.removals.values().any(|removal| has(removal.at))
     });
     was_member.map(|(office, _)| *office).collect()
 }

@@ -1,4 +1,9 @@
 //! The work that keeps the calendar state in line with the log, apart from applying single entries.
+//!
+//! A *step* is one batch of the node's work. At its end, the log's new entries become numbered *changes*, which feeds and calendar apps
+//! follow, and the changed events are written to the *projection*, from which readers get them. The projection has each event's
+//! *working copy*, with all edits, and its *effective version*, which calendars show. A policy's *parts* are the events that it
+//! generates, such as meetings.
 
 pub(crate) mod destroy;
 mod effective;

@@ -2,7 +2,7 @@
 //!
 //! A command takes a snapshot before and after its write, and tells the user the *effects*: what now differs, on which days and at
 //! which offices. Only *adopted* terms, which were published or approved, bind an office. So a write that awaits approval reports
-//! the effects that its approval would have. [`Named`] has the terms that the request named, and a *surprise* is a warning about
+//! the effects that its approval would have. [`Named`] has the days and values that the request names, and a *surprise* is a warning about
 //! an effect beyond those.
 
 use std::collections::BTreeMap;

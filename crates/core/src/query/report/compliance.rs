@@ -1,4 +1,7 @@
 //! A policy's standing at each office, the offices' duties, and the edits that an auditor should review.
+//!
+//! The *standing* says whether a policy binds an office on a day. A *duty* is a sign-off that the policy requests from an office.
+//! A *flag* is an edit that took effect without an approval, although it may have needed one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -165,12 +168,16 @@ fn schedule_terms(content: &Object, day: Date) -> Object {
     ])
 }
 
+/// The terms in which the working copy differs from the approved version.
 fn changed_terms(record: &PolicyRecord<'_>) -> Vec<ChangedTerm> {
     let view = record.view();
-    let approved = view.approved.first().filter(|_| view.changed);
-    approved.map_or_else(Vec::new, |old| terms::changes(record.scope, &old.content, &view.content))
+    match view.approved.first() {
+        Some(old) if view.changed => terms::changes(record.scope, &old.content, &view.content),
+        _ => Vec::new(),
+    }
 }
 
+/// The rejections and revocations, oldest first.
 fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {
     let mut all = Vec::new();
     for (at, statement) in &record.statements.said {
@@ -186,8 +193,12 @@ fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {
     all
 }
 
+/// The approvals that were given while authors could approve their own changes.
 fn without_four_eyes(record: &PolicyRecord<'_>) -> Vec<UncheckedApproval> {
-    let (scope, log, graph) = (record.scope, record.scope.log, record.scope.log.graph());
+    let scope = record.scope;
+    let log = scope.log;
+    let graph = log.graph();
+
     let unchecked = |approval: Index| {
         let was_valid = |setting: Index| match graph.node(setting).verdict {
             // The approving node obeyed the setting until it learned of the admin's removal.
@@ -236,38 +247,51 @@ fn sign_off(record: &PolicyRecord<'_>, signed: &Signed, requests: &[Request]) ->
     }
 }
 
+/// The published edits that an auditor should review: those that are concurrent with a setting that requires approvals, and
+/// those by which an office that neither created the policy nor approves changed whom it binds, or when.
 fn flags(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<FlagView> {
-    let (scope, log, graph) = (record.scope, record.scope.log, record.scope.log.graph());
+    let scope = record.scope;
+    let log = scope.log;
+    let graph = log.graph();
     let requirements = scope.calendars.settings().requirements();
     let requirements =
         Vec::from_iter(requirements.filter(|at| (scope.includes)(*at) && log.is_accepted(*at)));
-    if requirements.is_empty() && edits.iter().all(|at| graph.author(*at) == graph.author(edits[0]))
-    {
+    let has_one_author = || edits.iter().all(|at| graph.author(*at) == graph.author(edits[0]));
+    if requirements.is_empty() && has_one_author() {
         return Vec::new();
     }
-    let changes_duty = |path: &str| {
-        let terms = [OFFICES.name, DUE.name, START.name, END.name, SUSPENDED.name];
-        path == "status"
-            || marks::removal(path).is_some()
-            || Term::at(path).is_some_and(|term| terms.contains(&term.name))
-    };
+
     let flag = |at: Index| {
         let concurrent = requirements.iter().any(|setting| log.is_concurrent(at, &[*setting]));
         let is_outsider = log.origin_of(at) != log.origin_of(edits[0])
             && !log.roster().had_role(graph, at, Role::Approver);
-        let edit = (concurrent || is_outsider).then(|| edit_of(graph, at))??;
+        if !concurrent && !is_outsider {
+            return None;
+        }
+
+        let edit = edit_of(graph, at)?;
         let written =
             edit.fields.iter().filter(|(path, leaf)| leaf.is_some() || !marks::is_mark(path));
-        let fields =
-            labels(written.map(|(path, _)| path).filter(|path| concurrent || changes_duty(path)));
+        let paths = written.map(|(path, _)| path);
+        let fields = labels(paths.filter(|path| concurrent || changes_duty(path)));
         (!fields.is_empty()).then(|| FlagView { by: signature(log, at), fields, concurrent })
     };
-    let published = record.published_edits().into_iter();
-    let mut flags = Vec::from_iter(published.rev().filter_map(flag).take(FLAGS_MAX));
+
+    let newest_first = record.published_edits().into_iter().rev();
+    let mut flags = Vec::from_iter(newest_first.filter_map(flag).take(FLAGS_MAX));
     flags.reverse();
     flags
 }
 
+/// Whether a field decides which offices a policy binds, or when.
+fn changes_duty(path: &str) -> bool {
+    let terms = [OFFICES.name, DUE.name, START.name, END.name, SUSPENDED.name];
+    path == "status"
+        || marks::removal(path).is_some()
+        || Term::at(path).is_some_and(|term| terms.contains(&term.name))
+}
+
+/// The labels of the terms that have an open conflict.
 fn conflicts(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<String> {
     let Scope { log, calendars, includes, .. } = record.scope;
     if edits.is_sorted_by(|a, b| record.scope.precedes(*a, *b)) {

@@ -1,5 +1,9 @@
 //! The rows that each import source has supplied. None of it leaves this node, except in backups.
 //!
+//! A *source* is a list that is imported repeatedly, such as a spreadsheet. Its *mapping* says which column has which field. A row's
+//! *baseline* has the hashes of its last imported cells, of which the title and the start are its *marks*. Each number below is
+//! the length of a hashed [`Tag`].
+//!
 //! ```text
 //! Table::Meta   "import/k"                          -> the secret in generated UIDs
 //! Table::Meta   "import/g" group (12) source (12)   -> the remembered mapping, as JSON
@@ -116,7 +120,8 @@ impl ImportIndex {
 
     /// Up to `limit` rows of all sources, with their keys.
     fn rows_from(&self, from: &[u8], limit: usize) -> Vec<(Vec<u8>, SourceRow)> {
-        let (end, mut rows) = ([ROWS, &[0xff; 13]].concat(), Vec::new());
+        let end = [ROWS, &[0xff; 13]].concat();
+        let mut rows = Vec::new();
         self.pages.each_between(Table::Meta, from, &end, |key, row| {
             rows.extend(self.pages.noted(decoded(Table::Meta, row)).map(|row| (key.to_vec(), row)));
             rows.len() < limit
@@ -200,7 +205,8 @@ impl ImportIndex {
 
     /// The UIDs in up to `limit` rows, of any source, that were last imported with this title and start.
     pub(crate) fn marked(&self, [title, start]: [Tag; 2], limit: usize) -> Vec<String> {
-        let (prefix, mut uids) = (key(b't', title, &start.0), Vec::new());
+        let mut uids = Vec::new();
+        let prefix = key(b't', title, &start.0);
         let end = [&prefix[..], &[0xff]].concat();
         self.pages.each_between(Table::Meta, &prefix, &end, |_, uid| {
             uids.push(String::from_utf8_lossy(uid).into_owned());
@@ -211,7 +217,8 @@ impl ImportIndex {
 
     /// The sources that have a row about an event.
     pub(crate) fn sources(&self, uid: &str) -> Vec<Tag> {
-        let (prefix, mut sources) = (key(b'e', Tag::of(uid), &[]), Vec::new());
+        let mut sources = Vec::new();
+        let prefix = key(b'e', Tag::of(uid), &[]);
         let end = [&prefix[..], &[0xff; 13]].concat();
         self.pages.each_between(Table::Meta, &prefix, &end, |key, _| {
             sources.extend(key.get(prefix.len()..).and_then(|tag| tag.try_into().ok()).map(Tag));
@@ -232,7 +239,8 @@ impl ImportIndex {
 
     /// Removes the rows about an erased event.
     pub(crate) fn purge(&mut self, uid: &str) {
-        let (prefix, mut keys) = (key(b'e', Tag::of(uid), &[]), Vec::new());
+        let mut keys = Vec::new();
+        let prefix = key(b'e', Tag::of(uid), &[]);
         let end = [&prefix[..], &[0xff; 13]].concat();
         self.pages.each_between(Table::Meta, &prefix, &end, |key, row_key| {
             keys.push([key.to_vec(), row_key.to_vec()]);
@@ -274,7 +282,7 @@ pub(crate) fn page(
     Ok(page)
 }
 
-/// Keys are hashes, so the lowest ones are a fair sample.
+/// Some rows of each source in a group, ending with the named source. Keys are hashes, so the lowest ones are a fair sample.
 pub(crate) fn samples(
     disk: &dyn Disk,
     named: &ImportSource,
@@ -300,12 +308,16 @@ pub(crate) fn samples(
 }
 
 fn namesakes(disk: &dyn Disk, named: &ImportSource, user: &str) -> Result<Vec<Tag>, DiskError> {
-    let stored = named.name_tag(user).map(|name| disk.get(Table::Meta, &key(b'n', name, &[])));
-    stored.transpose()?.flatten().map_or(Ok(Vec::new()), |row| decoded(Table::Meta, &row))
+    let Some(name) = named.name_tag(user) else { return Ok(Vec::new()) };
+    match disk.get(Table::Meta, &key(b'n', name, &[]))? {
+        Some(row) => decoded(Table::Meta, &row),
+        None => Ok(Vec::new()),
+    }
 }
 
 fn mappings(disk: &dyn Disk, group: Tag) -> Result<BTreeMap<Tag, String>, DiskError> {
-    let (prefix, mut found) = (key(b'g', group, &[]), Vec::new());
+    let prefix = key(b'g', group, &[]);
+    let mut found = Vec::new();
     disk.range(Table::Meta, &prefix, &mut |key, row| {
         let source = key.strip_prefix(&prefix[..]).and_then(|tag| tag.try_into().ok());
         found.extend(source.map(|tag| decoded(Table::Meta, row).map(|json| (Tag(tag), json))));
@@ -321,7 +333,8 @@ fn rows(
     limit: usize,
     is_wanted: impl Fn(&SourceRow) -> bool,
 ) -> Result<Vec<(String, SourceRow)>, DiskError> {
-    let (prefix, mut found) = (key(b'r', source, &[]), Vec::new());
+    let prefix = key(b'r', source, &[]);
+    let mut found = Vec::new();
     disk.range(Table::Meta, &key(b'r', source, from.as_bytes()), &mut |key, row| {
         let Some(name) = key.strip_prefix(&prefix[..]) else { return false };
         match decoded::<SourceRow>(Table::Meta, row) {

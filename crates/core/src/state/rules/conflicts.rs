@@ -1,6 +1,12 @@
 //! Detects conflicts, and determines which await a decision.
 //!
 //! The list follows from the log, and a decision is an ordinary entry, so all offices agree.
+//!
+//! After each change to an event, [`detect`] updates its [`Mark`]s: stored notes that it has a conflict of some kind. `known` has the
+//! marks from before the change, and each update is a mark with whether it is now set. A mark is listed as a [`Conflict`] unless a
+//! wider one *covers* it. For example, a conflict about a series' whole schedule covers one about its start.
+//!
+//! An *override* changes one occurrence of a series. It is *orphaned* if the series no longer has that occurrence.
 
 pub(crate) mod choosing;
 pub(crate) mod guests;
@@ -68,7 +74,8 @@ pub(crate) fn has_orphans(calendars: &CalendarState, uid: &str) -> bool {
 
 /// The fields of an orphaned override, under their full paths.
 pub(crate) fn orphan_fields(log: &Replica, calendars: &CalendarState, uid: &str, id: &str) -> Flat {
-    let (mut fields, prefix) = (calendars.local_fields(log.graph(), uid), overrides::prefix(id));
+    let prefix = overrides::prefix(id);
+    let mut fields = calendars.local_fields(log.graph(), uid);
     fields.retain(|path, _| path.starts_with(&prefix));
     fields
 }
@@ -257,11 +264,10 @@ fn schedule_marks(
         return Vec::new();
     }
 
-    let needs_history = match is_edited {
-        _ if !own.is_empty() => true,
-        true => changed.is_concurrent || has_rival_schedules(log, calendars, uid, is_policy, known),
-        false => false,
-    };
+    let may_clash =
+        || changed.is_concurrent || has_rival_schedules(log, calendars, uid, is_policy, known);
+    let may_start_conflict = || is_edited && may_clash();
+    let needs_history = !own.is_empty() || may_start_conflict();
     let mut found = Vec::new();
     if needs_history {
         found = calendars.documents().schedule(log.graph(), uid).marks();

@@ -2,6 +2,9 @@
 //!
 //! A split ends the series and links it to a continuation, which is a copy. A concurrent edit
 //! reaches only the first part, and a concurrent split adds a second continuation.
+//!
+//! For example, Boston moves a weekly meeting to 10:00 from June on, while Denver renames it. The meetings from June lack the new
+//! name. A user chooses Boston's version, Denver's, or both, which renames the continuation too. A *recurrence ID* names an occurrence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +22,7 @@ use super::schedules::{self, WholeTime};
 use super::writes;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::documents::edits::Writes;
 
 /// The limit on the splits of one event that are examined, and on the parts that a decision changes.
 const PARTS_MAX: usize = 16;
@@ -126,6 +130,8 @@ fn distribute(
         let series = fields.iter().filter(|(path, _)| time_fields::is_of_series(path));
         let series = event::unflatten(series);
         let first_day = fields.get(START).and_then(Leaf::as_str).and_then(|start| start.get(..10));
+
+        // An occurrence's edits go to the last part that starts by then, under its nearest occurrence.
         let mut nearest: BTreeMap<String, Option<String>> = BTreeMap::new();
         remaining.retain(|path, leaf| {
             let Some(id) = overrides::recurrence_id(path) else {
@@ -147,32 +153,37 @@ fn distribute(
 
 /// The continuations that these fields link to, directly or through each other.
 fn parts(log: &Replica, calendars: &CalendarState, uid: &str, fields: &Flat) -> Vec<String> {
-    let linked = |fields: &Flat| -> Vec<String> {
-        fields
-            .keys()
-            .filter(|path| is_split_link(path))
-            .filter_map(|p| event::keys(p).nth(1))
-            .collect()
-    };
-    let (mut parts, mut pending) = (Vec::new(), linked(fields));
-    while let Some(part) = pending.pop().filter(|_| parts.len() < PARTS_MAX) {
-        if part != uid && !parts.contains(&part) {
-            let fields = calendars.visible_fields(log.graph(), &part);
-            // Any editor can write a link, so a decision changes only events that link back.
-            let links_back =
-                |path: &String| path.starts_with(RELATIONS) && path.ends_with("/relation/first");
-            if fields.is_empty() || fields.keys().any(links_back) {
-                pending.extend(linked(&fields));
-                parts.push(part);
-            }
+    let mut parts = Vec::new();
+    let mut unvisited = linked(fields);
+    while parts.len() < PARTS_MAX
+        && let Some(part) = unvisited.pop()
+    {
+        if part == uid || parts.contains(&part) {
+            continue;
+        }
+
+        // Any editor can write a link, so a decision changes only events that link back.
+        let fields = calendars.visible_fields(log.graph(), &part);
+        let links_back =
+            |path: &String| path.starts_with(RELATIONS) && path.ends_with("/relation/first");
+        if fields.is_empty() || fields.keys().any(links_back) {
+            unvisited.extend(linked(&fields));
+            parts.push(part);
         }
     }
     parts
 }
 
+/// The UIDs of the continuations that these fields link to directly.
+fn linked(fields: &Flat) -> Vec<String> {
+    let links = fields.keys().filter(|path| is_split_link(path));
+    links.filter_map(|path| event::keys(path).nth(1)).collect()
+}
+
+/// The splits that missed an edit.
 fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
+    // The accepted edits that wrote each link to a continuation.
     let mut linkers: BTreeMap<String, Vec<Index>> = BTreeMap::new();
-    let is_level_2 = |at| calendars.documents().rules(log.graph()).is_level_2(at);
     for (footprint, entries) in calendars.documents().footprints(log.graph(), uid).groups() {
         for link in footprint.paths().filter(|path| is_split_link(path)) {
             for &at in entries.iter().filter(|at| log.is_accepted(**at)) {
@@ -180,36 +191,56 @@ fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
             }
         }
     }
+
     let edits = calendars.documents().edits(log.graph(), uid);
     let latest = edits.latest(|path| is_split_link(path) || is_content(path));
     let is_live = |link: &String| latest[link].iter().any(|write| write.leaf.is_some());
     let live = linkers.iter().filter(|(link, _)| is_live(link)).take(PARTS_MAX);
-    let missed_by = |(link, linkers): (&String, &Vec<Index>)| {
-        let splitter =
-            *calendars.documents().rules(log.graph()).heads(linkers.iter().copied()).first()?;
-        let fields = edit_of(log.graph(), splitter)?.fields;
-        let rules = fields.into_iter().find(|(path, _)| path == RULES)?.1?.to_json();
-        let ends =
-            rules.as_array()?.iter().filter_map(|rule| Rule::from_json(rule, "").ok()?.until());
-        let until = ends.max().map(|until| until.to_string());
-        let (mut edits, mut editors) = (FieldEdits::new(), Vec::new());
-        for (path, writes) in &latest {
-            let is_earlier =
-                overrides::recurrence_id(path).is_some() && !is_after(path, until.as_deref());
-            for write in writes.iter().filter(|_| !is_earlier && !is_split_link(path)) {
-                // Equal values count, because two splits at one occurrence write the same rule.
-                let unaware = write.writers.iter().filter(|at| log.is_concurrent(**at, linkers));
-                let mut unaware =
-                    unaware.filter(|at| is_level_2(**at) || is_level_2(splitter)).peekable();
-                if unaware.peek().is_some() {
-                    edits.insert(path.clone(), write.leaf.clone());
-                    editors.extend(unaware);
-                }
+    live.filter_map(|(link, linkers)| missed_by(log, calendars, link, linkers, &latest)).collect()
+}
+
+/// Those of the `latest` writes that are concurrent with one split, and that its continuation needs.
+fn missed_by(
+    log: &Replica,
+    calendars: &CalendarState,
+    link: &str,
+    linkers: &[Index],
+    latest: &Writes,
+) -> Option<Missed> {
+    let rules = calendars.documents().rules(log.graph());
+    let splitter = *rules.heads(linkers.iter().copied()).first()?;
+
+    // The split ended the series' recurrence rules.
+    let fields = edit_of(log.graph(), splitter)?.fields;
+    let (_, recurrence) = fields.into_iter().find(|(path, _)| path == RULES)?;
+    let recurrence = recurrence?.to_json();
+    let ends =
+        recurrence.as_array()?.iter().filter_map(|rule| Rule::from_json(rule, "").ok()?.until());
+    let until = ends.max().map(|until| until.to_string());
+
+    let is_missed = |at: &Index| {
+        let has_level_2 = || rules.is_level_2(*at) || rules.is_level_2(splitter);
+        log.is_concurrent(*at, linkers) && has_level_2()
+    };
+    let mut edits = FieldEdits::new();
+    let mut editors = Vec::new();
+    for (path, writes) in latest {
+        let is_in_first_part =
+            overrides::recurrence_id(path).is_some() && !is_after(path, until.as_deref());
+        if is_in_first_part || is_split_link(path) {
+            continue;
+        }
+        // Equal values count, because two splits at one occurrence write the same rule.
+        for write in writes {
+            let missed = Vec::from_iter(write.writers.iter().copied().filter(is_missed));
+            if !missed.is_empty() {
+                edits.insert(path.clone(), write.leaf.clone());
+                editors.extend(missed);
             }
         }
-        (!edits.is_empty()).then(|| Missed { link: link.clone(), splitter, until, edits, editors })
-    };
-    live.filter_map(missed_by).collect()
+    }
+
+    (!edits.is_empty()).then(|| Missed { link: link.to_owned(), splitter, until, edits, editors })
 }
 
 /// Whether the continuation needs an edit of this field.
