@@ -57,8 +57,8 @@ pub(crate) fn notices(record: &PolicyRecord<'_>, ended: &[EndedWork]) -> Vec<Ove
         });
         let mut values = describe(scope, &record.uid, &losers);
         if !values.is_empty() {
-            let notified = notified_otherwise(record, candidate.edit, ended);
-            values.retain(|value| !notified.iter().any(|author| is_same_signer(author, &value.by)));
+            let told = already_told(record, candidate.edit, ended);
+            values.retain(|value| !told.iter().any(|author| is_same_signer(author, &value.by)));
         }
         if values.is_empty() {
             continue;
@@ -102,11 +102,7 @@ pub(crate) fn in_history(
 }
 
 /// The authors who learn of an edit as a discard, or as part of a rejection.
-fn notified_otherwise(
-    record: &PolicyRecord<'_>,
-    edit: Index,
-    ended: &[EndedWork],
-) -> Vec<SignatureView> {
+fn already_told(record: &PolicyRecord<'_>, edit: Index, ended: &[EndedWork]) -> Vec<SignatureView> {
     let by = signature(record.scope.log, edit);
     let discards = ended.iter().filter(|work| work.is_discarded && is_same_signer(&work.by, &by));
     let mut authors = Vec::from_iter(discards.flat_map(|work| work.authors.clone()));
