@@ -1,4 +1,7 @@
 //! Words the values that an edit overruled, for their authors' notices and for a policy's history.
+//!
+//! An edit *overrules* another user's value if it ends a conflict against that value, or replaces it while it awaits approval.
+//! A [`Candidate`] is an edit that may have done so, and a [`Loser`] is such a value. `rules::conflicts::overruled` finds both.
 
 use std::collections::BTreeMap;
 
@@ -153,19 +156,18 @@ fn describe(scope: Scope<'_>, uid: &str, losers: &[Loser]) -> Vec<OverruledValue
 
 /// The lost value and the kept one. Of two texts, only the passages that differ.
 fn excerpts(Loser { path, value, kept, .. }: &Loser) -> [String; 2] {
-    let values = [value, kept];
-    let passages = if value.is_string() { merge::passages(path, &values) } else { Vec::new() };
+    let passages =
+        if value.is_string() { merge::passages(path, &[value, kept]) } else { Vec::new() };
+    if passages.is_empty() {
+        return [shortened(&describe_value(path, value)), shortened(&describe_value(path, kept))];
+    }
 
-    [0, 1].map(|nth| {
-        if passages.is_empty() {
-            return shortened(&describe_value(path, values[nth]));
-        }
-        let own = passages.iter().filter_map(|passage| passage.values[nth].as_str());
-        match Vec::from_iter(own.filter(|text| !text.is_empty())).join(" … ") {
-            text if text.is_empty() => describe_value(path, &Value::Null),
-            text => shortened(&text),
-        }
-    })
+    let excerpt = |side: usize| {
+        let own = passages.iter().filter_map(|passage| passage.values[side].as_str());
+        let text = Vec::from_iter(own.filter(|text| !text.is_empty())).join(" … ");
+        if text.is_empty() { describe_value(path, &Value::Null) } else { shortened(&text) }
+    };
+    [excerpt(0), excerpt(1)]
 }
 
 fn shortened(text: &str) -> String {
