@@ -258,6 +258,7 @@ impl Run {
                 return;
             }
             Step::RequireApproval(is_on) => {
+                self.roaming.has_unadopted_edits |= is_on;
                 self.world.expect(
                     admin,
                     "PATCH /v1/policy-settings",

@@ -27,7 +27,11 @@ pub(crate) struct Served {
 
 /// For each URL, the merge of everything that any office has served under it, as a roaming client would have it.
 #[derive(Default)]
-pub(crate) struct Roaming(BTreeMap<String, AutoCommit>);
+pub(crate) struct Roaming {
+    copies: BTreeMap<String, AutoCommit>,
+    /// Whether any edit has needed an approval. The API's conflicts can then have values that were never adopted.
+    pub(crate) has_unadopted_edits: bool,
+}
 
 /// A path in a policy, and a value that does not show there.
 type Rival = (String, String);
@@ -61,7 +65,7 @@ impl Roaming {
         findings.compare(MIX, &format!("At {office}"), Vec::new(), mixes);
         findings.compare(VALUES, "Strings that are not plain", Vec::new(), content.immutable);
 
-        let copy = self.0.entry(served.url).or_default();
+        let copy = self.copies.entry(served.url).or_default();
         if let Err(error) = copy.merge(&mut served.document) {
             findings.add(PAST, format!("The file of {office} does not merge: {error}"));
         }
@@ -82,7 +86,7 @@ impl Roaming {
         findings.compare(HEADS, &format!("At {offices:?}"), expected, all);
 
         // No change that a client once got under this URL may be missing now.
-        let roaming = self.0.get_mut(&served.url).unwrap().get_heads();
+        let roaming = self.copies.get_mut(&served.url).unwrap().get_heads();
         findings.compare(PAST, "A roaming client's heads", served.document.get_heads(), roaming);
 
         let by = offices[0].operator();
@@ -92,8 +96,10 @@ impl Roaming {
             let entry = &Content::of(&served.document).json["policies"][id];
             check_values(entry, &policy, findings);
 
-            let rivals = rivals(&served.document, id);
-            check_rivals(&rivals, &policy, items(&conflicts["conflicts"]), findings);
+            if policy["stage"] == "approved" || !self.has_unadopted_edits {
+                let rivals = rivals(&served.document, id);
+                check_rivals(&rivals, &policy, items(&conflicts["conflicts"]), findings);
+            }
         }
     }
 }

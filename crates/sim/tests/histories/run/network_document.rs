@@ -18,6 +18,10 @@ impl Run {
         }
         self.world.wait(RECEIPT_SECONDS);
         self.settle();
+
+        let mut notes = self.responses.iter().flatten().map(|(_, notes)| notes);
+        self.roaming.has_unadopted_edits |=
+            self.has_needed_approval || notes.any(|notes| notes.contains("pending"));
         self.roaming.check(&mut self.world, offices, &mut self.findings);
     }
 
