@@ -17,7 +17,7 @@ use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, V
 use fasti_core::{CommandError, Disk};
 use tokio::task::JoinSet;
 
-pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME, Rest};
+pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME, Rest, json_page};
 use crate::handle::Handle;
 use crate::readers::Pool;
 use crate::services::Storage;
@@ -192,12 +192,23 @@ impl Client {
         scope: ReadScope,
         read: impl FnOnce(&ReadPlan, &Arc<dyn Disk>) -> Result<T, CommandError> + Send + 'static,
     ) -> Result<T, CommandError> {
+        self.read_planned_in(&self.long_reads, scope, read).await
+    }
+
+    /// Like [`Self::read_planned`], with the pool for a range of policies.
+    pub(crate) async fn read_planned_in<T: Send + 'static>(
+        &self,
+        pool: &Pool,
+        scope: ReadScope,
+        read: impl FnOnce(&ReadPlan, &Arc<dyn Disk>) -> Result<T, CommandError> + Send + 'static,
+    ) -> Result<T, CommandError> {
         let client = self.clone();
+        let pool = pool.clone();
         detached(async move {
             // A long read is planned in its turn, so that few plans wait in memory.
             let long_turn = match scope {
                 ReadScope::One(_) => None,
-                ReadScope::Range(_) => Some(client.long_reads.turn().await),
+                ReadScope::Range(_) => Some(pool.turn().await),
             };
             let plan = client.ask(PlanRead { scope }).await?;
             let storage = Arc::clone(&client.services().storage);

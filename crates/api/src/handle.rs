@@ -48,6 +48,7 @@ pub struct Handle {
     appended: broadcast::WeakSender<Arc<[Appended]>>,
     pub(crate) short_reads: Pool,
     pub(crate) long_reads: Pool,
+    pub(crate) report_reads: Pool,
     list_turns: Arc<Mutex<BTreeMap<TypeId, Arc<Mutex<()>>>>>,
     search_index: Arc<Mutex<SearchIndex>>,
     records_index: Arc<Mutex<RecordsIndex>>,
@@ -82,6 +83,7 @@ impl Handle {
             appended: appended.downgrade(),
             short_reads: Pool::short(None),
             long_reads: Pool::long(None),
+            report_reads: Pool::reports(None),
             list_turns: Arc::default(),
             search_index: Arc::default(),
             records_index: Arc::default(),
@@ -99,6 +101,7 @@ impl Handle {
         Self {
             short_reads: Pool::short(Some(threads)),
             long_reads: Pool::long(Some(threads)),
+            report_reads: Pool::reports(Some(threads)),
             ..self
         }
     }

@@ -62,6 +62,7 @@ pub mod services;
 mod state;
 #[cfg(feature = "testing")]
 pub mod testing;
+mod text_cache;
 mod token_expiry;
 mod v1;
 mod yielding;

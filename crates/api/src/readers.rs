@@ -18,6 +18,7 @@ use tokio::task::JoinHandle;
 pub struct ReaderThreads {
     short: Runtime,
     long: Runtime,
+    reports: Runtime,
 }
 
 impl ReaderThreads {
@@ -36,6 +37,7 @@ impl ReaderThreads {
         Ok(Self {
             short: pool("reader", short_threads())?,
             long: pool("long-reader", long_threads())?,
+            reports: pool("report-reader", long_threads())?,
         })
     }
 
@@ -43,6 +45,7 @@ impl ReaderThreads {
     pub fn shut_down(self, timeout: Duration) {
         self.short.shutdown_timeout(timeout);
         self.long.shutdown_timeout(timeout);
+        self.reports.shutdown_timeout(timeout);
     }
 }
 
@@ -83,6 +86,11 @@ impl Pool {
     /// For reads that occupy a processor for many milliseconds.
     pub(crate) fn long(threads: Option<&ReaderThreads>) -> Self {
         Self::new(long_threads(), threads.map(|threads| &threads.long))
+    }
+
+    /// For reports, which read whole histories. Calendars, lists and duties must not wait for those.
+    pub(crate) fn reports(threads: Option<&ReaderThreads>) -> Self {
+        Self::new(long_threads(), threads.map(|threads| &threads.reports))
     }
 
     fn new(turns: usize, runtime: Option<&Runtime>) -> Self {

@@ -2,6 +2,7 @@
 //! port, without a disk or a peer network.
 
 mod in_memory;
+mod paused_read;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
@@ -29,6 +30,8 @@ use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
 pub use self::in_memory::{AutomergeConnection, InMemoryServer};
+pub use self::paused_read::PausedRead;
+use self::paused_read::{NextPause, PausingDisk};
 use crate::handle::queue::QueuedCall;
 use crate::network_document::MemoryNetworkStore;
 use crate::network_keeper::NetworkKeeper;
@@ -52,6 +55,7 @@ struct State {
     counted: Arc<CountingDisk>,
     /// A copy of the disk, until that changes.
     snapshot: Mutex<Option<Arc<Memory>>>,
+    pause: NextPause,
     engine: Mutex<Engine>,
     users: Mutex<Option<Vec<u8>>>,
     tokens: Mutex<Option<Vec<u8>>>,
@@ -230,6 +234,13 @@ impl TestNode {
         std::mem::take(&mut locked(&self.state.engine).most_rows_read)
     }
 
+    /// Pauses the next request that reads an entry with this text from a snapshot.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn pause_read_of(&self, text: &str) -> PausedRead {
+        self.state.pause.set(text)
+    }
+
     /// Cancels the failures from [`Self::fail_next`] and [`Self::fail_after`].
     pub fn mend(&self) {
         locked(&self.state.engine).failures.clear();
@@ -327,6 +338,7 @@ impl State {
             disk,
             counted,
             snapshot: Mutex::default(),
+            pause: NextPause::default(),
             engine: Mutex::new(Engine {
                 core,
                 failures: VecDeque::new(),
@@ -464,7 +476,8 @@ impl Node for State {
 
     fn disk(&self) -> io::Result<Arc<dyn Disk>> {
         let mut snapshot = locked(&self.snapshot);
-        Ok(snapshot.get_or_insert_with(|| Arc::new(Memory::clone(&self.disk))).clone())
+        let snapshot = snapshot.get_or_insert_with(|| Arc::new(Memory::clone(&self.disk))).clone();
+        Ok(Arc::new(PausingDisk { snapshot, pause: self.pause.clone() }))
     }
 
     fn log_end(&self) -> u64 {

@@ -67,12 +67,14 @@ pub mod internal {
     pub use crate::model::bookings::{ResourceZones, ShiftedBookings};
     pub use crate::model::command::call::{Call, Response};
     pub use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
+    pub use crate::model::read_cache::{Basis, CachedText, TextCache};
     pub use crate::model::{ApproveSide, ApprovedSide};
     pub use crate::model::{
         CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
         PolicyReadiness,
     };
     pub use crate::query::reader::plain;
+    pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
     pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};
 }
 

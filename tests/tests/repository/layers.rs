@@ -132,7 +132,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "conflict document files http readers services yielding",
+            "conflict document files http readers services text_cache yielding",
             "doctor inventory network_document",
             "handle",
             "client token_expiry",

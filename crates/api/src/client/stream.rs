@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::Client;
 use crate::http::chunks;
+use crate::readers::Pool;
 
 /// The size at which a piece is sent.
 pub(crate) const PIECE_BYTES: usize = 64 * 1024;
@@ -49,27 +50,30 @@ impl Client {
         self.stream(add, piece).await
     }
 
-    /// Streams a JSON object with one item per policy. `read` returns a batch, and the object with an empty `policies`.
-    /// Only the first batch's object is used.
-    pub(crate) async fn stream_policies<F, T: Serialize, O: Serialize>(
+    /// Streams a JSON object with one item per policy. `read` returns a batch of JSON texts, and the object with an empty
+    /// `policies`. Only the first batch's object is used. A range is read in `pool`.
+    pub(crate) async fn stream_policies<F, O: Serialize>(
         &self,
+        pool: &Pool,
         scope: ReadScope,
         read: F,
     ) -> Result<Body, CommandError>
     where
-        F: FnMut(&ReadPlan, &Arc<dyn Disk>) -> Result<(Page<T>, O), CommandError> + Send + 'static,
+        F: FnMut(&ReadPlan, &Arc<dyn Disk>) -> Result<(Page<String>, O), CommandError>
+            + Send
+            + 'static,
     {
         let piece = |client: Self, (mut list, mut read): (JsonList, F)| async move {
-            let reading = client.read_planned(list.scope.clone(), move |plan, disk| {
+            let pool = list.pool.clone();
+            let reading = client.read_planned_in(&pool, list.scope.clone(), move |plan, disk| {
                 let (batch, object) = read(plan, disk)?;
-                let failed =
-                    |error| CommandError::Unavailable(format!("it cannot write JSON: {error}"));
-                let (text, rest) = list.piece(batch, &object).map_err(failed)?;
+                let (text, rest) = list.piece(batch, &object).map_err(unwritable)?;
                 Ok((text, (rest == Rest::More).then_some((list, read))))
             });
             reading.await
         };
-        self.stream((JsonList { scope, tail: None, separator: "" }, read), piece).await
+        let list = JsonList { pool: pool.clone(), scope, tail: None, separator: "" };
+        self.stream((list, read), piece).await
     }
 
     /// Streams text in pieces. `piece` returns a piece's text, and the state for the next one if there is more.
@@ -101,8 +105,22 @@ impl Client {
     }
 }
 
+/// A batch for [`Client::stream_policies`].
+pub(crate) fn json_page(
+    items: &[impl Serialize],
+    next: Option<String>,
+) -> Result<Page<String>, CommandError> {
+    let texts: Result<_, _> = items.iter().map(serde_json::to_string).collect();
+    Ok(Page { items: texts.map_err(unwritable)?, next })
+}
+
+fn unwritable(error: serde_json::Error) -> CommandError {
+    CommandError::Unavailable(format!("it cannot write JSON: {error}"))
+}
+
 /// Joins batches into one JSON array.
 struct JsonList {
+    pool: Pool,
     /// A range's `limit` is the number of items that are still wanted.
     scope: ReadScope,
     /// The object's fields after the array. `None` before the first batch.
@@ -115,10 +133,10 @@ impl JsonList {
     /// The JSON text for one batch. The first piece opens the object and its array, and the last closes them.
     fn piece(
         &mut self,
-        batch: Page<impl Serialize>,
+        batch: Page<String>,
         object: &impl Serialize,
     ) -> serde_json::Result<(String, Rest)> {
-        let mut text = String::new();
+        let mut text = String::with_capacity(batch.items.iter().map(|item| item.len() + 1).sum());
         if self.tail.is_none() {
             let object = serde_json::to_string(object)?;
             // Quotes inside JSON strings are escaped, so this finds the field.
@@ -129,7 +147,7 @@ impl JsonList {
 
         for item in &batch.items {
             text.push_str(std::mem::replace(&mut self.separator, ","));
-            text.push_str(&serde_json::to_string(item)?);
+            text.push_str(item);
         }
 
         if let (ReadScope::Range(range), Some(next)) = (&mut self.scope, &batch.next)

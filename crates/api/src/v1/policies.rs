@@ -8,10 +8,12 @@ use fasti_core::command::{
     PolicyState, PolicyView, Propose, ReadPlan, ReadScope, ReasonOutcome, Reinstate, Reject,
     RejectChanges, Request, RetractProposal, Revoke, Withdraw,
 };
+use fasti_core::internal::{ListedPolicy, Rendering};
 use fasti_core::policy::Effects;
 use fasti_core::query::Page;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::guard::audit::{self, Did};
 use crate::http::conditions::Precondition;
@@ -22,6 +24,7 @@ use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
+use crate::text_cache;
 use crate::v1::effects::{self, Explained, Mode};
 
 pub(super) const POLICY: &str = "The publisher's policy ID, or the event's UID.";
@@ -90,11 +93,24 @@ pub(crate) async fn list(
         }
     }
     let range = PolicyRange { after, limit: limit.unwrap_or(usize::MAX), proposed, approved };
-    let body = app.handle.stream_policies(ReadScope::Range(range), move |plan, disk| {
-        let (items, next) = plan.dated_policies_for(disk, &viewpoint)?;
-        Ok((Page { items, next }, serde_json::json!({ "policies": [] })))
+    let scope = ReadScope::Range(range);
+    let body = app.handle.stream_policies(&app.node.long_reads, scope, move |plan, disk| {
+        let render = |policy: &DatedPolicy| serde_json::to_string(policy).unwrap_or_default();
+        let rendering = Rendering { render, new_cache: text_cache::for_list };
+        let Page { items, next } = plan.listed_policies(disk, &viewpoint, rendering)?;
+        let items = items.into_iter().map(with_actions).collect();
+        Ok((Page { items, next }, json!({ "policies": [] })))
     });
     Ok(Rendered::streamed(body.await?))
+}
+
+/// Adds the only member of a policy's JSON object that depends on the user.
+fn with_actions(ListedPolicy { mut text, may }: ListedPolicy) -> String {
+    if let Some(may) = may {
+        text.pop();
+        text.push_str(&format!(r#","may":{}}}"#, json!(may)));
+    }
+    text
 }
 
 async fn dated(app: &AppState, id: String) -> Result<DatedPolicy, Problem> {

@@ -189,7 +189,8 @@ pub(crate) async fn report(
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
     let has_schedule = matches!(asked.format, Some(Format::Html));
     if has_schedule && report.report.as_of == AsOf::Now {
-        selection.live.read_policies(&app.handle, &report.report).await?;
+        let uids = report.report.policies.iter().map(|report| report.policy.uid.clone());
+        selection.live.read_policies(&app.handle, &Vec::from_iter(uids)).await?;
     }
     let rendering = move || render(&report, &asked, &selection);
     let report = app.handle.aside(rendering).await??;

@@ -62,6 +62,8 @@ pub(crate) struct Policy {
     pub(crate) decisions: BTreeSet<Index>,
     /// The rejections that no decision or rejection descends from.
     pub(crate) rejections: BTreeSet<Index>,
+    /// The decisions after which no other statement was open, in ascending order. A fold can resume at each.
+    checkpoints: Vec<Index>,
 }
 
 impl Policy {
@@ -83,7 +85,12 @@ impl Policy {
 
     /// Adds an accepted statement, and ends those that it replaces. Its ancestors must have been added.
     pub(crate) fn add(&mut self, graph: &Graph, statement: Said, at: Index) {
-        let Self { said: accepted, proposals, decisions, rejections, .. } = self;
+        let Self { said: accepted, proposals, decisions, rejections, checkpoints, .. } = self;
+
+        // A statement can come late, when its body arrives after those of its descendants.
+        checkpoints.truncate(checkpoints.partition_point(|checkpoint| *checkpoint < at));
+        let is_latest = accepted.last_key_value().is_none_or(|(last, _)| *last < at);
+
         let node = graph.node(at);
         let was_seen = |old: &Index| graph.is_ancestor(*old, &node.parents);
 
@@ -111,5 +118,30 @@ impl Policy {
             What::TakenBack => {}
         }
         accepted.insert(at, statement);
+
+        let is_only_decision = decisions.len() == 1 && decisions.contains(&at);
+        if is_only_decision && proposals.is_empty() && rejections.is_empty() && is_latest {
+            checkpoints.push(at);
+        }
+    }
+
+    /// The state without the statements that are left out. It folds only those after the last checkpoint that it can keep.
+    pub(crate) fn only(&self, graph: &Graph, includes: &dyn Fn(Index) -> bool) -> Self {
+        let first_omitted = self.said.keys().copied().find(|at| !includes(*at));
+        let kept = self.checkpoints.partition_point(|at| first_omitted.is_none_or(|end| *at < end));
+
+        let mut policy = Self::default();
+        let mut resume_from = 0;
+        if let Some(&checkpoint) = self.checkpoints[..kept].last() {
+            let earlier = self.said.range(..=checkpoint);
+            policy.said = earlier.map(|(at, said)| (*at, said.clone())).collect();
+            policy.decisions.insert(checkpoint);
+            resume_from = checkpoint + 1;
+        }
+
+        for (at, said) in self.said.range(resume_from..).filter(|(at, _)| includes(**at)) {
+            policy.add(graph, said.clone(), *at);
+        }
+        policy
     }
 }

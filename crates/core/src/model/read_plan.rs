@@ -2,7 +2,11 @@
 //!
 //! A plan names entries, and copies none of their content. Making one reads no rows. `report::planned` executes it.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
 
 use fasti_base::actor::Actor;
 use fasti_base::ids::{NetworkId, OfficeId};
@@ -11,6 +15,7 @@ use fasti_replication::replica::Limits;
 use jiff::civil::Date;
 
 use super::decisions::Policy;
+use super::read_cache::CacheSlots;
 use super::{DutyView, SignatureView};
 
 requests! {
@@ -75,22 +80,38 @@ pub struct ReadPlan {
     /// Unix time in milliseconds.
     pub(crate) time: i64,
     pub(crate) hashes: RecentHashes,
-    /// Membership, settings, and the proposals and decisions about `uids`.
+    /// Membership, settings, and the proposals and decisions about `uids` that `folded` does not replace.
     pub(crate) statements: BTreeSet<Index>,
-    pub(crate) folded: FoldedDecisions,
+    /// The engine's state of those of `uids` that have statements. Each statement quotes a whole version, which a reader
+    /// would otherwise read and hash again.
+    pub(crate) folded: BTreeMap<String, Arc<Policy>>,
     pub(crate) erasures: Vec<Index>,
     /// The events in scope that have proposals or decisions. For a range, up to one more than its limit.
     pub(crate) uids: Vec<String>,
+    /// `None` if the plan must not use them.
+    pub(crate) caches: Option<Arc<CacheSlots>>,
+    pub(crate) head_start: Option<Opaque>,
 }
 
-/// The engine's state of the policies with many statements. Each statement quotes a whole version, which a reader would
-/// otherwise read and hash again.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct FoldedDecisions {
-    /// By UID.
-    pub(crate) policies: BTreeMap<String, Policy>,
-    /// The statements that a reader does not need besides.
-    pub(crate) entries: Vec<Index>,
+/// A value whose type belongs to a higher layer.
+#[derive(Clone)]
+pub(crate) struct Opaque(Arc<dyn Any + Send + Sync + RefUnwindSafe>);
+
+impl Opaque {
+    pub(crate) fn new(value: impl Any + Send + Sync + RefUnwindSafe) -> Self {
+        Self(Arc::new(value))
+    }
+
+    pub(crate) fn get<T: Any>(&self) -> Option<&T> {
+        let value: &dyn Any = &*self.0;
+        value.downcast_ref()
+    }
+}
+
+impl fmt::Debug for Opaque {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Opaque")
+    }
 }
 
 /// The response to [`PlanPolicyCalendar`]. Execute it on a snapshot that was taken afterward.

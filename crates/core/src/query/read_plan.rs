@@ -1,23 +1,22 @@
 //! Makes a [`ReadPlan`] from the engine's state.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use fasti_policy as policy;
+use fasti_replication::log::graph::Index;
 
+use super::head_start::HeadStart;
 use super::viewer::Context;
 use super::views::{conflict_values, terms};
 use crate::model::network_document::{NetworkPlan, PlanNetworkDocument};
 use crate::model::read_plan::{
-    FoldedDecisions, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope,
-    full_batch,
+    Opaque, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
 };
 use crate::state::approvals::{Approvals, Policy};
 use crate::state::caching::is_caching;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts;
-
-/// A reader folds fewer statements about a policy itself, which spares the engine a copy.
-const FOLDED_STATEMENTS_MIN: usize = 3;
 
 impl PolicyRange {
     pub(crate) fn is_filtered(&self) -> bool {
@@ -94,11 +93,12 @@ impl ReadPlan {
     fn of_events(cx: Context<'_>, scope: ReadScope, uids: Vec<String>) -> Self {
         let Context { log, calendars, actor, now: time } = cx;
         let approvals = calendars.approvals();
+        let Decisions { folded, entries } = decisions(approvals, &uids);
         let statements = (log.membership().statements().iter().map(|(at, _)| *at))
             .chain(log.levels().activations())
             .chain(approvals.four_eyes_settings())
             .chain(calendars.settings().entries())
-            .chain(approvals.entries_for(uids.iter()))
+            .chain(entries)
             .collect();
         Self {
             scope,
@@ -109,23 +109,31 @@ impl ReadPlan {
             time,
             hashes: log.graph().recent_hashes(),
             statements,
-            folded: folded_decisions(approvals, &uids),
+            folded,
             erasures: log.erasures().all().iter().copied().collect(),
             uids,
+            caches: calendars.reader_caches(log),
+            head_start: HeadStart::of(log, calendars).map(Opaque::new),
         }
     }
 }
 
-fn folded_decisions(approvals: &Approvals, uids: &[String]) -> FoldedDecisions {
-    let mut folded = FoldedDecisions::default();
-    for uid in uids {
-        if let Some(policy) = approvals.policy(uid)
-            && policy.said.len() >= FOLDED_STATEMENTS_MIN
-            && is_caching()
-        {
-            folded.policies.insert(uid.clone(), policy.clone());
-            folded.entries.extend(approvals.entries_only_for(uid));
-        }
+/// The decisions about these policies, and the other statements that a reader needs to judge them.
+fn decisions(approvals: &Approvals, uids: &[String]) -> Decisions {
+    if !is_caching() {
+        return Decisions { folded: BTreeMap::new(), entries: approvals.entries_for(uids.iter()) };
     }
-    folded
+    let shared = |uid: &String| Some((uid.clone(), approvals.share(uid)?));
+
+    let in_succession = Vec::from_iter(uids.iter().filter(|uid| approvals.is_in_succession(uid)));
+    let mut entries = approvals.entries_for(in_succession.iter().copied());
+    for at in in_succession.iter().flat_map(|uid| approvals.entries_only_for(uid)) {
+        entries.remove(&at);
+    }
+    Decisions { folded: uids.iter().filter_map(shared).collect(), entries }
+}
+
+struct Decisions {
+    folded: BTreeMap<String, Arc<Policy>>,
+    entries: BTreeSet<Index>,
 }

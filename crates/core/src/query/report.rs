@@ -3,6 +3,7 @@
 //! signed words of what they hold, so that whoever has the same can find the same.
 
 mod authors;
+pub(crate) mod cached;
 mod calendar;
 mod compliance;
 mod confirmed;
@@ -22,7 +23,7 @@ mod review;
 mod subject;
 mod workbook;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::{EntryHash, OfficeId, OfficeIdentity};
@@ -62,6 +63,13 @@ pub(crate) struct Bundle<'a> {
     rules: ReportRules,
     /// Each office's latest one, from which release 0.1 finds the holders.
     acknowledgments: &'a LatestNotices,
+}
+
+/// A report, and the entries whose receipt its latest versions and its holders describe.
+struct Described {
+    dated: DatedReport,
+    /// By UID.
+    sources: BTreeMap<String, Vec<Index>>,
 }
 
 /// What had been written, as far as a report looks.
@@ -241,15 +249,8 @@ fn view(
     }
     let (after, limit) = some.unwrap_or((String::new(), usize::MAX));
     let uids: Vec<String> = uids.into_iter().filter(|uid| *uid > after).collect();
-    describe(
-        log,
-        calendars,
-        cut,
-        question,
-        (&uids, limit, ReportDetail::Full),
-        (None, None),
-        bundle,
-    )
+    let selection = (&uids[..], limit, ReportDetail::Full);
+    Ok(describe(log, calendars, cut, question, selection, (None, None), bundle)?.dated)
 }
 
 /// The report on the first `limit` of these policies that existed, optionally for another day and for one office.
@@ -261,11 +262,15 @@ fn describe(
     (uids, limit, detail): (&[String], usize, ReportDetail),
     (on, office): (Option<Date>, Option<OfficeIdentity>),
     bundle: Option<Bundle<'_>>,
-) -> Result<DatedReport, CommandError> {
+) -> Result<Described, CommandError> {
     let offices = offices(log, cut);
-    let has = |at| cut.has(log.graph(), at);
+    let is_whole = cut.inside == log.graph().now();
+    let has = |at| is_whole || cut.has(log.graph(), at);
     let writers = Writers::of(log);
     let dated = |by: &mut SignatureView| {
+        if detail == ReportDetail::Schedule {
+            return;
+        }
         let Some(at) = log.graph().index(&by.entry) else { return };
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
@@ -281,6 +286,7 @@ fn describe(
     }
     let (mut policies, mut compliance, mut rows) = (Vec::new(), Vec::new(), 0);
     let mut drafts = Vec::new();
+    let mut all_sources = BTreeMap::new();
     let is_full = detail == ReportDetail::Full;
     let listing = match detail {
         ReportDetail::Full => Listing::All,
@@ -321,6 +327,7 @@ fn describe(
             continue;
         }
         let (mut written, mut holders) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
         // An overview needs the holders of a revocation, which is no version.
         if is_full || record.lifecycle.is_refused() {
             let subject = if rules.has_adopted_facts {
@@ -331,6 +338,7 @@ fn describe(
             if is_full {
                 written = subject.written(&record);
             }
+            sources = subject.sources.concat();
             holders = match (subject.sources.first(), bundle) {
                 (None, _) => Vec::new(),
                 (Some(source), Some(bundle)) if !rules.has_versions => {
@@ -342,6 +350,7 @@ fn describe(
         let (mut versions, mut omitted_versions, mut audit) = (Vec::new(), 0, None);
         if rules.has_versions {
             let all = record.versions();
+            sources.extend(all.latest.iter().flat_map(|nth| all.listed[*nth].sources.concat()));
             if !rules.has_timelines {
                 edits.clear();
             }
@@ -388,6 +397,7 @@ fn describe(
                 None => dated(&mut version.by),
             }
         }
+        all_sources.insert(uid.clone(), sources);
         compliance.push(audit);
         policies.push(PolicyReport { policy, written, holders, versions, omitted_versions });
     }
@@ -404,7 +414,7 @@ fn describe(
         erased,
         next: None,
     };
-    Ok(DatedReport { report, compliance, drafts })
+    Ok(Described { dated: DatedReport { report, compliance, drafts }, sources: all_sources })
 }
 
 /// Who erased something by then.

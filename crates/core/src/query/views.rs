@@ -89,16 +89,22 @@ pub(crate) fn history(
     limit: usize,
 ) -> Option<Page<WrittenView, u64>> {
     let statements = calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.said);
-    let decisions = statements.map(|(at, statement)| (*at, Some(decision(&statement.what))));
-    let edits = history::edits(log, calendars, uid).into_iter().map(|at| (at, None));
-    let mut all: BTreeMap<Index, Option<Decision>> = edits.chain(decisions).collect();
-    if all.is_empty() || meetings::access(log, calendars, actor, uid) == Access::None {
+    let edits = history::edits(log, calendars, uid);
+    let is_unknown = edits.is_empty() && statements.clone().next().is_none();
+    if is_unknown || meetings::access(log, calendars, actor, uid) == Access::None {
         return None;
     }
 
-    // Pages go backward in the order of arrival.
-    all.retain(|at, _| before.is_none_or(|before| u64::from(*at) < before));
-    let earlier = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
+    // Pages go backward in the order of arrival. One entry more than the limit shows that there is an earlier page.
+    let limit = limit.clamp(1, PAGE_MAX);
+    let is_before =
+        |(at, _): &(Index, Option<Decision>)| before.is_none_or(|before| u64::from(*at) < before);
+    let edits = edits.into_iter().map(|at| (at, None)).rev().filter(is_before).take(limit + 1);
+    let decisions = statements.map(|(at, statement)| (*at, Some(decision(&statement.what))));
+    let decisions = decisions.rev().filter(is_before).take(limit + 1);
+
+    let mut all: BTreeMap<Index, Option<Decision>> = edits.chain(decisions).collect();
+    let earlier = all.len().saturating_sub(limit);
     let next = if earlier > 0 { all.keys().nth(earlier).map(|at| u64::from(*at)) } else { None };
 
     let page = chronological(log.graph(), all.keys().copied().skip(earlier));

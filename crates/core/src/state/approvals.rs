@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
+use std::sync::Arc;
 
 use fasti_base::error::Object;
 use fasti_base::ids::{OfficeId, OfficeIdentity};
@@ -53,7 +54,8 @@ pub(crate) struct Author {
 /// What was said of all policies.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Approvals {
-    policies: BTreeMap<String, Policy>,
+    /// Read plans share them.
+    policies: BTreeMap<String, Arc<Policy>>,
     /// All that was said of that, whether it counts or not.
     four_eyes: BTreeMap<Index, FourEyes>,
     /// By successor, the policies that any of its approvals names.
@@ -69,15 +71,21 @@ impl Approvals {
     }
 
     pub(crate) fn policy(&self, uid: &str) -> Option<&Policy> {
-        self.policies.get(uid)
+        self.policies.get(uid).map(Arc::as_ref)
+    }
+
+    /// A policy's statements, for [`Self::replace`].
+    pub(crate) fn share(&self, uid: &str) -> Option<Arc<Policy>> {
+        self.policies.get(uid).cloned()
     }
 
     pub(crate) fn policies(&self) -> impl Iterator<Item = (&String, &Policy)> {
-        self.policies.iter()
+        self.policies.iter().map(|(uid, policy)| (uid, &**policy))
     }
 
     pub(crate) fn policies_after(&self, uid: &str) -> impl Iterator<Item = (&String, &Policy)> {
-        self.policies.range::<str, _>((Bound::Excluded(uid), Bound::Unbounded))
+        let later = self.policies.range::<str, _>((Bound::Excluded(uid), Bound::Unbounded));
+        later.map(|(uid, policy)| (uid, &**policy))
     }
 
     /// The policies whose end may depend on this one's start.
@@ -92,6 +100,33 @@ impl Approvals {
             pending.extend(self.predecessors(uid).filter(|old| found.insert((*old).clone())));
         }
         found
+    }
+
+    /// The policies that any approval names as this one's successors, their successors, and so on.
+    pub(crate) fn all_successors<'a>(&'a self, uid: &'a str) -> BTreeSet<&'a str> {
+        let mut found = BTreeSet::new();
+        let mut unvisited = vec![uid];
+        while let Some(next) = unvisited.pop() {
+            for statement in self.policy(next).into_iter().flat_map(|policy| policy.all.values()) {
+                if let What::Superseded(successor) = &statement.what
+                    && found.insert(successor.as_str())
+                {
+                    unvisited.push(successor);
+                }
+            }
+        }
+        found
+    }
+
+    /// Whether any approval, with any verdict, names the policy's successor or predecessor.
+    pub(crate) fn is_in_succession(&self, uid: &str) -> bool {
+        self.predecessors.contains_key(uid) || self.is_ever_superseded(uid)
+    }
+
+    /// Whether any approval, with any verdict, supersedes the policy.
+    pub(crate) fn is_ever_superseded(&self, uid: &str) -> bool {
+        let mut all = self.policy(uid).into_iter().flat_map(|policy| policy.all.values());
+        all.any(|statement| matches!(statement.what, What::Superseded(_)))
     }
 
     /// The statements about these policies, and the decisions about all their successors, with any verdict.
@@ -131,8 +166,8 @@ impl Approvals {
     }
 
     /// Takes a policy's statements from another state with the same entries.
-    pub(crate) fn replace(&mut self, uid: &str, policy: &Policy) {
-        self.policies.insert(uid.to_owned(), policy.clone());
+    pub(crate) fn replace(&mut self, uid: &str, policy: &Arc<Policy>) {
+        self.policies.insert(uid.to_owned(), Arc::clone(policy));
     }
 
     pub(crate) fn set_four_eyes(&mut self, at: Index, setting: FourEyes) {
@@ -229,7 +264,7 @@ impl Approvals {
     }
 
     pub(crate) fn add(&mut self, graph: &Graph, uid: &str, said: Said, at: Index) {
-        let policy = self.policies.entry(uid.to_owned()).or_default();
+        let policy = Arc::make_mut(self.policies.entry(uid.to_owned()).or_default());
         policy.all.insert(at, said.clone());
         if graph.node(at).verdict == Verdict::Accepted {
             policy.add(graph, said, at);
@@ -239,8 +274,7 @@ impl Approvals {
     /// Something that was said of a policy ceased to count, or counts again.
     pub(crate) fn fold_anew(&mut self, graph: &Graph, uid: &str) {
         let Some(policy) = self.policies.get_mut(uid) else { return };
-        let all = std::mem::take(&mut policy.all);
-        *policy = Policy::default();
+        let all = Arc::unwrap_or_clone(std::mem::take(policy)).all;
         for (at, said) in all {
             self.add(graph, uid, said, at);
         }

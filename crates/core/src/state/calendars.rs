@@ -19,6 +19,7 @@ pub(crate) mod open_edits;
 pub(crate) mod people;
 pub(crate) mod private;
 pub(crate) mod projection;
+mod reader_caches;
 pub(crate) mod receipt_index;
 pub(crate) mod recent;
 pub(crate) mod required;
@@ -60,11 +61,13 @@ use self::merge_queue::MergeQueue;
 use self::people::PeopleIndex;
 use self::private::PrivateDetails;
 use self::projection::Projection;
+use self::reader_caches::{Premises, ReaderCaches};
 use self::receipt_index::ReceiptIndex;
 use self::recent::RecentUploads;
 use self::required::RequiredMeetings;
 use self::sent::SentIndex;
 use self::working_copy::{WorkingCopy, add_derived, utc};
+use crate::model::read_cache::CacheSlots;
 use crate::state::approvals::{self, Approval, Approvals};
 use crate::state::retention::Retention;
 use crate::state::settings::{Settings, day_in};
@@ -97,6 +100,7 @@ pub(crate) struct CalendarState {
     required: RequiredMeetings,
     settings: Settings,
     dated: DatedIndex,
+    reader_caches: ReaderCaches,
     /// The entries with revocations that the node has yet to examine.
     revocations: Vec<Index>,
 }
@@ -150,6 +154,7 @@ impl CalendarState {
             required: RequiredMeetings::default(),
             settings: Settings::default(),
             dated: DatedIndex::open(pages()),
+            reader_caches: ReaderCaches::default(),
             revocations: Vec::new(),
         }
     }
@@ -189,6 +194,16 @@ impl CalendarState {
     /// The current day in the network's time zone.
     pub(crate) fn today(&self) -> Date {
         self.dated.today()
+    }
+
+    /// The caches for a read plan. `None` if this step has outdated them.
+    pub(crate) fn reader_caches(&self, log: &Replica) -> Option<Arc<CacheSlots>> {
+        self.reader_caches.slots(Premises::of(log, &self.approvals, &self.settings))
+    }
+
+    /// Drops the readers' caches if this step has outdated them.
+    pub(crate) fn renew_reader_caches(&mut self, log: &Replica) {
+        self.reader_caches.renew(log, Premises::of(log, &self.approvals, &self.settings));
     }
 
     pub(crate) fn save_located(&mut self) {

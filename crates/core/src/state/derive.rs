@@ -171,6 +171,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     }
     calendars.backfill_imports();
     calendars.documents_mut().close();
+    calendars.renew_reader_caches(log);
     finished
 }
 

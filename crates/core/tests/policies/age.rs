@@ -14,6 +14,7 @@ use fasti_core::statement::Remove;
 use fasti_core::{Disk, OfficeId, Table};
 use serde_json::{Value, json};
 
+use super::cached_texts;
 use crate::common::World;
 use crate::common::mallory::Rng;
 use crate::common::planned::{disk, plan};
@@ -110,6 +111,10 @@ impl Policy {
         world.ask(approver, WithEffects(approval())).unwrap();
         world.settle();
         costs.insert("an approval and its arrival", take(world));
+
+        world.ask(editor, sign_off()).unwrap();
+        world.settle();
+        costs.insert("a sign-off and its arrival", take(world));
         costs
     }
 
@@ -253,8 +258,10 @@ fn transcript(seed: u64) -> Vec<String> {
             (48, _) => heal(&mut policy.world),
             _ => {}
         }
+        let at = policy.offices[1];
+        lines.extend(cached_texts::list(&mut policy.world, at).texts);
+        lines.extend(cached_texts::schedule(&mut policy.world, at, None).texts);
         if step % 4 == 0 {
-            let at = policy.offices[1];
             lines.extend(policy.outputs(at));
             lines.extend(rows(&policy.world, at, Table::Views));
         }

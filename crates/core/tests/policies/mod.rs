@@ -2,6 +2,7 @@
 
 mod age;
 mod approval;
+mod cached_texts;
 pub(crate) mod effective;
 mod effects;
 mod policy_days;

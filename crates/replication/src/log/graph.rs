@@ -86,6 +86,10 @@ impl RecentHashes {
     }
 }
 
+/// Full blocks that a graph has decoded, by number. A snapshot of its disk can use them while no verdict has changed.
+#[derive(Clone, Default)]
+pub struct SharedBlocks(Vec<(u32, Arc<Block>)>);
+
 /// The directed acyclic graph of a node's entries, with their bodies and verdicts.
 #[derive(Clone)]
 pub struct Graph {
@@ -95,6 +99,8 @@ pub struct Graph {
     /// The block of the last entry.
     last: Arc<Block>,
     cache: RefCell<LruCache<u32, Arc<Block>>>,
+    /// Sorted. Only a snapshot has any.
+    borrowed: SharedBlocks,
     /// Full rows of [`Table::Chains`], which never change, by branch and number.
     chains: RefCell<LruCache<[u32; 2], Arc<[Index]>>>,
     hashes: Hashes,
@@ -150,6 +156,7 @@ impl Graph {
             length: 0,
             last: Arc::default(),
             cache: row_cache((room / BLOCK as usize).max(4)),
+            borrowed: SharedBlocks::default(),
             chains: row_cache(branch::CACHED_CHAINS),
             hashes: Hashes::new(room, 0, 0),
             branches: Vec::new(),
@@ -191,6 +198,17 @@ impl Graph {
     /// A copy of the in-memory hash index, which shares its memory.
     pub fn recent_hashes(&self) -> RecentHashes {
         RecentHashes { hashes: self.hashes.clone(), length: self.length }
+    }
+
+    /// The cached blocks, which share their memory.
+    pub fn shared_blocks(&self) -> SharedBlocks {
+        let cache = self.cache.borrow();
+        SharedBlocks(cache.iter().map(|(number, block)| (*number, Arc::clone(block))).collect())
+    }
+
+    pub(crate) fn borrow_blocks(&mut self, blocks: &SharedBlocks) {
+        self.borrowed = blocks.clone();
+        self.borrowed.0.sort_unstable_by_key(|(number, _)| *number);
     }
 
     fn index_hashes(&mut self, hashes: Hashes, first: Index) {
@@ -256,6 +274,11 @@ impl Graph {
         self.revision
     }
 
+    /// Whether a read has failed since the last [`Self::save`].
+    pub fn has_failed(&self) -> bool {
+        self.pages.failed().is_some()
+    }
+
     // ---- Blocks ----
 
     fn last_block(&self) -> u32 {
@@ -278,6 +301,9 @@ impl Graph {
     fn block(&self, number: u32) -> Arc<Block> {
         if number == self.last_block() {
             return Arc::clone(&self.last);
+        }
+        if let Ok(position) = self.borrowed.0.binary_search_by_key(&number, |(known, _)| *known) {
+            return Arc::clone(&self.borrowed.0[position].1);
         }
         if let Some(block) = self.cache.borrow_mut().get(&number) {
             return Arc::clone(block);
@@ -557,6 +583,7 @@ impl Graph {
     /// Changes an entry's verdict.
     pub fn set_verdict(&mut self, index: Index, verdict: Verdict) {
         self.revision += 1;
+        self.borrowed.0.clear();
         let before = self.node(index).verdict;
         let number = index / BLOCK;
         if number == self.last_block() {

@@ -10,7 +10,7 @@ use fasti_base::ids::{NetworkId, OfficeId};
 
 use super::{Limits, Replica, StateMachine};
 use crate::log::entry::{Ed25519, Signer};
-use crate::log::graph::{Index, RecentHashes};
+use crate::log::graph::{Index, RecentHashes, SharedBlocks};
 use crate::log::row::Verdict;
 use crate::statement::{Statement, may_be_large};
 
@@ -32,6 +32,11 @@ impl Replica {
         log.writer.office = office;
         log.graph.load_with(hashes)?;
         Ok(log)
+    }
+
+    /// Reads entries from the blocks of the replica that wrote the snapshot. No verdict may have changed since.
+    pub fn borrow_blocks(&mut self, blocks: &SharedBlocks) {
+        self.graph.borrow_blocks(blocks);
     }
 
     /// The settings with which this replica was opened.

@@ -205,6 +205,7 @@ impl Run {
         self.starts.push(self.world.now());
         (self.time, self.reason) = (None, None);
         self.perform(step);
+        super::transcript::read_cached_outputs(&mut self.world);
         self.unadopted.update(&mut self.world);
         self.requests.check_results(&mut self.world, &mut self.findings);
 

@@ -18,7 +18,7 @@ use super::client::Content;
 use super::generator::{CURRENT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
 use super::run::run;
 use super::step::{Actor, Office, POLICIES, Step, User, policy_uid};
-use super::world::{Response, World};
+use super::world::{CACHED_OUTPUTS, Response, World};
 use super::{history, sample, setting};
 
 /// Headers that come from the real clock or the system's random numbers.
@@ -125,6 +125,18 @@ pub(crate) fn add_client_copy(by: Actor, copy: &Value) {
         copy["edits"] = outcomes.into();
     }
     add(&format!("The Automerge client of {by}"), &copy.to_string());
+}
+
+/// While recording, requests the outputs that nodes cache, so that every step can leave an outdated text behind.
+pub(crate) fn read_cached_outputs(world: &mut World) {
+    if !is_recording() {
+        return;
+    }
+    for by in [Office::Core.operator(), Actor(Office::Denver, User::Ann)] {
+        for path in CACHED_OUTPUTS {
+            world.find(by, path);
+        }
+    }
 }
 
 /// While recording, requests the outputs that the oracles read rarely or never.

@@ -23,6 +23,10 @@ use super::step::{
 use super::systems::{Systems, Webhook};
 use super::transcript;
 
+/// The list and the schedule, whose texts a node caches.
+pub(crate) const CACHED_OUTPUTS: [&str; 2] =
+    ["/v1/policies", "/v1/report?schedule=true&format=csv"];
+
 pub(crate) const CALENDARS: [&str; 2] = ["default", "policies"];
 /// The name of an office's subscription for its calendar server.
 pub(crate) const SYNCED: &str = "synced";

@@ -14,6 +14,7 @@ use fasti_core::{CommandError, Disk};
 use serde_json::json;
 
 use super::PolicyList;
+use crate::client::json_page;
 use crate::http::paging::Next;
 use crate::http::problem::Problem;
 use crate::http::response::Rendered;
@@ -36,9 +37,11 @@ pub(super) async fn list(
         ReadScope::Range(PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() })
     };
     let Some(limit) = limit else {
-        let body = app.handle.stream_policies(scope(after), move |plan, disk| {
-            Ok((filter.batch(plan, disk)?, json!({ "policies": [], "more": more })))
-        });
+        let body =
+            app.handle.stream_policies(&app.node.long_reads, scope(after), move |plan, disk| {
+                let Page { items, next } = filter.batch(plan, disk)?;
+                Ok((json_page(&items, next)?, json!({ "policies": [], "more": more })))
+            });
         return Ok(Rendered::streamed(body.await?));
     };
     let (mut policies, mut next) = (Vec::new(), Some(after));

@@ -6,9 +6,9 @@ use fasti_core::command::{
     AsOf, DatedReport, Object, PolicyRange, PolicyView, ReadScope, ReportDetail, ReportQuery,
     ReportView,
 };
-use fasti_core::query::Page;
 use serde_json::Value;
 
+use crate::client::json_page;
 use crate::http::problem::Problem;
 use crate::http::response::Rendered;
 use crate::state::AppState;
@@ -26,11 +26,12 @@ pub(super) async fn streamed(
 ) -> Result<Rendered<Json<ReportView>>, Problem> {
     // Every batch describes the entries that the first one did.
     let mut heads: Option<Vec<_>> = None;
-    let body = app.handle.stream_policies(scope(policy, limit, after), move |plan, disk| {
+    let scope = scope(policy, limit, after);
+    let body = app.handle.stream_policies(&app.node.report_reads, scope, move |plan, disk| {
         let mut part =
             plan.dated_report(disk, as_of.clone(), heads.as_deref(), ReportDetail::Full)?;
         heads.get_or_insert_with(|| part.report.heads.clone());
-        Ok((Page { items: part.take_policies(), next: part.report.next.take() }, part.report))
+        Ok((json_page(&part.take_policies(), part.report.next.take())?, part.report))
     });
     Ok(Rendered::streamed(body.await?))
 }
@@ -39,7 +40,7 @@ pub(super) async fn streamed(
 pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedReport, Problem> {
     let read = |after, heads: Option<Vec<_>>| {
         let (scope, as_of) = (scope(query.policy.clone(), None, after), query.as_of.clone());
-        app.handle.read_planned(scope, move |plan, disk| {
+        app.handle.read_planned_in(&app.node.report_reads, scope, move |plan, disk| {
             plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Full)
                 .map(without_unprinted_content)
         })

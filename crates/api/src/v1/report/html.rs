@@ -8,6 +8,7 @@ use super::compliance::{
     duties, facts, notable_offices, office_label, own_timeline, sign_offs, successor_caveat,
 };
 use super::evidence::{describe, heading, office_name, omitted, summary};
+use super::live::Live;
 use super::schedule;
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
@@ -41,7 +42,7 @@ pub(super) fn html(
         name = escaped(&report.name),
         network = report.network,
     );
-    html_schedule(&mut out, &schedule::rows(whole, selection));
+    html_schedule(&mut out, &schedule::rows(whole, selection.days.as_ref()), &selection.live);
     for section in sections(report, compliance) {
         html_policy(&mut out, section);
     }
@@ -64,7 +65,7 @@ pub(super) fn html(
     out
 }
 
-fn html_schedule(out: &mut String, rows: &[schedule::Row<'_>]) {
+fn html_schedule(out: &mut String, rows: &[schedule::Row], live: &Live) {
     if rows.is_empty() {
         return;
     }
@@ -74,7 +75,7 @@ fn html_schedule(out: &mut String, rows: &[schedule::Row<'_>]) {
         "<table class=\"schedule\"><caption>Approved schedule</caption><thead><tr>{header}</tr></thead><tbody>"
     );
     for row in rows {
-        let cells = row.cells().map(|cell| format!("<td>{}</td>", escaped(&cell))).concat();
+        let cells = row.cells(live).map(|cell| format!("<td>{}</td>", escaped(&cell))).concat();
         let _ = writeln!(out, "<tr>{cells}</tr>");
     }
     out.push_str("</tbody></table>\n");

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::ReportView;
+use fasti_core::command::DescribeNode;
 use fasti_core::internal::{CheckReadiness, PolicyReadiness};
 use fasti_core::{CommandError, OfficeId};
 
@@ -24,22 +24,21 @@ pub(super) struct Live {
 impl Live {
     /// Knows only which offices have any system.
     pub(super) async fn of_offices(app: &AppState) -> Result<Self, Problem> {
-        let systems = app.handle.status().await?.systems;
+        let systems = app.handle.ask(DescribeNode).await?.systems;
         let offices_with_systems = systems.iter().map(|system| system.office).collect();
         Ok(Self { offices_with_systems, policies: BTreeMap::new() })
     }
 
-    /// Reads the state of a report's policies, in place of an earlier batch's.
+    /// Reads the state of some policies, in place of an earlier batch's.
     pub(super) async fn read_policies(
         &mut self,
         client: &Client,
-        report: &ReportView,
+        uids: &[String],
     ) -> Result<(), CommandError> {
         self.policies.clear();
-        for batch in report.policies.chunks(BATCH) {
-            let uids = Vec::from_iter(batch.iter().map(|report| report.policy.uid.clone()));
-            let states = client.ask(CheckReadiness { uids: uids.clone() }).await?;
-            self.policies.extend(uids.into_iter().zip(states));
+        for batch in uids.chunks(BATCH) {
+            let states = client.ask(CheckReadiness { uids: batch.to_vec() }).await?;
+            self.policies.extend(batch.iter().cloned().zip(states));
         }
         Ok(())
     }

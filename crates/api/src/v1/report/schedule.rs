@@ -3,11 +3,13 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
+use fasti_core::OfficeId;
 use fasti_core::command::{
-    AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, SignatureView, VersionReport,
+    AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, ReportView, VersionReport,
 };
 use fasti_core::policy::Standing;
 use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
 
 use super::compliance::office_label;
 use super::hindsight;
@@ -47,18 +49,41 @@ pub(super) struct Selection {
     pub(super) live: Live,
 }
 
-/// One adopted policy.
-pub(super) struct Row<'a> {
-    policy: &'a str,
-    compliance: &'a Compliance,
-    first_day: &'a str,
-    last_day: &'a str,
-    standing: Standing,
+/// One adopted policy, as far as the log describes it. Its cells add the [`Live`] state.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Row {
+    pub(super) uid: String,
+    policy: String,
+    title: String,
+    first_day: String,
+    last_day: String,
+    stage: String,
+    change_pending: bool,
+    /// The API's word.
+    standing: String,
+    standing_for_readers: String,
     offices: String,
     /// `None` if it was published without one.
-    approval: Option<&'a SignatureView>,
-    counts: Counts,
+    approval: Option<Approval>,
+    audience: Vec<OfficeProgress>,
+    /// Whether the counts are of a revocation, which offices do not confirm.
+    is_of_revocation: bool,
     notes: Vec<String>,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Approval {
+    by: String,
+    at: String,
+}
+
+/// The evidence from one office in a row's audience.
+#[derive(Serialize, Deserialize)]
+struct OfficeProgress {
+    office: OfficeId,
+    has_received: bool,
+    has_confirmed: bool,
+    has_signed_off: bool,
 }
 
 /// Numbers of offices in a row's audience.
@@ -72,14 +97,14 @@ struct Counts {
     signed_off: usize,
 }
 
-pub(super) fn rows<'a>(report: &'a DatedReport, selection: &Selection) -> Vec<Row<'a>> {
+pub(super) fn rows(report: &DatedReport, days: Option<&Days>) -> Vec<Row> {
     sections(&report.report, &report.compliance)
-        .filter_map(|section| Row::of(section, selection))
+        .filter_map(|section| Row::of(section, days))
         .collect()
 }
 
 /// The lines above the text table.
-pub(super) fn introduction(report: &DatedReport, selection: &Selection) -> String {
+pub(super) fn introduction(report: &ReportView, selection: &Selection) -> String {
     let days = selection.days.as_ref();
     let period = match days.map(|days| (*days.start(), *days.end())) {
         None => String::new(),
@@ -88,7 +113,7 @@ pub(super) fn introduction(report: &DatedReport, selection: &Selection) -> Strin
         Some((Date::MIN, last)) => format!(" until {last}"),
         Some((first, last)) => format!(" from {first} to {last}"),
     };
-    let mut out = format!("Approved schedule{period}\nas of {}\n", as_of_words(&report.report));
+    let mut out = format!("Approved schedule{period}\nas of {}\n", as_of_words(report));
     if days.is_some() {
         let _ = writeln!(out, "{COUNTS_NOTE}");
         out.push_str(
@@ -99,76 +124,27 @@ pub(super) fn introduction(report: &DatedReport, selection: &Selection) -> Strin
     clean(&out)
 }
 
-pub(super) fn csv_rows(report: &DatedReport, selection: &Selection) -> String {
-    let mut out = String::new();
-    for mut row in rows(report, selection) {
-        if selection.days.is_some() {
-            row.notes.push(COUNTS_NOTE.to_owned());
-        }
-        out.push_str(&csv::row(row.csv_cells()));
+pub(super) fn csv_row(row: &Row, selection: &Selection) -> String {
+    let mut notes = row.all_notes(&selection.live);
+    if selection.days.is_some() {
+        notes.push(COUNTS_NOTE.to_owned());
     }
-    out
+    csv::row(row.csv_cells(row.counts(&selection.live), &notes))
 }
 
-impl<'a> Row<'a> {
-    /// The cells for readers.
-    pub(super) fn cells(&self) -> [String; HEADINGS.len()] {
-        let Counts { offices, received, confirmed, can_confirm, signed_off } = self.counts;
-        [
-            self.policy.to_owned(),
-            self.compliance.title.clone(),
-            self.first_day.to_owned(),
-            self.last_day.to_owned(),
-            word(self.compliance.stage),
-            self.compliance.standing_words().of(self.standing),
-            self.offices.clone(),
-            self.approval.map_or_else(|| "none (published)".into(), signer),
-            self.approval.map(|by| utc(by.time)).unwrap_or_default(),
-            format!("{received} of {offices}"),
-            if can_confirm == 0 { "-".into() } else { format!("{confirmed} of {can_confirm}") },
-            format!("{signed_off} of {offices}"),
-            self.notes.join("; "),
-        ]
-    }
-
-    /// The cells under [`CSV_HEADER`].
-    fn csv_cells(&self) -> Vec<String> {
-        let basis = match self.approval {
-            Some(_) => AdoptionBasis::Approved,
-            None => AdoptionBasis::Published,
-        };
-        vec![
-            self.policy.to_owned(),
-            self.compliance.title.clone(),
-            self.first_day.to_owned(),
-            self.last_day.to_owned(),
-            word(self.standing),
-            self.offices.clone(),
-            word(basis),
-            self.approval.map(signer).unwrap_or_default(),
-            self.approval.map(|by| utc(by.time)).unwrap_or_default(),
-            self.counts.offices.to_string(),
-            self.counts.received.to_string(),
-            self.counts.confirmed.to_string(),
-            self.counts.signed_off.to_string(),
-            self.notes.join("; "),
-            word(self.compliance.stage),
-            self.compliance.change_pending.to_string(),
-            self.counts.can_confirm.to_string(),
-        ]
-    }
-
-    fn of(section: Section<'a>, selection: &Selection) -> Option<Self> {
+impl Row {
+    /// `None` for a policy that was never adopted, or that binds on none of the days.
+    pub(super) fn of(section: Section<'_>, days: Option<&Days>) -> Option<Self> {
         let compliance =
             section.compliance.filter(|compliance| compliance.adopted_version.is_some())?;
         let version = section.latest()?;
-        let days = selection.days.as_ref();
         let standing = match days {
             Some(days) => standing_in(&compliance.timeline, days)
                 .filter(|standing| *standing <= Standing::Suspended)?,
             None => compliance.standing,
         };
         let offices = audience(section, compliance, days);
+        let first_day = compliance.timeline.first().map_or("", |period| &period.from);
         let last_day = day(section, "end");
         let is_open_ended = last_day.parse().ok() == Some(Date::MAX);
 
@@ -178,41 +154,100 @@ impl<'a> Row<'a> {
         };
         all_notes.extend(notes(section, compliance));
         all_notes.extend(removal_note(version, &offices));
-        let uid = &section.policy.policy.uid;
-        all_notes.extend(selection.live.notes(uid));
+
+        let progress = Progress::of(section, standing);
+        let office_progress = |(office, _): &(&OfficeDuties, Standing)| OfficeProgress {
+            office: office.office,
+            has_received: progress.received.contains(&office.office),
+            has_confirmed: progress.confirmed.contains(&office.office),
+            has_signed_off: has_signed_off(office),
+        };
+        let approval = || Approval { by: signer(&version.by), at: utc(version.by.time) };
 
         Some(Self {
-            policy: &section.policy.policy.policy,
-            compliance,
-            first_day: compliance.timeline.first().map_or("", |period| &period.from),
-            last_day: if is_open_ended { "" } else { last_day },
-            standing,
+            uid: section.policy.policy.uid.clone(),
+            policy: section.policy.policy.policy.clone(),
+            title: compliance.title.clone(),
+            first_day: first_day.to_owned(),
+            last_day: if is_open_ended { String::new() } else { last_day.to_owned() },
+            stage: word(compliance.stage),
+            change_pending: compliance.change_pending,
+            standing: word(standing),
+            standing_for_readers: compliance.standing_words().of(standing),
             offices: office_list(compliance, &offices, standing),
-            approval: version.approved.then_some(&version.by),
-            counts: Counts::of(uid, &offices, &Progress::of(section, standing), &selection.live),
+            approval: version.approved.then(approval),
+            audience: offices.iter().map(office_progress).collect(),
+            is_of_revocation: progress.is_of_revocation,
             notes: all_notes,
         })
     }
-}
 
-impl Counts {
-    fn of(
-        uid: &str,
-        offices: &[(&OfficeDuties, Standing)],
-        progress: &Progress,
-        live: &Live,
-    ) -> Self {
-        let mut counts = Self { offices: offices.len(), ..Self::default() };
-        for (office, _) in offices {
-            let has_receipt = progress.confirmed.contains(&office.office);
-            let has_confirmed = has_receipt && !live.is_behind(uid, &office.office);
-            let has_system = live.is_subscribed(uid, &office.office);
-            let is_awaited = has_system && !progress.is_of_revocation;
+    /// The cells for readers.
+    pub(super) fn cells(&self, live: &Live) -> [String; HEADINGS.len()] {
+        let Counts { offices, received, confirmed, can_confirm, signed_off } = self.counts(live);
+        let published = || Approval { by: "none (published)".into(), at: String::new() };
+        let approval = self.approval.clone().unwrap_or_else(published);
+        [
+            self.policy.clone(),
+            self.title.clone(),
+            self.first_day.clone(),
+            self.last_day.clone(),
+            self.stage.clone(),
+            self.standing_for_readers.clone(),
+            self.offices.clone(),
+            approval.by,
+            approval.at,
+            format!("{received} of {offices}"),
+            if can_confirm == 0 { "-".into() } else { format!("{confirmed} of {can_confirm}") },
+            format!("{signed_off} of {offices}"),
+            self.all_notes(live).join("; "),
+        ]
+    }
 
-            counts.received += usize::from(progress.received.contains(&office.office));
+    /// The cells under [`CSV_HEADER`].
+    fn csv_cells(&self, counts: Counts, notes: &[String]) -> Vec<String> {
+        let basis = match self.approval {
+            Some(_) => AdoptionBasis::Approved,
+            None => AdoptionBasis::Published,
+        };
+        let approval = self.approval.clone().unwrap_or_default();
+        vec![
+            self.policy.clone(),
+            self.title.clone(),
+            self.first_day.clone(),
+            self.last_day.clone(),
+            self.standing.clone(),
+            self.offices.clone(),
+            word(basis),
+            approval.by,
+            approval.at,
+            counts.offices.to_string(),
+            counts.received.to_string(),
+            counts.confirmed.to_string(),
+            counts.signed_off.to_string(),
+            notes.join("; "),
+            self.stage.clone(),
+            self.change_pending.to_string(),
+            counts.can_confirm.to_string(),
+        ]
+    }
+
+    fn all_notes(&self, live: &Live) -> Vec<String> {
+        self.notes.iter().cloned().chain(live.notes(&self.uid)).collect()
+    }
+
+    fn counts(&self, live: &Live) -> Counts {
+        let mut counts = Counts { offices: self.audience.len(), ..Counts::default() };
+        for progress in &self.audience {
+            let has_confirmed =
+                progress.has_confirmed && !live.is_behind(&self.uid, &progress.office);
+            let has_system = live.is_subscribed(&self.uid, &progress.office);
+            let is_awaited = has_system && !self.is_of_revocation;
+
+            counts.received += usize::from(progress.has_received);
             counts.confirmed += usize::from(has_confirmed);
             counts.can_confirm += usize::from(has_confirmed || is_awaited);
-            counts.signed_off += usize::from(has_signed_off(office));
+            counts.signed_off += usize::from(progress.has_signed_off);
         }
         counts
     }

@@ -4,14 +4,16 @@ use std::mem;
 
 use axum::body::Body;
 use fasti_calendar::encoding::one_line;
-use fasti_core::command::{AsOf, DatedReport, ReportDetail, Viewpoint};
+use fasti_core::command::{AsOf, Compliance, PolicyReport, ReportView};
+use fasti_core::internal::{Rendering, ScheduleBatch};
 use fasti_core::{CommandError, EntryHash};
 use jiff::civil::Date;
 
 use super::assembly;
-use super::schedule::{self, CSV_HEADER, HEADINGS, Selection};
-use super::wording::clean;
+use super::schedule::{self, CSV_HEADER, HEADINGS, Row, Selection};
+use super::wording::{Section, clean};
 use crate::client::Client;
+use crate::text_cache;
 
 /// A longer cell shifts the rest of its own row, and does not widen the others.
 const COLUMN_CHARS_MAX: usize = 50;
@@ -62,6 +64,12 @@ struct Position {
     after: String,
 }
 
+struct Batch {
+    /// Without its policies.
+    report: ReportView,
+    rows: Vec<Row>,
+}
+
 enum Layout {
     Csv,
     Text(Columns),
@@ -75,7 +83,8 @@ async fn next_piece(
     loop {
         let batch = stream.read_batch(&client).await?;
         if stream.request.is_present {
-            stream.request.selection.live.read_policies(&client, &batch.report).await?;
+            let uids = Vec::from_iter(batch.rows.iter().map(|row| row.uid.clone()));
+            stream.request.selection.live.read_policies(&client, &uids).await?;
         }
         let is_last = batch.report.next.is_none();
         stream = client.aside(move || stream.with_batch(batch)).await?;
@@ -91,39 +100,59 @@ async fn next_piece(
 }
 
 impl Stream {
-    async fn read_batch(&self, client: &Client) -> Result<DatedReport, CommandError> {
+    async fn read_batch(&self, client: &Client) -> Result<Batch, CommandError> {
         let after = self.position.as_ref().map(|position| position.after.clone());
         let heads = self.position.as_ref().map(|position| position.heads.clone());
         let as_of = self.request.as_of.clone();
-        let viewpoint = Viewpoint { on: self.request.on, office: None };
+        let on = self.request.on;
+        let days = self.request.selection.days.clone();
+
+        // Only the current schedule is cached. The others read earlier versions, as a report does.
+        let is_current = as_of == AsOf::Now && on.is_none();
+        let pool = if is_current { &client.long_reads } else { &client.report_reads };
 
         let scope = assembly::scope(self.request.policy.clone(), None, after);
-        let reading = client.read_planned(scope, move |plan, disk| {
-            plan.dated_report_for(disk, as_of, heads.as_deref(), ReportDetail::Schedule, &viewpoint)
+        let reading = client.read_planned_in(pool, scope, move |plan, disk| {
+            let render = |policy: &PolicyReport, compliance: &Compliance| {
+                let row = Row::of(Section { policy, compliance: Some(compliance) }, days.as_ref());
+                row.and_then(|row| serde_json::to_string(&row).ok()).unwrap_or_default()
+            };
+            let rendering = Rendering { render, new_cache: text_cache::for_schedule };
+            Batch::parse(plan.schedule(disk, as_of, heads.as_deref(), on, rendering)?)
         });
         reading.await
     }
 
-    fn with_batch(mut self, batch: DatedReport) -> Self {
+    fn with_batch(mut self, Batch { report, rows }: Batch) -> Self {
         let selection = &self.request.selection;
         match &mut self.layout {
-            Layout::Csv => self.ready.push_str(&schedule::csv_rows(&batch, selection)),
+            Layout::Csv => {
+                self.ready.extend(rows.iter().map(|row| schedule::csv_row(row, selection)));
+            }
             Layout::Text(columns) => {
                 if self.position.is_none() {
-                    self.ready.push_str(&schedule::introduction(&batch, selection));
+                    self.ready.push_str(&schedule::introduction(&report, selection));
                 }
-                for row in schedule::rows(&batch, selection) {
-                    columns.add_row(&row.cells(), &mut self.ready);
+                for row in rows {
+                    columns.add_row(&row.cells(&selection.live), &mut self.ready);
                 }
-                if batch.report.next.is_none() {
+                if report.next.is_none() {
                     columns.finish(&mut self.ready);
                 }
             }
         }
 
-        let heads = batch.report.heads;
-        self.position = batch.report.next.map(|after| Position { heads, after });
+        self.position = report.next.map(|after| Position { heads: report.heads, after });
         self
+    }
+}
+
+impl Batch {
+    fn parse(ScheduleBatch { report, rows }: ScheduleBatch) -> Result<Self, CommandError> {
+        let rows: Result<_, _> = rows.iter().map(|row| serde_json::from_str(row)).collect();
+        let unreadable =
+            |error| CommandError::Unavailable(format!("it cannot read a row: {error}"));
+        Ok(Self { report, rows: rows.map_err(unreadable)? })
     }
 }
 

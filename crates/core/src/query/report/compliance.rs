@@ -89,7 +89,7 @@ pub(super) fn of(
                 },
                 next_due: unanswered.map(|duty| &duty.due).min().cloned(),
                 duties,
-                sign_offs: own.iter().map(|signed| sign_off(record, signed, &requests)).collect(),
+                sign_offs: sign_offs(record, &own, &requests, detail),
             });
         }
     }
@@ -218,6 +218,20 @@ fn key_replacements(record: &PolicyRecord<'_>) -> Vec<KeyReplacement> {
     }
     all.sort_by_key(|replacement| (replacement.by.time, replacement.by.entry));
     all
+}
+
+/// A schedule only counts the offices that have signed off, so it gets each one's last valid sign-off.
+fn sign_offs(
+    record: &PolicyRecord<'_>,
+    own: &[&Signed],
+    requests: &[Request],
+    detail: ReportDetail,
+) -> Vec<SignOffRecord> {
+    let view = |signed: &&Signed| sign_off(record, signed, requests);
+    if detail == ReportDetail::Schedule {
+        return Vec::from_iter(own.iter().rfind(|signed| signed.retraction.is_none()).map(view));
+    }
+    own.iter().map(view).collect()
 }
 
 fn sign_off(record: &PolicyRecord<'_>, signed: &Signed, requests: &[Request]) -> SignOffRecord {

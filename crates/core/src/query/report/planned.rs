@@ -20,11 +20,12 @@ use super::past::cut_off_policies;
 use super::{Cut, describe, look, stands_alone, uid_candidates, uids};
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
-use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope, full_batch};
+use crate::model::read_plan::{Opaque, PolicyRange, ReadPlan, ReadScope, full_batch};
 use crate::model::{
     AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, Viewpoint,
     WrittenView,
 };
+use crate::query::head_start::HeadStart;
 use crate::query::viewer::Context;
 use crate::query::views;
 use crate::state::CalendarState;
@@ -36,6 +37,8 @@ use crate::state::rules::{history, office_names, policies};
 pub(super) struct Opened {
     log: Replica,
     calendars: CalendarState,
+    /// Whether the snapshot has no statement that the plan does not know.
+    is_plan_current: bool,
 }
 
 impl ReadPlan {
@@ -104,7 +107,7 @@ impl ReadPlan {
             return Err(CommandError::UnknownPolicy(String::new()));
         };
         let mut opened = self.open(disk, false, None)?;
-        let Opened { log, calendars } = &opened;
+        let Opened { log, calendars, .. } = &opened;
         let found = views::policies::find(log, calendars, &self.actor, id).and_then(|record| {
             let office = named_office(log, office)?.unwrap_or(log.origin());
             Ok((
@@ -210,7 +213,7 @@ impl ReadPlan {
         };
         let mut opened = self.open(disk, heads.is_none(), None)?;
         if policy.is_some() {
-            let Opened { log, calendars } = &opened;
+            let Opened { log, calendars, .. } = &opened;
             let allowed = Context { log, calendars, actor: &self.actor, now: self.time }
                 .check_evidence(policy.as_deref());
             opened.check().and(allowed)?;
@@ -237,7 +240,7 @@ impl ReadPlan {
                 (Vec::from_iter(uids(&opened.log, &opened.calendars, &cut, Some(id))), None)
             }
             ReadScope::Range(range) => {
-                let Opened { log, calendars } = &opened;
+                let Opened { log, calendars, .. } = &opened;
                 let vanished =
                     if is_rewound { cut_off_policies(log, &cut) } else { BTreeSet::new() };
                 let (mut uids, next) = self.select(log, calendars, range, &vanished);
@@ -257,7 +260,8 @@ impl ReadPlan {
                 (&uids, usize::MAX, detail),
                 focus,
                 None,
-            )?;
+            )?
+            .dated;
             if heads.is_some() {
                 dated.report.erased.clear();
             }
@@ -289,6 +293,15 @@ impl ReadPlan {
         })
     }
 
+    /// `None` if the snapshot has a statement that the plan does not know.
+    pub(super) fn open_current(
+        &self,
+        disk: &Arc<dyn Disk>,
+    ) -> Result<Option<Opened>, CommandError> {
+        let opened = self.open(disk, false, None)?;
+        Ok(opened.is_plan_current.then_some(opened))
+    }
+
     /// With a clock, entries have the verdicts that they had before any removal outside it.
     pub(super) fn open(
         &self,
@@ -318,25 +331,29 @@ impl ReadPlan {
         let newer = log.replayed_from(hashes.length());
         let is_plan_current = newer.is_empty();
         statements.extend(newer.into_iter().filter(is_needed));
+        let uses_engine_state = is_plan_current && as_of.is_none();
+        if !uses_engine_state {
+            statements.extend(self.folded.values().flat_map(|policy| policy.all.keys()));
+        }
+
         match as_of {
             Some(inside) => log.apply_as_of(&mut calendars, inside, &statements),
-            None if is_plan_current => {
-                for at in &self.folded.entries {
-                    statements.remove(at);
-                }
-                log.apply_stored(&mut calendars, &statements);
-                for (uid, policy) in &self.folded.policies {
-                    calendars.approvals_mut().replace(uid, policy);
-                }
-            }
             None => log.apply_stored(&mut calendars, &statements),
         }
+        if uses_engine_state {
+            for (uid, policy) in &self.folded {
+                calendars.approvals_mut().replace(uid, policy);
+            }
+            if let Some(head_start) = self.head_start.as_ref().and_then(Opaque::get::<HeadStart>) {
+                head_start.apply(&mut log, &mut calendars);
+            }
+        }
         calendars.set_time(log.graph(), self.time);
-        Ok(Opened { log, calendars })
+        Ok(Opened { log, calendars, is_plan_current })
     }
 
     /// The UIDs of a batch, and the UID after which the next batch starts.
-    fn select(
+    pub(super) fn select(
         &self,
         log: &Replica,
         calendars: &CalendarState,
@@ -399,7 +416,7 @@ fn named_office(log: &Replica, name: Option<&str>) -> Result<Option<OfficeIdenti
 }
 
 /// Whether an event is published as a policy, or was proposed or decided on inside the cut.
-fn is_policy(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> bool {
+pub(super) fn is_policy(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> bool {
     let statements = calendars.approvals().policy(uid);
     statements.is_some_and(|policy| policy.said.keys().any(|at| cut.has(log.graph(), *at)))
         || policies::id_of(log, calendars, uid).is_some()

@@ -9,6 +9,7 @@ use fasti_policy::duties::may_sign;
 use fasti_replication::bodies::receipts::SIGN_OFFS;
 use fasti_replication::replica::Replica;
 
+use crate::model::read_cache::{Openings, Review};
 use crate::model::{Act, EventView, PolicyState, PolicyView};
 use crate::state::CalendarState;
 use crate::state::approvals::REJECTIONS;
@@ -59,35 +60,76 @@ pub(crate) fn visible<'a>(
 }
 
 pub(crate) fn view(record: PolicyRecord<'_>, actor: &Actor) -> PolicyView {
-    let may = (!actor.is_node()).then(|| actions(&record, actor));
+    if actor.is_node() {
+        return record.into_view();
+    }
+    let may = actions(record.scope, &record.uid, &openings(&record, actor), actor);
     PolicyView { may, ..record.into_view() }
 }
 
-fn actions(record: &PolicyRecord<'_>, actor: &Actor) -> Vec<Act> {
-    let (Scope { log, calendars, .. }, uid, view) = (record.scope, &record.uid, record.view());
+/// The facts that [`actions`] needs for this actor. They [`suffice`] for most others too.
+pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
+    let Scope { log, calendars, .. } = record.scope;
+    let view = record.view();
+    let is_public = permissions::check_public(calendars, &record.uid).is_ok();
     let is_settled = view.state == PolicyState::Approved && !view.changed && !view.disputed;
-    let is_open = !is_settled && permissions::check_public(calendars, uid).is_ok();
-    let may_approve = is_open
-        && permissions::check_approver(log, actor, "").is_ok()
-        && four_eyes::check(record, actor, None).is_ok()
-        && outdated::in_content(record.scope, uid, &view.content).is_empty()
-        && rejected::find(record.scope, uid).is_empty();
-    let may_reject = view.can_be_rejected()
-        && log.levels().active() >= REJECTIONS.level
-        && permissions::check_public(calendars, uid).is_ok()
-        && permissions::check_approver(log, actor, "").is_ok();
-    let may_sign_off = log.may_write()
-        && actor.has_role(UserRole::Editor)
-        && log.levels().active() >= SIGN_OFFS.level
-        && permissions::check_public(calendars, uid).is_ok()
-        && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, uid))
-        && may_sign(record.timeline(), &log.origin(), record.today);
+    let is_policy =
+        Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &record.uid);
+
+    let is_open = is_public && !is_settled;
+    Openings {
+        is_open,
+        can_be_rejected: is_public
+            && view.can_be_rejected()
+            && log.levels().active() >= REJECTIONS.level,
+        can_be_signed_off: is_public
+            && is_policy
+            && log.levels().active() >= SIGN_OFFS.level
+            && may_sign(record.timeline(), &log.origin(), record.today),
+        review: (is_open && is_approving_user(log, actor)).then(|| review(record)),
+    }
+}
+
+/// Whether the facts from another actor's read decide this one's actions.
+pub(crate) fn suffice(scope: Scope<'_>, openings: &Openings, actor: &Actor) -> bool {
+    !openings.is_open || openings.review.is_some() || !is_approving_user(scope.log, actor)
+}
+
+/// `None` for the node itself.
+pub(crate) fn actions(
+    scope: Scope<'_>,
+    uid: &str,
+    openings: &Openings,
+    actor: &Actor,
+) -> Option<Vec<Act>> {
+    if actor.is_node() {
+        return None;
+    }
+    let Scope { log, calendars, .. } = scope;
+    let is_editor = log.may_write() && actor.has_role(UserRole::Editor);
+    let is_approver = is_approving_user(log, actor);
+
+    let passes =
+        |review: &Review| !review.is_blocked && !four_eyes::is_among(scope, actor, &review.authors);
+    let may_withdraw = policies::has_approvals(calendars, uid)
+        && permissions::check_withdrawal(log, calendars, actor, uid).is_ok();
     let actions = [
-        (Act::Propose, is_open && log.may_write() && actor.has_role(UserRole::Editor)),
-        (Act::Approve, may_approve),
-        (Act::Reject, may_reject),
-        (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, uid).is_ok()),
-        (Act::SignOff, may_sign_off),
+        (Act::Propose, is_editor && openings.is_open),
+        (Act::Approve, is_approver && openings.review.as_ref().is_some_and(passes)),
+        (Act::Reject, is_approver && openings.can_be_rejected),
+        (Act::Withdraw, may_withdraw),
+        (Act::SignOff, is_editor && openings.can_be_signed_off),
     ];
-    actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act)).collect()
+    Some(actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act)).collect())
+}
+
+fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
+    !actor.is_node() && permissions::check_approver(log, actor, "").is_ok()
+}
+
+fn review(record: &PolicyRecord<'_>) -> Review {
+    let scope = record.scope;
+    let is_blocked = !outdated::in_content(scope, &record.uid, &record.view().content).is_empty()
+        || !rejected::find(scope, &record.uid).is_empty();
+    Review { is_blocked, authors: four_eyes::barred(record) }
 }

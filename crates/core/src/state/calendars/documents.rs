@@ -11,6 +11,7 @@ mod newest;
 mod past;
 pub(crate) mod ranking;
 mod reconcile;
+pub(crate) mod sign_off_entries;
 #[cfg(test)]
 mod tests;
 pub(crate) mod times;
@@ -38,7 +39,7 @@ use serde::{Deserialize, Serialize};
 use self::edit_set::EditSet;
 use self::edits::Edits;
 use self::footprints::Footprints;
-use self::listings::{Listing, Listings};
+use self::listings::{LentListings, Listing, Listings};
 use self::newest::Newest;
 use self::past::{Noted, Past};
 use self::ranking::{AuthorshipCache, Rules};
@@ -110,6 +111,13 @@ pub(crate) struct Changed {
     pub(crate) is_concurrent: bool,
     /// Whether one of the edits has a mark that [keeps a conflict](keeps_conflict).
     pub(crate) overwrites: bool,
+}
+
+/// The entries about an event, with any verdict.
+pub(crate) struct Extent {
+    pub(crate) count: u32,
+    /// The one that arrived last.
+    pub(crate) last: Index,
 }
 
 /// An edit and its entry.
@@ -375,6 +383,12 @@ impl Documents {
         all.into_iter().map(|it| it.at).collect()
     }
 
+    /// `None` for an event without entries.
+    pub(crate) fn extent(&self, uid: &str) -> Option<Extent> {
+        let extent = |row: &Row| Some(Extent { count: row.past.count, last: row.past.last()? });
+        self.peek(&self.about(uid), extent)
+    }
+
     /// The values of a field that nobody has overwritten: ascending, the last one shows.
     pub(crate) fn values(&self, graph: &Graph, uid: &str, path: &str) -> Vec<Written> {
         self.look(graph, uid, |open| {
@@ -439,6 +453,16 @@ impl Documents {
             return Arc::new(Listing::new(graph, self.past(&about)));
         }
         self.listings.get(graph, &about, || self.past(&about))
+    }
+
+    /// The cached listings that a reader would be slow to make, if there are any.
+    pub(crate) fn lend_listings(&self, graph: &Graph) -> Option<LentListings> {
+        self.listings.lend(graph)
+    }
+
+    /// Caches those of the engine's listings that are complete in this snapshot.
+    pub(crate) fn borrow_listings(&mut self, graph: &Graph, lent: &LentListings) {
+        self.listings.borrow(graph, lent, |about| self.peek(about, |row| row.past.count as usize));
     }
 
     /// `None` for a short history, and for an event that is no policy.
@@ -514,7 +538,10 @@ impl Documents {
 
     /// The edits that no other one builds upon, in the order in which they came.
     pub(crate) fn latest(&self, graph: &Graph, uid: &str) -> Vec<Index> {
-        self.look(graph, uid, |open| open.row.latest.clone())
+        // Opening an event loads its document, which only the edits that are not folded yet need.
+        let stored = |row: &Row| (row.folded >= row.past.count).then(|| row.latest.clone());
+        let latest = self.peek(&self.about(uid), stored);
+        latest.unwrap_or_else(|| self.look(graph, uid, |open| open.row.latest.clone()))
     }
 
     /// Who made the event: the same on every node.

@@ -23,6 +23,7 @@ use super::history;
 use crate::model::report_rules::ReportRules;
 use crate::state::CalendarState;
 use crate::state::approvals::{Policy, Quoted, What};
+use crate::state::caching::is_caching;
 use crate::state::calendars::documents::footprints::{Footprint, Footprints};
 use crate::state::settings::day_in;
 
@@ -191,6 +192,9 @@ impl<'a> Scope<'a> {
         let Some(all) = self.calendars.approvals().policy(uid) else { return Cow::default() };
         if !self.with_erased && all.said.keys().rev().all(|at| (self.includes)(*at)) {
             return Cow::Borrowed(all);
+        }
+        if !self.with_erased && is_caching() {
+            return Cow::Owned(all.only(self.log.graph(), self.includes));
         }
 
         let mut policy = Policy::default();

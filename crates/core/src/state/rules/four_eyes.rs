@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::actor::{Actor, is_user_name};
 use fasti_base::error::{CommandError, Who, only};
+use fasti_base::ids::OfficeId;
 use fasti_events::address;
 use fasti_policy::selection;
 use fasti_replication::log::graph::Index;
@@ -40,27 +41,49 @@ pub(super) fn check_entries(
     actor: &Actor,
     entries: BTreeSet<Index>,
 ) -> Result<(), CommandError> {
-    if entries.into_iter().any(|at| is_author(scope, actor, at)) {
+    if is_among(scope, actor, &authors(scope, entries)) {
         return Err(only(Who::Others, "approve a change that you wrote or proposed"));
     }
     Ok(())
 }
 
-/// Whether the actor wrote an entry, here or under the same address at another office.
-fn is_author(Scope { log, calendars, .. }: Scope<'_>, actor: &Actor, at: Index) -> bool {
-    let author = log.person_of(at).unwrap_or_default();
-    let office = log.graph().author(at);
-    if log.roster().keys(&log.origin()).contains(&office) {
+/// The keys and users who cannot approve the whole working copy. Empty if the rule is off.
+pub(crate) fn barred(record: &PolicyRecord<'_>) -> BTreeSet<(OfficeId, String)> {
+    let scope = record.scope;
+    if !scope.calendars.approvals().take_four_eyes(scope.log.graph()) {
+        return BTreeSet::new();
+    }
+    authors(scope, contributions(record, None))
+}
+
+/// Whether the actor is one of these users.
+pub(crate) fn is_among(
+    scope: Scope<'_>,
+    actor: &Actor,
+    authors: &BTreeSet<(OfficeId, String)>,
+) -> bool {
+    authors.iter().any(|(office, author)| is_author(scope, actor, office, author))
+}
+
+fn authors(Scope { log, .. }: Scope<'_>, entries: BTreeSet<Index>) -> BTreeSet<(OfficeId, String)> {
+    let author = |at| (log.graph().author(at), log.person_of(at).unwrap_or_default());
+    entries.into_iter().map(author).collect()
+}
+
+/// Whether the actor is an author, here or under the same address at another office.
+fn is_author(scope: Scope<'_>, actor: &Actor, office: &OfficeId, author: &str) -> bool {
+    let Scope { log, calendars, .. } = scope;
+    if log.roster().keys(&log.origin()).contains(office) {
         // A proxy can pass one person's name in several spellings, and each gets an account.
-        return actor.wrote(&author)
-            || actor.account().is_some_and(|account| account.resembles(&author));
+        return actor.wrote(author)
+            || actor.account().is_some_and(|account| account.resembles(author));
     }
 
-    if !is_user_name(&author) {
+    if !is_user_name(author) {
         return false;
     }
     let Some(user) = meetings::user(log, actor) else { return false };
-    let address = address::of_person(&author, &log.address_name_of(&office));
+    let address = address::of_person(author, &log.address_name_of(office));
     let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
     all.any(|address| user.has_address(address))
 }

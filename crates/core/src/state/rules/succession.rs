@@ -9,6 +9,9 @@ use crate::state::approvals::{Ignoring, Policy, What, is_same_substance};
 
 /// The UIDs of the policies that were approved to supersede this one, oldest first.
 pub(crate) fn successors(scope: Scope<'_>, uid: &str) -> Vec<String> {
+    if !scope.calendars.approvals().is_ever_superseded(uid) {
+        return Vec::new();
+    }
     let predecessor = &*scope.statements(uid);
 
     let mut lasting = Vec::new();

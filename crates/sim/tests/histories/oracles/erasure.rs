@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_api::Client;
 use fasti_core::Table;
+use fasti_core::command::{PlanRead, PolicyRange, ReadScope};
+use fasti_core::query::Viewer;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -10,7 +13,7 @@ use super::network_document::Served;
 use super::{Fault, Findings, Rule, documents};
 use crate::histories::step::{Actor, GUEST, Office, POLICIES, User, policy_uid};
 use crate::histories::views::{self, Periods, plain};
-use crate::histories::world::{World, items, text};
+use crate::histories::world::{CACHED_OUTPUTS, World, items, text};
 
 /// The terms that bind each office: the days, and the payload on the first of each period.
 pub(crate) struct TermsInForce(BTreeMap<(&'static str, Office, Date), Value>);
@@ -60,6 +63,11 @@ pub(crate) struct Plan {
 impl Plan {
     /// `path` and `body` are those of the erasure.
     pub(crate) fn read(world: &mut World, path: &str, body: &Value) -> Self {
+        // This fills the caches that the erasure must empty.
+        for output in CACHED_OUTPUTS {
+            world.find(Office::Core.operator(), output);
+        }
+
         let listed = world.send(Office::Core.operator(), &format!("POST {path}/plan"), body).json;
         Self { listed, histories: histories(world) }
     }
@@ -184,6 +192,7 @@ enum Output {
     CanceledCopy,
     SyncState,
     Storage,
+    Cache,
 }
 
 impl Output {
@@ -198,6 +207,7 @@ impl Output {
             Self::CanceledCopy => "erased text in a system's canceled copy",
             Self::SyncState => "erased text in a calendar's sync state",
             Self::Storage => "erased text in a node's storage",
+            Self::Cache => "erased text in a node's cache",
         }
     }
 }
@@ -205,8 +215,19 @@ impl Output {
 /// Each output's kind, name and content.
 fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> {
     let (mut all, colleague) = (Vec::new(), Actor(office, User::Bob));
-    let lists =
-        ["events?limit=1000", "policies", "report", "conflicts", "duties", "search?words=zq"];
+    // This comes first, because reading a list replaces its outdated texts.
+    all.push((Output::Cache, "the cached list or schedule".into(), cached_texts(world, office)));
+
+    let schedule = "report?schedule=true&format=csv";
+    let lists = [
+        "events?limit=1000",
+        "policies",
+        "report",
+        schedule,
+        "conflicts",
+        "duties",
+        "search?words=zq",
+    ];
     let histories = POLICIES.map(|policy| format!("events/{}/history", policy_uid(policy)));
     let paths =
         lists.map(String::from).into_iter().chain(histories).map(|path| format!("/v1/{path}"));
@@ -247,6 +268,13 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
         all.push((kind, format!("the row {table:?} {}", key.escape_ascii()), row.to_vec()));
     });
     all
+}
+
+fn cached_texts(world: &mut World, office: Office) -> Vec<u8> {
+    let client = Client::new(&world.network.nodes[&office].handle, Viewer::Office);
+    let scope = ReadScope::Range(PolicyRange::default());
+    let plan = world.serve(office, async |_| client.ask(PlanRead { scope }).await);
+    plan.unwrap().cached_texts().concat().into()
 }
 
 /// Every `zq<number>qz` and `zqs<number>qz`, and the guest's name.

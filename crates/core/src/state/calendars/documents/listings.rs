@@ -12,16 +12,22 @@ use fasti_replication::log::row::Verdict;
 use fasti_replication::statement::{EDIT, is_sign_off};
 
 use super::footprints::Footprints;
+use super::sign_off_entries::SignOffEntry;
 
 /// The limit on the events in the cache.
 const CACHED_MAX: usize = 16;
 
+/// A reader lists a shorter history itself.
+const LENT_ENTRIES_MIN: usize = 16;
+
 /// All entries about one event. The other lists are computed on first use.
+#[derive(Clone)]
 pub(crate) struct Listing {
     /// With any verdict, in order of arrival.
     pub(crate) entries: Arc<[Index]>,
     revision: u64,
-    by_kind: OnceLock<ByKind>,
+    by_kind: OnceLock<Arc<ByKind>>,
+    sign_offs: OnceLock<Arc<[Arc<SignOffEntry>]>>,
     footprints: OnceLock<Arc<Footprints>>,
 }
 
@@ -32,11 +38,20 @@ pub(crate) struct ByKind {
     /// The same edits by depth and hash: ancestors first, in the same order on every node.
     pub(crate) ranked_edits: Vec<Index>,
     /// Sign-offs and their retractions, with any verdict, in order of arrival.
-    pub(crate) sign_offs: Vec<Index>,
+    sign_offs: Vec<Index>,
 }
 
 #[derive(Clone, Default)]
 pub(super) struct Listings(RefCell<BTreeMap<About, Cached>>);
+
+/// Some of the engine's listings, for a reader.
+pub(crate) struct LentListings(Vec<Lent>);
+
+struct Lent {
+    about: About,
+    listing: Arc<Listing>,
+    added: Vec<Index>,
+}
 
 #[derive(Clone)]
 struct Cached {
@@ -47,7 +62,12 @@ struct Cached {
 
 impl Listing {
     pub(crate) fn by_kind(&self, graph: &Graph) -> &ByKind {
-        self.by_kind.get_or_init(|| ByKind::default().extended(graph, &self.entries))
+        self.by_kind.get_or_init(|| Arc::new(ByKind::default().extended(graph, &self.entries)))
+    }
+
+    /// The sign-offs and their retractions, with any verdict. Ancestors come first, in the same order on every node.
+    pub(crate) fn sign_offs(&self, graph: &Graph) -> &[Arc<SignOffEntry>] {
+        self.sign_offs.get_or_init(|| with_sign_offs(graph, &[], &self.by_kind(graph).sign_offs))
     }
 
     pub(super) fn new(graph: &Graph, entries: Vec<Index>) -> Self {
@@ -55,6 +75,7 @@ impl Listing {
             entries: entries.into(),
             revision: graph.revision(),
             by_kind: OnceLock::new(),
+            sign_offs: OnceLock::new(),
             footprints: OnceLock::new(),
         }
     }
@@ -63,10 +84,22 @@ impl Listing {
         Arc::clone(self.footprints.get_or_init(|| Arc::new(load())))
     }
 
+    /// It shares nothing that is filled on first use, so that a reader and the engine never wait for each other.
+    fn for_reader(&self, graph: &Graph) -> Self {
+        let mut copy = Self { revision: graph.revision(), ..self.clone() };
+        if let Some(footprints) = copy.footprints.get_mut() {
+            *footprints = Arc::new(Footprints::clone(footprints));
+        }
+        copy
+    }
+
     fn extended(&self, graph: &Graph, added: &[Index]) -> Self {
         let mut longer = Self::new(graph, [&self.entries[..], added].concat());
         if let Some(known) = self.by_kind.get() {
-            longer.by_kind = known.clone().extended(graph, added).into();
+            longer.by_kind = Arc::new(ByKind::clone(known).extended(graph, added)).into();
+        }
+        if let Some(known) = self.sign_offs.get() {
+            longer.sign_offs = with_sign_offs(graph, known, added).into();
         }
         if let Some(known) = self.footprints.get() {
             longer.footprints =
@@ -117,6 +150,10 @@ impl Listings {
             _ => Arc::new(Listing::new(graph, load())),
         };
 
+        // Short histories go first, because they are cheap to list again.
+        if cache.len() >= CACHED_MAX {
+            cache.retain(|_, cached| cached.listing.entries.len() >= LENT_ENTRIES_MIN);
+        }
         if cache.len() >= CACHED_MAX {
             cache.clear();
         }
@@ -133,4 +170,50 @@ impl Listings {
     pub(super) fn remove(&mut self, about: &About) {
         self.0.get_mut().remove(about);
     }
+
+    /// The valid listings of long histories, if there are any.
+    pub(super) fn lend(&self, graph: &Graph) -> Option<LentListings> {
+        let mut lent = Vec::new();
+        for (about, Cached { listing, added }) in &*self.0.borrow() {
+            if listing.revision == graph.revision() && listing.entries.len() >= LENT_ENTRIES_MIN {
+                let listing = Arc::clone(listing);
+                lent.push(Lent { about: *about, listing, added: added.clone() });
+            }
+        }
+        (!lent.is_empty()).then_some(LentListings(lent))
+    }
+
+    /// Takes the listings that have all of their events' entries. `count` returns the number of those.
+    pub(super) fn borrow(
+        &self,
+        graph: &Graph,
+        lent: &LentListings,
+        count: impl Fn(&About) -> usize,
+    ) {
+        for Lent { about, listing, added } in &lent.0 {
+            if listing.entries.len() + added.len() == count(about) {
+                let listing = Arc::new(listing.for_reader(graph));
+                self.0.borrow_mut().insert(*about, Cached { listing, added: added.clone() });
+            }
+        }
+    }
+}
+
+/// The `known` sign-offs and those among the `added` entries, sorted by depth and hash.
+fn with_sign_offs(
+    graph: &Graph,
+    known: &[Arc<SignOffEntry>],
+    added: &[Index],
+) -> Arc<[Arc<SignOffEntry>]> {
+    let added = added.iter().filter(|at| is_sign_off(graph.node(**at).kind));
+    let mut all = known.to_vec();
+    all.extend(added.filter_map(|at| SignOffEntry::read(graph, *at)).map(Arc::new));
+
+    if all.len() > known.len() {
+        all.sort_by_cached_key(|entry| {
+            let node = graph.node(entry.at);
+            (node.depth, node.hash)
+        });
+    }
+    all.into()
 }

@@ -70,6 +70,11 @@ impl Past {
         }
     }
 
+    /// The entry that arrived last.
+    pub(super) fn last(&self) -> Option<Index> {
+        self.latest.last().map(|noted| noted.at)
+    }
+
     /// Those after the first so many.
     pub(super) fn after(&self, pages: &Pages, about: &About, count: u32) -> Vec<Noted> {
         let before = self.count - self.latest.len() as u32;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::ids::{EntryHash, OfficeIdentity};
+use fasti_base::ids::OfficeIdentity;
 use fasti_policy::duties::{Request, renews_request};
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::{Rejection, Verdict};
-use fasti_replication::statement::Statement;
 
 use super::PolicyRecord;
+use crate::state::calendars::documents::sign_off_entries::Act;
 use crate::state::rules::adoption::Scope;
 
 #[derive(Clone)]
@@ -28,26 +28,33 @@ pub(crate) struct Signed {
 /// See [`PolicyRecord::all_sign_offs`].
 pub(super) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
     let log = scope.log;
+    let listing = scope.calendars.documents().listing(log.graph(), uid);
     let mut sign_offs = Vec::new();
     let mut retractions = BTreeMap::new();
 
-    for at in entries(scope, uid) {
-        match log.statement(at) {
-            Some(Statement::SignOff(body)) => {
-                sign_offs.extend(read(scope, at, &body.entries, body.note, None));
-            }
-            Some(Statement::SignOffRequests(body, requests)) => {
-                sign_offs.extend(read(scope, at, &body.entries, body.note, Some(requests)));
-            }
-            Some(Statement::RetractSignOff(body)) if log.is_accepted(at) => {
-                let reason = Some(body.note).filter(|note| !note.is_empty());
-                let mut retracted = named_ancestors(scope, at, &body.entries).unwrap_or_default();
+    for entry in listing.sign_offs(log.graph()).iter().filter(|entry| (scope.includes)(entry.at)) {
+        let at = entry.at;
+        let office = match log.graph().node(at).verdict {
+            Verdict::Accepted => Some(log.origin_of(at)),
+            Verdict::Rejected(Rejection::Removed) => None,
+            _ => continue,
+        };
+
+        match &entry.act {
+            Act::SignOff(requests) => sign_offs.push(Signed {
+                at,
+                office,
+                source: entry.named.clone(),
+                note: entry.note.clone(),
+                requests: requests.clone(),
+                retraction: None,
+            }),
+            Act::Retraction => {
                 // An office can retract only its own sign-offs.
-                retracted.retain(|signed| log.origin_of(*signed) == log.origin_of(at));
-                retractions
-                    .extend(retracted.into_iter().map(|signed| (signed, (at, reason.clone()))));
+                let own =
+                    entry.named.iter().filter(|signed| Some(log.origin_of(**signed)) == office);
+                retractions.extend(own.map(|signed| (*signed, (at, entry.note.clone()))));
             }
-            _ => {}
         }
     }
 
@@ -71,49 +78,4 @@ pub(super) fn after_approval(record: &PolicyRecord<'_>) -> Vec<Signed> {
         signed.requests = Some(requests.into_iter().map(|request| request.id).collect());
     }
     sign_offs
-}
-
-/// The entries of sign-offs and their retractions, ancestors first.
-fn entries(scope: Scope<'_>, uid: &str) -> Vec<Index> {
-    let listing = scope.calendars.documents().listing(scope.log.graph(), uid);
-    let mut entries = listing.by_kind(scope.log.graph()).sign_offs.clone();
-    entries.retain(|at| {
-        let node = scope.log.graph().node(*at);
-        let counts =
-            matches!(node.verdict, Verdict::Accepted | Verdict::Rejected(Rejection::Removed));
-        counts && (scope.includes)(*at)
-    });
-    entries.sort_by_cached_key(|at| scope.rank(*at));
-    entries
-}
-
-fn read(
-    scope: Scope<'_>,
-    at: Index,
-    version: &[EntryHash],
-    note: String,
-    requests: Option<Vec<String>>,
-) -> Option<Signed> {
-    Some(Signed {
-        at,
-        source: named_ancestors(scope, at, version)?,
-        office: scope.log.is_accepted(at).then(|| scope.log.origin_of(at)),
-        note: Some(note).filter(|note| !note.is_empty()),
-        requests,
-        retraction: None,
-    })
-}
-
-/// The entries that a statement names, sorted. `None` if its author cannot have had one of them.
-fn named_ancestors(scope: Scope<'_>, statement: Index, hashes: &[EntryHash]) -> Option<Vec<Index>> {
-    let mut entries = Vec::new();
-    for hash in hashes {
-        let entry = scope.log.graph().index(hash)?;
-        if !scope.precedes(entry, statement) {
-            return None;
-        }
-        entries.push(entry);
-    }
-    entries.sort_unstable();
-    Some(entries)
 }

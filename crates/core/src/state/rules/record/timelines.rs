@@ -170,6 +170,10 @@ fn by_day(
     mut changes: Vec<StatusChange>,
     is_canceled_now: bool,
 ) -> BTreeMap<Date, bool> {
+    // Most policies were never canceled, which spares sorting their approvals.
+    if !changes.iter().any(|change| change.cancels) {
+        changes.clear();
+    }
     changes.sort_by_cached_key(|change| record.scope.rank(change.entry));
     changes.dedup_by_key(|change| change.cancels);
 

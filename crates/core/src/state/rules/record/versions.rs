@@ -40,6 +40,8 @@ pub(crate) enum Listing {
     Brief,
     /// Only the latest. It may lack the sign-offs of an earlier version with the same content.
     Latest,
+    /// Only the latest, if it is known to have all its sign-offs.
+    Signable,
 }
 
 /// A source with its content. Consecutive candidates with equal content make up one version.
@@ -244,10 +246,9 @@ impl<'r, 'a> History<'r, 'a> {
         }
 
         let candidates = match listing {
-            Listing::All | Listing::Brief => {
-                sources.into_iter().map(|source| self.candidate(source)).collect()
-            }
             Listing::Latest => self.latest_run(&sources),
+            Listing::Signable => self.closed_run(&sources).unwrap_or_else(|| self.all(sources)),
+            Listing::All | Listing::Brief => self.all(sources),
         };
         Selection { candidates, changes }
     }
@@ -282,6 +283,26 @@ impl<'r, 'a> History<'r, 'a> {
     fn ends_with_new_version(&self, sources: &[Source]) -> bool {
         let [.., previous, last] = sources else { return false };
         *last == self.newest && is_new_version(self.record, previous, last)
+    }
+
+    fn all(&self, sources: Vec<Source>) -> Vec<Candidate> {
+        sources.into_iter().map(|source| self.candidate(source)).collect()
+    }
+
+    /// The [latest run](Self::latest_run), if an approval of other content separates it from all other sources. None of
+    /// them is then among its [`repeated_sources`].
+    fn closed_run(&self, sources: &[Source]) -> Option<Vec<Candidate>> {
+        let graph = self.record.scope.log.graph();
+        let run = self.latest_run(sources);
+        if sources.last() != Some(&run.last()?.source) {
+            return None;
+        }
+
+        let (previous, older) = sources[..sources.len() - run.len()].split_last()?;
+        let is_other_approval = approved_content(self.record, previous[0])? != run[0].content;
+        let separates = older.iter().all(|source| precedes(graph, source, previous))
+            && run.iter().all(|candidate| precedes(graph, previous, &candidate.source));
+        (is_other_approval && separates && run[0].is_approval).then_some(run)
     }
 
     /// The newest candidate and its equal neighbors, oldest first. In a dispute, another approval can follow it.

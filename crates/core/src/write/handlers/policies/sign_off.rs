@@ -17,7 +17,7 @@ use crate::model::{
 };
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::sign_offs::Signed;
-use crate::state::rules::record::versions::{PolicyVersion, PolicyVersions};
+use crate::state::rules::record::versions::{Listing, PolicyVersion, PolicyVersions};
 use crate::state::rules::{history, permissions, policies};
 use crate::write::transaction::{Record, Transaction};
 
@@ -29,7 +29,7 @@ pub(crate) fn sign_off(
     let log = tx.log();
     log.levels().require(log.graph(), SIGN_OFFS)?;
     let note = check_note(&input.note)?;
-    let record = find(tx, &input.policy)?;
+    let record = find_with_version(tx, &input.policy, input.version.as_deref())?;
     let policy = record.view();
 
     let current = version_in_effect(&record)?;
@@ -231,6 +231,20 @@ fn find<'a>(tx: &'a Transaction<'_>, id: &str) -> Result<PolicyRecord<'a>, Comma
         )));
     }
     Ok(PolicyRecord::of(log, calendars, copy))
+}
+
+/// Like [`find`], but lists the earlier versions only if the digest may name one. Each costs the parsing of an approval.
+fn find_with_version<'a>(
+    tx: &'a Transaction<'_>,
+    id: &str,
+    digest: Option<&str>,
+) -> Result<PolicyRecord<'a>, CommandError> {
+    let mut record = find(tx, id)?;
+    record.listing = Listing::Signable;
+
+    let versions = record.versions();
+    let latest = versions.latest.map(|position| versions.listed[position].digest.as_str());
+    if digest.is_none() || digest == latest { Ok(record) } else { find(tx, id) }
 }
 
 /// The requested version. An office may sign off one that was replaced after the user read it.

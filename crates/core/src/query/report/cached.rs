@@ -1,0 +1,346 @@
+//! Reads the list of policies and the schedule through the [caches](crate::model::read_cache) of their texts.
+//!
+//! A batch works out only the policies whose text is missing or outdated. The caches hold today's texts for this office,
+//! and none of a private event or of one that awaits a merge.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fasti_base::actor::Actor;
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
+use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::log::graph::{Clock, Index};
+use fasti_replication::replica::Replica;
+use jiff::civil::Date;
+
+use super::planned::is_policy;
+use super::{Cut, Described, describe, look, stands_alone};
+use crate::model::command::EvidenceQuery;
+use crate::model::lists::Page;
+use crate::model::read_cache::{
+    Basis, CacheSlots, CachedText, Facts, Receipts, SourceEntry, Stamp, TextCache,
+};
+use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope};
+use crate::model::{
+    Act, AsOf, Compliance, DatedPolicy, DatedReport, PolicyReport, ReportDetail, ReportView,
+    Viewpoint,
+};
+use crate::query::views;
+use crate::state::CalendarState;
+use crate::state::calendars::acknowledgments::stored_heads;
+use crate::state::present::Access;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::meetings;
+
+/// How a reader turns policies into text, and where it keeps the results.
+#[derive(Clone, Copy)]
+pub struct Rendering<F> {
+    /// Makes one policy's text, which must depend on nothing else.
+    pub render: F,
+    /// Makes an empty cache.
+    pub new_cache: fn() -> Box<dyn TextCache>,
+}
+
+/// A policy in the list.
+pub struct ListedPolicy {
+    /// The same for every user.
+    pub text: String,
+    /// The actions that the user may take, which the text lacks.
+    pub may: Option<Vec<Act>>,
+}
+
+/// A part of the schedule.
+pub struct ScheduleBatch {
+    /// Without its policies.
+    pub report: ReportView,
+    /// The texts that are not empty, in the order of their policies' UIDs.
+    pub rows: Vec<String>,
+}
+
+impl ReadPlan {
+    /// Like [`Self::dated_policies_for`], as texts.
+    ///
+    /// Internal: outside the compatibility promise.
+    ///
+    /// # Errors
+    /// As for [`Self::dated_policies_for`].
+    pub fn listed_policies(
+        &self,
+        disk: &Arc<dyn Disk>,
+        viewpoint: &Viewpoint,
+        rendering: Rendering<impl Fn(&DatedPolicy) -> String>,
+    ) -> Result<Page<ListedPolicy>, CommandError> {
+        let Rendering { render, new_cache } = rendering;
+        let is_for_here_and_now = viewpoint.on.is_none() && viewpoint.office.is_none();
+        if is_for_here_and_now
+            && let Some((range, slots)) = self.cached_range()
+            && let Some(opened) = self.open_current(disk)?
+        {
+            let cache = &**slots.list.get_or_init(new_cache);
+            return opened.finish(|log, calendars| {
+                let scope = Scope::now(log, calendars);
+                let list = List { scope, actor: &self.actor, range, cache, render: &render };
+                let (uids, next) = self.select(log, calendars, range, &BTreeSet::new());
+                Ok(Page { items: uids.iter().filter_map(|uid| list.item(uid)).collect(), next })
+            });
+        }
+
+        let (policies, next) = self.dated_policies_for(disk, viewpoint)?;
+        let listed = |mut dated: DatedPolicy| {
+            let may = dated.policy.may.take();
+            ListedPolicy { text: render(&dated), may }
+        };
+        Ok(Page { items: policies.into_iter().map(listed).collect(), next })
+    }
+
+    /// Like [`Self::dated_report_for`] with [`ReportDetail::Schedule`], as texts.
+    ///
+    /// Internal: outside the compatibility promise.
+    ///
+    /// # Errors
+    /// As for [`Self::report`].
+    pub fn schedule(
+        &self,
+        disk: &Arc<dyn Disk>,
+        as_of: AsOf,
+        heads: Option<&[EntryHash]>,
+        on: Option<Date>,
+        rendering: Rendering<impl Fn(&PolicyReport, &Compliance) -> String>,
+    ) -> Result<ScheduleBatch, CommandError> {
+        let Rendering { render, new_cache } = rendering;
+        let is_current = as_of == AsOf::Now && on.is_none();
+        if is_current && let Some(batch) = self.cached_schedule(disk, heads, &render, new_cache)? {
+            return Ok(batch);
+        }
+
+        let viewpoint = Viewpoint { on, office: None };
+        let mut dated =
+            self.dated_report_for(disk, as_of, heads, ReportDetail::Schedule, &viewpoint)?;
+        let texts = take_rows(&mut dated, &render).into_values();
+        let rows = texts.filter(|text| !text.is_empty()).collect();
+        Ok(ScheduleBatch { report: dated.report, rows })
+    }
+
+    /// Every text in the caches of the list and the schedule.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn cached_texts(&self) -> Vec<String> {
+        let slots = self.caches.iter().flat_map(|slots| [&slots.list, &slots.schedule]);
+        slots.filter_map(|slot| slot.get()).flat_map(|cache| cache.texts()).collect()
+    }
+
+    fn cached_range(&self) -> Option<(&PolicyRange, &CacheSlots)> {
+        let ReadScope::Range(range) = &self.scope else { return None };
+        Some((range, self.caches.as_deref()?))
+    }
+
+    /// `None` if the caches do not apply to the report's entries.
+    fn cached_schedule(
+        &self,
+        disk: &Arc<dyn Disk>,
+        heads: Option<&[EntryHash]>,
+        render: &dyn Fn(&PolicyReport, &Compliance) -> String,
+        new_cache: fn() -> Box<dyn TextCache>,
+    ) -> Result<Option<ScheduleBatch>, CommandError> {
+        let Some((range, slots)) = self.cached_range() else { return Ok(None) };
+        let Some(opened) = self.open_current(disk)? else { return Ok(None) };
+
+        opened.finish(|log, calendars| {
+            let query = EvidenceQuery { policy: None, as_of: AsOf::Now };
+            let (mut cut, question) = look(log, calendars, query, self.time)?;
+            if let Some(heads) = heads {
+                cut = cut.again(log.graph(), heads);
+            }
+            let proofs = Proofs::new(log, calendars, &cut);
+            if proofs.length < slots.since || !stands_alone(log, &cut) {
+                return Ok(None);
+            }
+
+            let cache = &**slots.schedule.get_or_init(new_cache);
+            let (uids, next) = self.select(log, calendars, range, &BTreeSet::new());
+            let mut rows = BTreeMap::new();
+            let mut outdated = BTreeMap::new();
+            for uid in uids {
+                let stamp = stamp(log, calendars, &uid, proofs.length);
+                if let Some(text) = stamp.and_then(|stamp| proofs.current_row(cache, &uid, stamp)) {
+                    rows.insert(uid, text);
+                } else if is_policy(log, calendars, &cut, &uid) {
+                    outdated.insert(uid, stamp);
+                }
+            }
+
+            let uids = Vec::from_iter(outdated.keys().cloned());
+            let selection = (&uids[..], usize::MAX, ReportDetail::Schedule);
+            let Described { mut dated, mut sources } =
+                describe(log, calendars, &cut, &question, selection, (None, None), None)?;
+            let mut fresh = take_rows(&mut dated, render);
+            for (uid, stamp) in outdated {
+                let mut text = fresh.remove(&uid).unwrap_or_default();
+                if let Some(stamp) = stamp {
+                    let receipts = proofs.receipts(sources.remove(&uid).unwrap_or_default());
+                    let basis = Basis { stamp, facts: Facts::Row(receipts) };
+                    text = keep(Scope::now(log, calendars), cache, &uid, basis, text);
+                }
+                rows.insert(uid, text);
+            }
+
+            let rows = rows.into_values().filter(|text| !text.is_empty()).collect();
+            Ok(Some(ScheduleBatch { report: ReportView { next, ..dated.report }, rows }))
+        })
+    }
+}
+
+/// One user's read of a batch of the list.
+struct List<'a> {
+    scope: Scope<'a>,
+    actor: &'a Actor,
+    range: &'a PolicyRange,
+    cache: &'a dyn TextCache,
+    render: &'a dyn Fn(&DatedPolicy) -> String,
+}
+
+impl List<'_> {
+    fn item(&self, uid: &str) -> Option<ListedPolicy> {
+        let Scope { log, calendars, .. } = self.scope;
+        let stamp = match meetings::access(log, calendars, self.actor, uid) {
+            Access::Full => stamp(log, calendars, uid, log.graph().len()),
+            _ => None,
+        };
+
+        let cached = stamp.and_then(|stamp| self.cached(uid, stamp));
+        let Item { listed, is_proposed } = cached.or_else(|| self.fresh(uid, stamp))?;
+
+        // The statements alone do not show that a proposed change was discarded.
+        (is_proposed || !self.range.proposed).then_some(listed)
+    }
+
+    fn cached(&self, uid: &str, stamp: Stamp) -> Option<Item> {
+        let CachedText { basis, text } = self.cache.get(uid)?;
+        let Facts::Item { is_proposed, openings } = &basis.facts else { return None };
+        if basis.stamp != stamp || !views::policies::suffice(self.scope, openings, self.actor) {
+            return None;
+        }
+
+        let may = views::policies::actions(self.scope, uid, openings, self.actor);
+        Some(Item { listed: ListedPolicy { text, may }, is_proposed: *is_proposed })
+    }
+
+    fn fresh(&self, uid: &str, stamp: Option<Stamp>) -> Option<Item> {
+        let Scope { log, calendars, .. } = self.scope;
+        let copy = calendars.event(log, uid)?;
+        let record = views::policies::visible(log, calendars, self.actor, copy)?;
+        let is_proposed = !record.view().proposed.is_empty();
+        let openings = views::policies::openings(&record, self.actor);
+        let may = views::policies::actions(self.scope, uid, &openings, self.actor);
+
+        let dated = views::terms::dated(record, &Actor::NODE, &log.origin(), calendars.today());
+        let mut text = (self.render)(&dated);
+        if let Some(stamp) = stamp {
+            let basis = Basis { stamp, facts: Facts::Item { is_proposed, openings } };
+            text = keep(self.scope, self.cache, uid, basis, text);
+        }
+        Some(Item { listed: ListedPolicy { text, may }, is_proposed })
+    }
+}
+
+struct Item {
+    listed: ListedPolicy,
+    is_proposed: bool,
+}
+
+/// Counts the proofs that offices have received or confirmed entries, as far as a report looks.
+struct Proofs<'a> {
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    /// The report covers the entries before this one, because its heads were once this node's.
+    length: Index,
+    /// The entries that each history's last entry, and each office's last kept acknowledgment, prove it to have.
+    holdings: Vec<Clock>,
+}
+
+impl<'a> Proofs<'a> {
+    fn new(log: &'a Replica, calendars: &'a CalendarState, cut: &Cut) -> Self {
+        let graph = log.graph();
+        let mut holdings =
+            Vec::from_iter(graph.ends(&cut.inside).into_iter().map(|last| graph.clock([last])));
+        let notices =
+            log.roster().offices().filter_map(|key| calendars.acknowledgments().last(key));
+        holdings.extend(notices.map(|notice| graph.clock(stored_heads(graph, &notice))));
+
+        Self { log, calendars, length: cut.inside.values().sum(), holdings }
+    }
+
+    fn current_row(&self, cache: &dyn TextCache, uid: &str, stamp: Stamp) -> Option<String> {
+        let CachedText { basis, text } = cache.get(uid)?;
+        let Facts::Row(receipts) = &basis.facts else { return None };
+        let is_current = basis.stamp == stamp && receipts.count == self.count(&receipts.sources);
+        is_current.then_some(text)
+    }
+
+    fn receipts(&self, entries: Vec<Index>) -> Receipts {
+        let source = |at: Index| {
+            let node = self.log.graph().node(at);
+            SourceEntry { at, branch: node.branch, nth: node.nth }
+        };
+        let sources = Vec::from_iter(entries.into_iter().map(source));
+        Receipts { count: self.count(&sources), sources }
+    }
+
+    fn count(&self, sources: &[SourceEntry]) -> usize {
+        let mut count = 0;
+        for SourceEntry { at, branch, nth } in sources {
+            let has_entry = |clock: &&Clock| clock.get(branch).is_some_and(|length| length > nth);
+            count += self.holdings.iter().filter(has_entry).count();
+
+            let confirmations = self.calendars.receipts().naming(*at, Claim::Confirmed);
+            count += confirmations.iter().filter(|receipt| **receipt < self.length).count();
+        }
+        count
+    }
+}
+
+/// `None` if the policy's text must not be cached, or if it has an entry beyond the first `length` of the log.
+fn stamp(log: &Replica, calendars: &CalendarState, uid: &str, length: Index) -> Option<Stamp> {
+    let successors = calendars.approvals().all_successors(uid);
+    let mut entries = 0;
+    for uid in successors.into_iter().chain([uid]) {
+        let extent = calendars.documents().extent(uid)?;
+        let is_unmerged =
+            calendars.awaits_merge(log, uid) || calendars.projection().is_unverified(uid);
+        if extent.last >= length || is_unmerged || calendars.private().contains(uid) {
+            return None;
+        }
+        entries += u64::from(extent.count);
+    }
+    Some(Stamp { day: calendars.today(), entries })
+}
+
+/// Caches a text and returns it. A failed read looks like missing data, so a text that follows one is not cached.
+fn keep(scope: Scope<'_>, cache: &dyn TextCache, uid: &str, basis: Basis, text: String) -> String {
+    let has_failed = scope.log.graph().has_failed()
+        || scope.calendars.pages().iter().any(|pages| pages.failed().is_some());
+
+    let cached = CachedText { basis: Arc::new(basis), text };
+    if !has_failed {
+        cache.insert(uid, &cached);
+    }
+    cached.text
+}
+
+/// Takes a report's policies, and returns their texts by UID.
+fn take_rows(
+    dated: &mut DatedReport,
+    render: &dyn Fn(&PolicyReport, &Compliance) -> String,
+) -> BTreeMap<String, String> {
+    let policies = std::mem::take(&mut dated.report.policies);
+    let mut rows = BTreeMap::new();
+    for (policy, compliance) in policies.into_iter().zip(dated.compliance.drain(..)) {
+        if let Some(compliance) = compliance {
+            let text = render(&policy, &compliance);
+            rows.insert(policy.policy.uid, text);
+        }
+    }
+    rows
+}

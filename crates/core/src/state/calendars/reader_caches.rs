@@ -1,0 +1,51 @@
+//! Decides when the engine drops the [caches of its readers](crate::model::read_cache).
+
+use std::sync::Arc;
+
+use fasti_base::ids::OfficeId;
+use fasti_replication::replica::Replica;
+
+use crate::model::read_cache::CacheSlots;
+use crate::state::approvals::Approvals;
+use crate::state::caching::is_caching;
+use crate::state::settings::Settings;
+
+/// Empty until the end of the first step.
+#[derive(Clone, Default)]
+pub(crate) struct ReaderCaches(Option<(Premises, Arc<CacheSlots>)>);
+
+/// The facts on which every policy's texts depend.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Premises {
+    /// It changes when a removal or an erasure changes a verdict, and when a body is destroyed or arrives late.
+    revision: u64,
+    /// The number of statements about membership, levels, settings and erasures.
+    statements: usize,
+    office: OfficeId,
+}
+
+impl Premises {
+    pub(super) fn of(log: &Replica, approvals: &Approvals, settings: &Settings) -> Self {
+        let statements = log.membership().statements().len()
+            + log.levels().activations().count()
+            + approvals.four_eyes_settings().count()
+            + settings.entries().count()
+            + log.erasures().all().len();
+        Self { revision: log.graph().revision(), statements, office: log.admitted_key() }
+    }
+}
+
+impl ReaderCaches {
+    /// `None` if the premises have changed since the last step.
+    pub(super) fn slots(&self, premises: Premises) -> Option<Arc<CacheSlots>> {
+        let (known, slots) = self.0.as_ref()?;
+        (*known == premises && is_caching()).then(|| Arc::clone(slots))
+    }
+
+    /// Replaces the slots if the premises have changed.
+    pub(super) fn renew(&mut self, log: &Replica, premises: Premises) {
+        if self.0.as_ref().is_none_or(|(known, _)| *known != premises) {
+            self.0 = Some((premises, Arc::new(CacheSlots::new(log.graph().len()))));
+        }
+    }
+}
