@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use anyhow::Context as _;
-use fasti_tests::{Cluster, Fasti, Node};
+use fasti_tests::{Cluster, Fasti};
 use serde_json::{Value, json};
 
+use crate::cpu::{self, CpuClock};
 use crate::network::{round, spread};
 
 /// One cycle has three approvals, a concurrent pair of edits, an amendment and a sign-off.
@@ -24,6 +24,8 @@ const READS: [(&str, &str); 4] = [
     ("history", "/v1/events/policy-P/history?limit=10"),
 ];
 
+const CALENDAR: &str = "/v1/events?expand=true&from=2024-04-01&to=2024-05-01";
+
 /// One policy at two offices.
 struct Policy {
     cluster: Cluster,
@@ -32,10 +34,10 @@ struct Policy {
     cpu: BTreeMap<&'static str, Vec<f64>>,
 }
 
-/// The figures of each binary.
-pub(crate) fn measure(versions: &[Fasti], edits: usize) -> anyhow::Result<Vec<Value>> {
+/// The figures of each binary. `ages` has the edits of each one's old policy.
+pub(crate) fn measure(versions: &[Fasti], ages: [usize; 2]) -> anyhow::Result<Vec<Value>> {
     let mut pairs = Vec::new();
-    for fasti in versions {
+    for (fasti, edits) in versions.iter().zip(ages) {
         pairs.push([Policy::aged(fasti, CYCLE_EDITS)?, Policy::aged(fasti, edits)?]);
     }
     for _ in 0..ROUNDS {
@@ -45,12 +47,15 @@ pub(crate) fn measure(versions: &[Fasti], edits: usize) -> anyhow::Result<Vec<Va
 }
 
 fn figures(young: &Policy, old: &mut Policy) -> anyhow::Result<Value> {
+    let busy_ms = old.read_when_busy()?;
+
     let node = &mut old.cluster.nodes[0];
     node.stop()?;
     // The file's length, which includes the space that the database reserves for growth.
     let kilobytes = fs::metadata(node.dir().join("fasti.redb"))?.len() as f64 / 1e3;
     let mut figures =
         json!({ "edits": old.edits, "kb_per_edit": round(kilobytes / old.edits as f64) });
+    figures["all_reads_when_busy_ms"] = json!(round(busy_ms));
 
     for (&task, times) in &old.cpu {
         let ratios = times.iter().zip(&young.cpu[task]).map(|(old, young)| old / young);
@@ -115,15 +120,21 @@ impl Policy {
         self.cluster.wait_until_equal()?;
 
         for (task, path) in READS {
-            self.time(task, 0, |policy| {
-                let body = policy.cluster.nodes[0].api().text(path)?;
-                anyhow::ensure!(!body.contains("urn:fasti:problem"), "{path}: {body}");
-                Ok(())
-            })?;
+            self.time(task, 0, |policy| cpu::read(&policy.cluster.nodes[0], path).map(drop))?;
         }
         self.time("approval", 0, |policy| policy.decide("approve"))?;
+        // The other office's receipt of the approval would otherwise arrive during the sign-off.
+        self.cluster.wait_until_equal()?;
         self.time("sign_off", 0, |policy| policy.decide("sign-off"))?;
         self.cluster.wait_until_equal().map(drop)
+    }
+
+    /// The milliseconds for the calendar and all other reads after an edit, while other programs keep the machine busy.
+    fn read_when_busy(&mut self) -> anyhow::Result<f64> {
+        self.edit(0)?;
+        let mut paths = [CALENDAR].into_iter().chain(READS.map(|(_, path)| path));
+        let node = &self.cluster.nodes[0];
+        cpu::time_when_busy(|| paths.try_for_each(|path| cpu::read(node, path).map(drop)))
     }
 
     fn time(
@@ -132,11 +143,10 @@ impl Policy {
         office: usize,
         work: impl FnOnce(&mut Self) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let before = thread_times(&self.cluster.nodes[office])?;
+        let clock = CpuClock::read(&self.cluster.nodes[office])?;
         work(self)?;
-        let after = thread_times(&self.cluster.nodes[office])?;
-        let spent = after.iter().map(|(thread, time)| time - before.get(thread).unwrap_or(&0.0));
-        self.cpu.entry(task).or_default().push(spent.sum());
+        let spent = clock.elapsed(&self.cluster.nodes[office])?;
+        self.cpu.entry(task).or_default().push(spent);
         Ok(())
     }
 
@@ -159,30 +169,21 @@ impl Policy {
     }
 }
 
-/// The text after some edits, each of which raises one number. Random codes keep it from compressing better than prose.
+/// The text after some edits, each of which raises one number.
 fn text(edits: impl Iterator<Item = usize>) -> String {
     let mut days = [10; SENTENCES];
     for edit in edits {
         days[edit * 37 % SENTENCES] += 1;
     }
-    let mut state = 1_u128;
-    let sentences = days.map(|days| {
-        state = state.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
-        format!("Form {state:032x}{:016x} takes {days} days.", state.wrapping_mul(state) >> 64)
-    });
-    Vec::from_iter(sentences.chunks(4).map(|paragraph| paragraph.join(" "))).join("\n\n")
+    prose(1, &days)
 }
 
-/// The CPU time of each thread in milliseconds. The process's own figure has only hundredths of a second.
-fn thread_times(node: &Node) -> anyhow::Result<BTreeMap<std::ffi::OsString, f64>> {
-    let mut times = BTreeMap::new();
-    for thread in fs::read_dir(format!("/proc/{}/task", node.pid().context("it has stopped")?))? {
-        let thread = thread?;
-        // An idle reader may have just ended.
-        let Ok(stat) = fs::read_to_string(thread.path().join("schedstat")) else { continue };
-        let nanoseconds: f64 = stat.split(' ').next().unwrap_or_default().parse()?;
-        times.insert(thread.file_name(), nanoseconds / 1e6);
-    }
-    anyhow::ensure!(!times.is_empty(), "this kernel has no scheduler statistics");
-    Ok(times)
+/// One sentence for each number. Random codes keep the text from compressing better than prose.
+pub(crate) fn prose(seed: u128, days: &[u32]) -> String {
+    let mut state = seed;
+    let sentences = Vec::from_iter(days.iter().map(|days| {
+        state = state.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
+        format!("Form {state:032x}{:016x} takes {days} days.", state.wrapping_mul(state) >> 64)
+    }));
+    Vec::from_iter(sentences.chunks(4).map(|paragraph| paragraph.join(" "))).join("\n\n")
 }

@@ -13,6 +13,7 @@ mod age;
 mod amendments;
 mod browsers;
 mod caldav;
+mod cpu;
 mod decades;
 mod deliver;
 mod document;
@@ -32,6 +33,7 @@ mod network_document;
 mod pages;
 mod proofs;
 mod settle;
+mod size;
 mod traffic;
 #[cfg(target_os = "linux")]
 mod wan;
@@ -74,6 +76,15 @@ struct Args {
     /// Edits of the old policy in age
     #[arg(long, value_name = "N", default_value = "3000")]
     age: usize,
+    /// The same for the other binary, which may be too slow for more
+    #[arg(long, value_name = "N", default_value = "300")]
+    age_beside: usize,
+    /// Policies in size
+    #[arg(long, value_name = "N", default_value = "10000", value_parser = clap::value_parser!(u32).range(1..))]
+    size: u32,
+    /// A directory in which size keeps its policies for later runs
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
     /// Policies with a document of 2 MB
     #[arg(long, value_name = "N", default_value = "1000")]
     with_documents: usize,
@@ -152,6 +163,8 @@ enum What {
     Amendments,
     /// CPU time and disk for a policy of 20 kB after 30 and 3,000 edits; with --beside, in alternating rounds
     Age,
+    /// CPU time and memory of the list and the schedule with 10,000 policies; with --beside, in alternating rounds
+    Size,
     /// Lists and reports of 2,000 policies and an agenda of 3,000 meetings; with --beside, in alternating requests
     Lists,
     /// Memory and propagation with 5,000 policies, with and without the Automerge document
@@ -199,9 +212,15 @@ fn compare(args: &Args) -> anyhow::Result<Value> {
         figures.push(measure(args, &versions[1])?);
     }
     if args.wants(What::Age) {
-        for (own, age) in figures.iter_mut().zip(age::measure(&versions, args.age).context("age")?)
-        {
+        let ages = age::measure(&versions, [args.age, args.age_beside]).context("age")?;
+        for (own, age) in figures.iter_mut().zip(ages) {
             own["age"] = age;
+        }
+    }
+    if args.wants(What::Size) {
+        let sizes = size::measure(&versions, args.size, args.keep.as_deref()).context("size")?;
+        for (own, size) in figures.iter_mut().zip(sizes) {
+            own["size"] = size;
         }
     }
     if args.wants(What::Lists) {
