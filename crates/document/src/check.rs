@@ -11,7 +11,7 @@ use crate::ancestors::Ancestors;
 use crate::error::Refusal::{self, Invalid, Malformed, TooManyOperations, Unsupported};
 use crate::error::{ROWS_MAX, require};
 use crate::history::History;
-use crate::operations::{Found, Operations};
+use crate::operations::{Found, Object, Operations};
 use crate::wire::Scanned;
 
 /// Reading a value is recursive.
@@ -22,28 +22,73 @@ const FIELD_BYTES_MAX: usize = 512;
 /// Automerge stores the differences between times, which must not overflow.
 const TIME_MAX: u64 = 1 << 45;
 
+/// The changes that a change descends from.
+pub(crate) trait Past {
+    /// One of their operations.
+    fn operation(&mut self, id: &OpId) -> Option<Found>;
+
+    /// The object with this ID. It is known to be an operation of theirs, or an earlier one of `current`.
+    fn object(&mut self, current: &Arc<ExpandedChange>, id: &ObjectId) -> Option<Arc<Object>>;
+}
+
 /// Parses a client's change, whose dependencies the history has. Discard `operations` after a refusal.
 pub(crate) fn check(
     history: &History,
     operations: &mut Operations,
     scanned: &Scanned,
 ) -> Result<Change, Refusal> {
-    let change = Change::try_from(&scanned.bytes[..])
-        .map_err(|_| Malformed("its operations are unreadable"))?;
+    let change = parse(scanned)?;
     let ancestors = history.ancestors(&history.positions(change.deps()));
     check_header(history, &ancestors, &change)?;
-    let decoded = Arc::new(change.decode());
+
     operations.decoded += change.len();
-    let mut scope =
-        Scope { history, operations, ancestors, change: &decoded, counter: 0, fields: 0 };
+    check_content(&mut InHistory { history, operations, ancestors }, &change)?;
+    Ok(change)
+}
+
+/// Parses a change, and checks the parts of its header that depend on no other change.
+pub(crate) fn parse(scanned: &Scanned) -> Result<Change, Refusal> {
+    let change = Change::try_from(&scanned.bytes[..])
+        .map_err(|_| Malformed("its operations are unreadable"))?;
+
+    require(
+        change.deps().is_sorted_by(|a, b| a < b),
+        Malformed("its dependencies are not sorted"),
+    )?;
+    require(change.timestamp().unsigned_abs() < TIME_MAX, Invalid("its time is out of range"))?;
+    // An actor's first change can name an author there.
+    require(change.seq() == 1 || change.extra_bytes().is_empty(), Malformed("it has extra bytes"))?;
+    Ok(change)
+}
+
+/// Checks a change's operations.
+pub(crate) fn check_content(past: &mut impl Past, change: &Change) -> Result<(), Refusal> {
+    let decoded = Arc::new(change.decode());
+    let mut scope = Scope { past, change: &decoded, counter: 0, fields: 0 };
     for (counter, op) in (change.start_op().get()..).zip(&decoded.operations) {
         scope.counter = counter;
         scope.check(op)?;
     }
+
     // Automerge keeps only the operations, and must arrive at the same hash when it encodes them again.
     let again = Change::from(Arc::unwrap_or_clone(decoded));
-    require(again.raw_bytes() == scanned.bytes, Malformed("its encoding is not canonical"))?;
-    Ok(change)
+    require(again.raw_bytes() == change.raw_bytes(), Malformed("its encoding is not canonical"))
+}
+
+/// Checks a change's first operation counter. `ancestors_max` is the highest counter of its ancestors, and `known_max` that of
+/// any change.
+pub(crate) fn check_counter(
+    change: &Change,
+    ancestors_max: u64,
+    known_max: u64,
+) -> Result<(), Refusal> {
+    let first = ancestors_max + 1;
+    // A change at earlier heads is numbered after all of its author's. An empty one that skips counters does not load.
+    let last = if change.is_empty() { first } else { known_max + ROWS_MAX };
+    require(
+        (first..=last).contains(&change.start_op().get()),
+        Invalid("its operation counter is out of range"),
+    )
 }
 
 fn check_header(history: &History, ancestors: &Ancestors, change: &Change) -> Result<(), Refusal> {
@@ -52,26 +97,32 @@ fn check_header(history: &History, ancestors: &Ancestors, change: &Change) -> Re
     // The actors of release 0.4 have no prefix.
     let author = earlier.first().map_or_else(|| Author::of(actor), |at| history.links[*at].author);
     require(author == Author::Client && !deps.is_empty(), Refusal::Foreign)?;
-    require(deps.is_sorted_by(|a, b| a < b), Malformed("its dependencies are not sorted"))?;
     let follows = earlier.last().is_none_or(|last| ancestors.contains(*last));
     require(follows && change.seq() == earlier.len() as u64 + 1, Refusal::ForkedActor)?;
-    let first = history.max_op_at(&history.positions(deps)) + 1;
-    // A change at earlier heads is numbered after all of its author's. An empty one that skips counters does not load.
-    let last = if change.is_empty() { first } else { history.max_op + ROWS_MAX };
-    require(
-        (first..=last).contains(&change.start_op().get()),
-        Invalid("its operation counter is out of range"),
-    )?;
-    require(change.timestamp().unsigned_abs() < TIME_MAX, Invalid("its time is out of range"))?;
-    // An actor's first change can name an author there.
-    require(change.seq() == 1 || change.extra_bytes().is_empty(), Malformed("it has extra bytes"))
+    check_counter(change, history.max_op_at(&history.positions(deps)), history.max_op)
 }
 
-/// What one operation may refer to.
-struct Scope<'a> {
+/// The ancestors of a change in an editor's document.
+struct InHistory<'a> {
     history: &'a History,
     operations: &'a mut Operations,
     ancestors: Ancestors,
+}
+
+impl Past for InHistory<'_> {
+    fn operation(&mut self, id: &OpId) -> Option<Found> {
+        let (at, found) = self.operations.find(self.history, id)?;
+        self.ancestors.contains(at).then_some(found)
+    }
+
+    fn object(&mut self, current: &Arc<ExpandedChange>, id: &ObjectId) -> Option<Arc<Object>> {
+        self.operations.object(self.history, current, id)
+    }
+}
+
+/// What one operation may refer to.
+struct Scope<'a, P> {
+    past: &'a mut P,
     change: &'a Arc<ExpandedChange>,
     /// The operation's own counter.
     counter: u64,
@@ -79,14 +130,13 @@ struct Scope<'a> {
     fields: usize,
 }
 
-impl Scope<'_> {
+impl<P: Past> Scope<'_, P> {
     fn check(&mut self, op: &Op) -> Result<(), Refusal> {
         let is_known = match &op.obj {
             ObjectId::Root => true,
             ObjectId::Id(id) => self.earlier(id).is_some(),
         };
-        let object =
-            is_known.then(|| self.operations.object(self.history, self.change, &op.obj)).flatten();
+        let object = is_known.then(|| self.past.object(self.change, &op.obj)).flatten();
         let object = object.ok_or(Invalid("it edits an unknown object"))?;
         require(object.depth < DEPTH_MAX, Invalid("its values are nested too deeply"))?;
         if let Some(name) = object.field(&op.key) {
@@ -114,8 +164,7 @@ impl Scope<'_> {
         if let Some(own) = Found::in_change(self.change, id) {
             return (id.0 < self.counter).then_some(own);
         }
-        let (at, found) = self.operations.find(self.history, id)?;
-        self.ancestors.contains(at).then_some(found)
+        self.past.operation(id)
     }
 }
 

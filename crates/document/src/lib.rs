@@ -28,6 +28,7 @@
 //! | `sync` | An editing client's connection |
 //! | `read_only` | The notice for a client that edits through a read-only URL |
 //! | `wire`, `check`, `operations` | Validate a change's bytes, and then its references |
+//! | [`draft`] | From a draft of the network's document to writes |
 //! | `edits`, `versions` | From changes to writes |
 //! | `unfinished` | Recognize a half-typed day |
 //! | `intent`, `replay`, `keystrokes` | Find the value that a user meant, where Automerge showed a mix or hid their keys |
@@ -45,6 +46,7 @@ mod assignments;
 mod catalog;
 mod check;
 mod diff;
+pub mod draft;
 mod editor;
 mod edits;
 mod error;
@@ -82,7 +84,7 @@ pub use library::Library;
 pub use outcomes::{Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
 pub use pending::WorkingCopy;
 pub use read_only::with_read_only_notice;
-pub use shared::Shared;
+pub use shared::{Shared, exchange_read_only};
 pub use sync::Connection;
 pub use update::Strings;
 pub use versions::Edit;

@@ -53,6 +53,18 @@ impl Found {
 }
 
 impl Object {
+    pub(crate) fn root() -> Self {
+        Self { kind: ObjType::Map, depth: 0, path: Path::new(), has_fields: true }
+    }
+
+    /// The object that an operation on this one makes, if it makes one.
+    pub(crate) fn child(&self, op: &Op) -> Option<Self> {
+        let OpType::Make(kind) = op.action else { return None };
+        let path = self.path_of(&op.key);
+        let has_fields = kind == ObjType::Map && self.has_fields && has_fields(&path);
+        Some(Self { kind, depth: self.depth + 1, path, has_fields })
+    }
+
     /// The path that an operation on this object touches.
     pub(crate) fn path_of(&self, key: &Key) -> Path {
         let mut path = self.path.clone();
@@ -116,22 +128,14 @@ impl Operations {
         id: &ObjectId,
     ) -> Option<Arc<Object>> {
         let ObjectId::Id(id) = id else {
-            return Some(Arc::new(Object {
-                kind: ObjType::Map,
-                depth: 0,
-                path: Path::new(),
-                has_fields: true,
-            }));
+            return Some(Arc::new(Object::root()));
         };
         if let Some(object) = self.objects.get(id) {
             return Some(Arc::clone(object));
         }
         let found = Found::in_change(current, id).or_else(|| Some(self.find(history, id)?.1))?;
-        let OpType::Make(kind) = found.op().action else { return None };
         let parent = self.object(history, current, &found.op().obj)?;
-        let path = parent.path_of(&found.op().key);
-        let has_fields = kind == ObjType::Map && parent.has_fields && has_fields(&path);
-        let object = Arc::new(Object { kind, depth: parent.depth + 1, path, has_fields });
+        let object = Arc::new(parent.child(found.op())?);
         self.objects.insert(id.clone(), Arc::clone(&object));
         Some(object)
     }

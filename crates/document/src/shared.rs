@@ -54,18 +54,7 @@ impl Shared {
         state: &mut State,
         message: Option<Message>,
     ) -> Result<Option<Message>, Error> {
-        if let Some(mut message) = message {
-            message.changes = ChunkList::empty();
-            // Automerge would send a change once for each time that it is named.
-            message.need.sort_unstable();
-            message.need.dedup();
-            // A client can take a read-only notice for a shared change, and Automerge would restart the sync.
-            for have in &mut message.have {
-                have.last_sync.retain(|hash| self.history.has(hash));
-            }
-            self.history.document.receive_sync_message(state, message)?;
-        }
-        Ok(self.document().generate_sync_message(state))
+        exchange_read_only(&mut self.history.document, state, message)
     }
 
     /// Continues a history under a new actor.
@@ -124,6 +113,29 @@ impl Shared {
             }
         }
     }
+}
+
+/// One step of the sync protocol with a client of any document that it cannot change.
+///
+/// # Errors
+/// If the message is invalid.
+pub fn exchange_read_only(
+    document: &mut Automerge,
+    state: &mut State,
+    message: Option<Message>,
+) -> Result<Option<Message>, Error> {
+    if let Some(mut message) = message {
+        message.changes = ChunkList::empty();
+        // Automerge would send a change once for each time that it is named.
+        message.need.sort_unstable();
+        message.need.dedup();
+        // A client can take a read-only notice or another office's change for a shared one. Automerge would restart the sync.
+        for have in &mut message.have {
+            have.last_sync.retain(|hash| document.get_change_meta_by_hash(hash).is_some());
+        }
+        document.receive_sync_message(state, message)?;
+    }
+    Ok(document.generate_sync_message(state))
 }
 
 pub(crate) fn policy_ids(document: &Automerge) -> Vec<String> {

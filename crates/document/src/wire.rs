@@ -21,6 +21,9 @@ const ACTOR_BYTES_MAX: usize = 64;
 /// Automerge stores counters in 32 bits.
 const NUMBER_MAX: u64 = 1 << 31;
 
+/// This many bytes of keys or values weigh as much as an operation.
+const OPERATION_BYTES: u64 = 64;
+
 const MAGIC: [u8; 4] = [0x85, 0x6f, 0x4a, 0x83];
 const UNCOMPRESSED_CHANGE: u8 = 1;
 const COMPRESSED_COLUMN: u64 = 8;
@@ -31,6 +34,8 @@ pub(crate) struct Scanned {
     pub(crate) hash: ChangeHash,
     pub(crate) deps: Vec<ChangeHash>,
     pub(crate) bytes: Vec<u8>,
+    /// Its decoded size in operations. Long keys and values, and many replaced values, count as more.
+    pub(crate) weight: u64,
 }
 
 /// Checks the first change in `bytes`, and moves past it.
@@ -55,12 +60,14 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
         (body.unsigned()?, body.unsigned()?, body.signed()?, body.blob()?);
     require(seq.max(start_op) < NUMBER_MAX, Malformed("a counter is too large"))?;
     let actors = 1 + body.list(Reader::actor)?.len() as u64;
+    let mut weight = 0;
     for (spec, length) in body.list(|body| Ok((body.unsigned()?, body.unsigned()?)))? {
         require(spec & COMPRESSED_COLUMN == 0, Malformed("a column is compressed"))?;
-        check_column(COLUMN_TYPES[(spec & 7) as usize], Reader(body.take(length)?), actors)?;
+        let column = COLUMN_TYPES[(spec & 7) as usize];
+        weight = weight.max(check_column(column, Reader(body.take(length)?), actors)?);
     }
     *bytes = reader.0;
-    Ok(Scanned { hash, deps, bytes: chunk.to_vec() })
+    Ok(Scanned { hash, deps, bytes: chunk.to_vec(), weight })
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -88,7 +95,8 @@ const COLUMN_TYPES: [Column; 8] = [
     Column::Value,
 ];
 
-fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<(), Refusal> {
+/// Returns the column's weight.
+fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<u64, Refusal> {
     let (mut rows, mut expanded, mut counter) = (0_u64, 0_u64, 0_i64);
     let expanded_max = if column == Column::Group { ROWS_MAX } else { EXPANDED_BYTES_MAX };
     while column != Column::Value && !reader.0.is_empty() {
@@ -123,7 +131,7 @@ fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<(
             require(expanded <= expanded_max, TooManyOperations)?;
         }
     }
-    Ok(())
+    Ok(rows.max(expanded / OPERATION_BYTES))
 }
 
 struct Reader<'a>(&'a [u8]);

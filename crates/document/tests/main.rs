@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod crossings;
+mod drafts;
 mod histories;
 mod interpretation;
 mod library;

@@ -128,7 +128,9 @@ impl Run {
                 let _ = self.send(client, &bytes);
             }
             kind => {
-                let Some(change) = edit(&self.clients[client], input)? else { return Ok(()) };
+                let Some(change) = edit(&self.clients[client], &KEYS, input)? else {
+                    return Ok(());
+                };
                 let honest = change.raw_bytes();
                 let bytes = match kind {
                     4..7 => honest.to_vec(),
@@ -230,7 +232,11 @@ fn read(document: &Automerge, id: &ObjId) -> serde_json::Value {
 }
 
 /// A change that Automerge's own API makes.
-fn edit(client: &Automerge, input: &mut Unstructured<'_>) -> Result<Option<Change>> {
+pub(crate) fn edit(
+    client: &Automerge,
+    keys: &[&str],
+    input: &mut Unstructured<'_>,
+) -> Result<Option<Change>> {
     let mut copy = client.clone();
     let mut tx = copy.transaction();
     for _ in 0..input.int_in_range(1..=4)? {
@@ -241,7 +247,7 @@ fn edit(client: &Automerge, input: &mut Unstructured<'_>) -> Result<Option<Chang
         }
         loop {
             let prop: Prop = match tx.object_type(&object).unwrap() {
-                ObjType::Map | ObjType::Table => (*input.choose(&KEYS)?).into(),
+                ObjType::Map | ObjType::Table => (*input.choose(keys)?).into(),
                 _ => input.int_in_range(0..=tx.length(&object))?.into(),
             };
             match child(&tx, &object, prop.clone()).filter(|_| input.ratio(3, 4).unwrap_or(false)) {
@@ -298,7 +304,7 @@ fn scalar(input: &mut Unstructured<'_>) -> Result<ScalarValue> {
 }
 
 /// Encodes a change again, with references to other operations of the history or of the change itself.
-fn alter_operations(
+pub(crate) fn alter_operations(
     client: &Automerge,
     mut change: ExpandedChange,
     input: &mut Unstructured<'_>,
@@ -375,7 +381,7 @@ fn action(input: &mut Unstructured<'_>) -> Result<OpType> {
     })
 }
 
-fn alter_bytes(mut bytes: Vec<u8>, input: &mut Unstructured<'_>) -> Result<Vec<u8>> {
+pub(crate) fn alter_bytes(mut bytes: Vec<u8>, input: &mut Unstructured<'_>) -> Result<Vec<u8>> {
     for _ in 0..input.int_in_range(1..=4)? {
         // The columns are at the end.
         let at = bytes.len() - 1 - input.choose_index(bytes.len())?;
@@ -389,7 +395,7 @@ fn alter_bytes(mut bytes: Vec<u8>, input: &mut Unstructured<'_>) -> Result<Vec<u
     Ok(bytes)
 }
 
-fn repair_checksum(bytes: &mut [u8]) {
+pub(crate) fn repair_checksum(bytes: &mut [u8]) {
     if let Some((header, rest)) = bytes.split_at_mut_checked(8) {
         header[4..].copy_from_slice(&Sha256::digest(rest)[..4]);
     }

@@ -14,6 +14,7 @@
 //! | `icalendar` | iCalendar files | Expansion is bounded, and exported events can be imported again |
 //! | `mail_reply` | iMIP replies, as MIME messages | A reply changes only the participation of invited addresses |
 //! | `automerge` | An editing client's changes | Only validation rejects a change, and the client matches the node after each response |
+//! | `draft` | A submitted draft of the network's document | Only validation rejects a draft, and the node reads the values that its author sees |
 //! | `node_file` | `node.json` | Decoded values survive a round trip |
 //! | `http` | HTTP requests | No response has a 5xx status, and a restart preserves the state |
 //! | `guard` | Histories that members signed | Nodes show the same state, regardless of delivery order and restarts |
@@ -25,6 +26,7 @@
 mod automerge_changes;
 mod bundle;
 mod codecs;
+mod drafts;
 mod event;
 mod frames;
 mod guard;
@@ -45,6 +47,7 @@ pub type Target = fn(&[u8]);
 pub const TARGETS: &[(&str, Target)] = &[
     ("automerge", automerge_changes::automerge),
     ("bundle", bundle::bundle),
+    ("draft", drafts::draft),
     ("event", event::event),
     ("frame_of_member", guard::frame_of_member),
     ("frames", frames::frames),
