@@ -3,6 +3,8 @@
 //! A *write-back* is a *record* of fields together with the *base* that it was edited from. Only the fields that differ
 //! from the base are written. Here, the editor supplies both as payloads: the values before the edit, and those after it.
 
+use std::collections::BTreeMap;
+
 use fasti_base::error::{CommandError, Object};
 use fasti_events::event::{self, Flat};
 use serde_json::Value;
@@ -57,6 +59,49 @@ impl Edited {
         let paths = changed.map(|(path, _)| path).collect();
         Ok(Self { record, base, paths, refused })
     }
+
+    /// Adds the changes between two versions of all amendments, by day.
+    pub fn with_amendments(
+        mut self,
+        before: &Object,
+        after: &Object,
+    ) -> Result<Self, CommandError> {
+        let in_payload =
+            |all| Object::from_iter([(AMENDMENTS.name.to_owned(), Value::Object(all))]);
+        if !before.is_empty() {
+            self.base.extend(paths::flatten(in_payload(before.clone()))?);
+        }
+        if before == after {
+            return Ok(self);
+        }
+
+        // A write-back is warned of the amendments that it omits, so the record also has the unchanged ones.
+        let mut listed = after.clone();
+        for day in before.keys() {
+            listed.entry(day).or_insert(Value::Null);
+        }
+        let record = in_payload(listed);
+
+        let fields = paths::flatten(record.clone())?;
+        let changed = fields.into_iter().filter(|(path, leaf)| self.base.get(path) != Some(leaf));
+        self.paths.extend(changed.map(|(path, _)| path));
+        self.record.extend(record);
+        Ok(self)
+    }
+}
+
+/// The payload on a day, from the `original` one and its amendments by day.
+pub fn terms_on(day: &str, original: &Object, all: &Object) -> Object {
+    let begun = BTreeMap::from_iter(all.iter().filter(|(from, _)| from.as_str() <= day));
+    let mut terms = original.clone();
+    for fields in begun.into_values().filter_map(Value::as_object) {
+        // A meeting is replaced whole.
+        if fields.contains_key(MEETING.name) {
+            terms.shift_remove(MEETING.name);
+        }
+        amendments::merge(&mut terms, fields);
+    }
+    terms
 }
 
 /// The value at `path` within the value of the field `name`, as a flat record has it. Null if it lacks that path.

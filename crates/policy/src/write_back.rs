@@ -418,21 +418,26 @@ impl Merger<'_> {
     /// Gives the values of a new amendment the changes to the earlier terms that the record lacks.
     fn merge_into_new_amendment(&self, plan: &mut Plan) {
         let Self { salt, held, working_copy, history, .. } = *self;
-        let Some(from) = self.from else { return };
         if !history.merges_parts() {
             return;
         }
 
-        let amendment = values::NewAmendment { salt, held, from, working_copy, history };
-        let fields = plan.changes.iter_mut().filter(|(path, _)| paths::split(path).0.is_none());
-        for (path, leaf) in fields {
-            let Some((result, clashes)) = amendment.merge(path, leaf) else { continue };
+        for (path, leaf) in &mut plan.changes {
+            let (listed_day, name) = paths::split(path);
+            let period = match listed_day {
+                Some(day) => held.terms_on.get(day).zip(parse_day(day)),
+                None => Some(held).zip(self.from),
+            };
+            let Some((held, from)) = period else { continue };
+
+            let amendment = values::NewAmendment { salt, held, from, working_copy, history };
+            let Some((result, clashes)) = amendment.merge(name, leaf) else { continue };
             if clashes {
                 plan.replacing_earlier.push(path.clone());
             }
             if result != *leaf {
                 let own = std::mem::replace(leaf, result.clone());
-                let name = path.clone();
+                let name = name.to_owned();
                 plan.merges.push(MergedValue { name, result, own, rival: None, is_seen: false });
             }
         }

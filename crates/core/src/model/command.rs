@@ -101,6 +101,7 @@ pub use crate::model::{
     Scheduling,
 };
 pub use crate::model::{DescribeMembers, DescribeNode, MemberStatus, NodeSummary};
+use crate::model::{DraftEntries, FindDraftEntries};
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
@@ -239,6 +240,8 @@ commands! {
     /// The policy's current state.
     Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke,
         ApproveChanges, RejectChanges, Reinstate;
+    /// The entries, and the number of erasures.
+    DraftEntries(DraftEntries) for FindDraftEntries;
     /// What was approved.
     ApprovedSide(ApprovedSide) for ApproveSide;
     /// Up to [`POLICIES_AT_ONCE`] policies, sorted by UID. A shorter page is the last.

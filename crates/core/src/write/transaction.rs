@@ -70,6 +70,8 @@ pub(crate) struct Transaction<'a> {
     keeping_marks: Vec<String>,
     is_incremental: bool,
     is_from_copy: bool,
+    /// The salt of the next edit, if it is not random.
+    next_salt: Option<[u8; 16]>,
 }
 
 /// What handlers collect besides entries: the step's messages for operators, and facts for the current command's response.
@@ -150,6 +152,7 @@ impl<'a> Transaction<'a> {
             keeping_marks: Vec::new(),
             is_incremental: false,
             is_from_copy: false,
+            next_salt: None,
         }
     }
 
@@ -209,6 +212,11 @@ impl<'a> Transaction<'a> {
     /// Declares that the edits from now on derive from a copy that shows no conflicts, whatever their kind of change.
     pub(crate) fn set_from_copy(&mut self) {
         self.is_from_copy = true;
+    }
+
+    /// Gives the next edit's entry a salt by which any office can recognize it.
+    pub(crate) fn set_next_salt(&mut self, salt: Option<[u8; 16]>) {
+        self.next_salt = salt;
     }
 
     /// Whether the network has authors' times and merges values by their parts.
@@ -693,8 +701,10 @@ impl<'a> Transaction<'a> {
 
         let person = self.actor.name().unwrap_or_default();
         let draft = Draft { statement, person, time: self.time, annotation };
+        let salt =
+            if matches!(statement, Statement::Edit(_)) { self.next_salt.take() } else { None };
         let entry = match branch {
-            None => self.log.append(self.calendars, &draft),
+            None => self.log.append_with_salt(self.calendars, &draft, salt),
             Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch),
         }?;
 

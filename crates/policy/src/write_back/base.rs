@@ -55,6 +55,10 @@ pub struct Base {
     /// Whether the system has had a newer delivery.
     #[serde(skip)]
     pub age: Age,
+    /// For an edit that lists amendments: the terms that its author had on the first day of each changed one. A field that is
+    /// new to an amendment started from those.
+    #[serde(skip)]
+    pub terms_on: BTreeMap<String, Base>,
 }
 
 /// How a returned delivery relates to the later ones of the same policy.
@@ -110,6 +114,11 @@ impl Base {
             base.set(salt, path, path, leaf);
         }
         base
+    }
+
+    /// A record with the original terms and the amendments apart.
+    pub fn of_periods(salt: Salt, values: &Flat, is_ended: bool) -> Self {
+        Self { is_ended, ..Self::of_values(salt, values, &Object::new(), amendments::ORIGINAL) }
     }
 
     /// Whether both describe the same record.

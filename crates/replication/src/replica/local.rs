@@ -60,12 +60,24 @@ impl Replica {
         state: &mut dyn StateMachine,
         draft: &Draft<'_>,
     ) -> Result<EntryHash, CommandError> {
+        self.append_with_salt(state, draft, None)
+    }
+
+    /// Like [`Self::append`]. A given `salt` replaces a new one, and must be as unpredictable.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn append_with_salt(
+        &mut self,
+        state: &mut dyn StateMachine,
+        draft: &Draft<'_>,
+        salt: Option<[u8; 16]>,
+    ) -> Result<EntryHash, CommandError> {
         let mut parents: Vec<_> = self.graph.tips().map(|at| self.graph.node(at).hash).collect();
         let log = self.writer.own_log(&self.graph, &mut self.pages);
         parents.sort();
         // Only a Byzantine member can cause more tips. The next entry covers the rest.
         parents.truncate(PARENTS_MAX);
-        self.append_local(state, draft, parents, log)
+        self.append_local(state, draft, parents, log, salt)
     }
 
     /// Appends a local entry that is concurrent with everything outside the branch's ancestry.
@@ -79,7 +91,7 @@ impl Replica {
         self.writer.seal(&mut self.graph);
         self.writer.aside = Some(branch.log);
         let log = LogId { author: self.office(), incarnation: branch.log };
-        let hash = self.append_local(state, draft, branch.parents, log);
+        let hash = self.append_local(state, draft, branch.parents, log, None);
         self.writer.seal(&mut self.graph);
         hash
     }
@@ -101,6 +113,7 @@ impl Replica {
         &Draft { statement, person, time, annotation }: &Draft<'_>,
         mut parents: Vec<EntryHash>,
         log: LogId,
+        salt: Option<[u8; 16]>,
     ) -> Result<EntryHash, CommandError> {
         let (seq, prev) = next_place(&self.graph, self.network, &log);
         // The previous entry of the same log is an implicit parent.
@@ -119,7 +132,8 @@ impl Replica {
             _ => 0,
         };
 
-        let body = Ok(Body { salt: self.writer.salt(), person: person.into(), statement: encoded });
+        let salt = salt.unwrap_or_else(|| self.writer.salt());
+        let body = Ok(Body { salt, person: person.into(), statement: encoded });
         let link = Link { rules: self.rules(), parents, time, kind, about, counter, body };
         let entry = Entry { log, seq, prev, link };
         let hash = entry.hash();

@@ -5,6 +5,7 @@ use fasti_policy::PolicyEvent;
 
 use super::Dispatcher;
 use crate::machine::publishing::Publisher;
+use crate::model::FindDraftEntries;
 use crate::model::command::{
     AnswerRequests, Approve, ApproveChanges, AwaitsApproval, EditPolicySettings, EditTerms,
     FourEyes, Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
@@ -15,7 +16,7 @@ use crate::query::views;
 use crate::state::rules;
 use crate::write::handlers::policies::selection::Selection;
 use crate::write::handlers::policies::{approvals, reinstate, settings, sign_off};
-use crate::write::handlers::publications::term_edits;
+use crate::write::handlers::publications::{drafts, term_edits};
 use crate::write::transaction::Transaction;
 
 impl Handler<PolicyEvent> for Dispatcher<'_> {
@@ -34,6 +35,12 @@ impl Handler<PolicyEvent> for Dispatcher<'_> {
 impl Handler<EditTerms> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: EditTerms) -> Handled<EditTerms> {
         term_edits::edit(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<FindDraftEntries> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, request: FindDraftEntries) -> Handled<FindDraftEntries> {
+        Ok(drafts::find(self.log, self.calendars, &request.policy, &request.salts))
     }
 }
 

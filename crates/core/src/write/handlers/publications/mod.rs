@@ -1,5 +1,6 @@
 //! Publications and edits of terms, compared with the values that their sender had seen.
 
+pub(crate) mod drafts;
 mod earlier_values;
 mod own_pending;
 mod sender;

@@ -1,6 +1,6 @@
 //! Applies an edit of a policy's terms that states the values which its author saw.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::{CommandError, Object, Written, invalid};
 use fasti_events::event::LeafExt as _;
@@ -8,7 +8,9 @@ use fasti_events::event::{Leaf, unflatten};
 use fasti_policy::fields::{FROM, ID, REVIEW};
 use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use fasti_policy::sender_time::{Sender, Sent};
-use fasti_policy::term_edits::{Edited, pending_merge_warning, shown_amendments, value_within};
+use fasti_policy::term_edits::{
+    Edited, pending_merge_warning, shown_amendments, terms_on, value_within,
+};
 use fasti_policy::write_back::{Base, History as _, Salt, record_of};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, amendments, paths};
 use fasti_replication::log::graph::Index;
@@ -16,8 +18,8 @@ use fasti_replication::statement::annotation::Annotation;
 use serde_json::Value;
 
 use super::earlier_values::Earlier;
-use super::{sender, write_back};
-use crate::model::EditTerms;
+use super::{drafts, sender, write_back};
+use crate::model::{DraftEdit, EditTerms};
 use crate::query::views::terms::stated;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, meetings};
@@ -35,17 +37,30 @@ const TAKEN: &str = "another policy already has this ID. It may be a draft, awai
 const RESPELLED: &str = "this is another spelling of the field's value, so it changes nothing";
 const ALONE: &str = "it applies to no changed field; set it in the same change as the fields";
 
-pub(crate) fn edit(tx: &mut Transaction<'_>, request: EditTerms) -> Result<Written, CommandError> {
-    let erasures =
-        || tx.log().erasures().all().len() + tx.calendars().retention().person_requests().count();
-    if request.erasures.is_some_and(|known| known != erasures() as u64) {
+pub(crate) fn edit(
+    tx: &mut Transaction<'_>,
+    mut request: EditTerms,
+) -> Result<Written, CommandError> {
+    if request
+        .erasures
+        .is_some_and(|known| known != drafts::erasure_count(tx.log(), tx.calendars()))
+    {
         return Err(CommandError::Unavailable(
             "an erasure has arrived since the edit was read".into(),
         ));
     }
     let uid = policy::uid(&request.policy);
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-    let edited = Edited::between(&request.policy, request.base.clone(), request.terms.clone())?;
+    if let Some(draft) = &request.draft {
+        if !drafts::find(tx.log(), tx.calendars(), &request.policy, &draft.salts).entries.is_empty()
+        {
+            return Err(CommandError::AlreadyProcessed);
+        }
+        tx.set_next_salt(draft.salts.last().copied());
+        restore_carriage_returns(tx, &mut request);
+    }
+
+    let edited = edited_from(request.base.clone(), &request)?;
     let (mut written, mut outcomes) = match (tx.event(&uid).is_ok(), request.is_new) {
         (false, true) => add(tx, &request)?,
         (false, false) => return Err(CommandError::UnknownPolicy(request.policy)),
@@ -66,13 +81,36 @@ pub(crate) fn edit(tx: &mut Transaction<'_>, request: EditTerms) -> Result<Writt
     Ok(written)
 }
 
+/// A draft shows a lone CR as LF. Gives its edited base values their stored line ends, or each would be a colleague's change.
+fn restore_carriage_returns(tx: &Transaction<'_>, request: &mut EditTerms) {
+    let Some(event) = tx.working_copy(&policy::uid(&request.policy)) else { return };
+    let with_line_feeds = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n");
+
+    for (name, stored) in policy::published(event.object()).unwrap_or_default() {
+        let Some(base) = request.base.get_mut(&name) else { continue };
+        let is_edited = request.terms.get(&name) != Some(&*base);
+        let is_shown_as_base = stored.as_str().is_some_and(|text| *base == with_line_feeds(text));
+        if is_edited && is_shown_as_base {
+            *base = stored;
+        }
+    }
+}
+
+/// The changes that lead from `base` to the request's values.
+fn edited_from(base: Object, request: &EditTerms) -> Result<Edited, CommandError> {
+    let edited = Edited::between(&request.policy, base, request.terms.clone())?;
+    match &request.draft {
+        Some(draft) => edited.with_amendments(&draft.base_amendments, &draft.amendments),
+        None => Ok(edited),
+    }
+}
+
 fn add(
     tx: &mut Transaction<'_>,
     request: &EditTerms,
 ) -> Result<(Written, Vec<FieldOutcome>), CommandError> {
     // The author's earlier edits of the policy were refused, so all fields are new.
-    let Edited { mut record, paths, .. } =
-        Edited::between(&request.policy, Object::new(), request.terms.clone())?;
+    let Edited { mut record, paths, .. } = edited_from(Object::new(), request)?;
     record.insert(ID.name.into(), request.policy.as_str().into());
     let mut publication = PolicyEvent::new(PolicyKind::Start, record)?;
     let (sender, first_new) = (load_sender(tx, &mut publication, request), tx.log().graph().len());
@@ -90,14 +128,29 @@ fn change(
     edited: &Edited,
 ) -> Result<(Written, Vec<FieldOutcome>), CommandError> {
     let id = Object::from_iter([(ID.name.to_owned(), request.policy.as_str().into())]);
-    let mut publication =
-        PolicyEvent { data: edited.record.clone(), ..PolicyEvent::new(PolicyKind::Update, id)? };
+    let kind = match request.draft.as_ref().and_then(|draft| draft.cancels) {
+        Some(true) => PolicyKind::Cancel,
+        Some(false) => PolicyKind::Start,
+        None => PolicyKind::Update,
+    };
+    let mut publication = PolicyEvent {
+        kind,
+        data: edited.record.clone(),
+        ..PolicyEvent::new(PolicyKind::Update, id)?
+    };
     let sender = load_sender(tx, &mut publication, request);
-    let (record, salt) = (tx.policy(&publication.uid()), Salt([0; 16]));
-    let mut base =
-        Base::of_values(salt, &edited.base, stated(&record), request.day.unwrap_or(record.today));
-    base.seen = shown_amendments(stated(&record), &request.timeline);
-    drop(record);
+
+    let salt = Salt([0; 16]);
+    let mut base = match &request.draft {
+        Some(draft) => base_of_draft(salt, request, draft, edited)?,
+        None => {
+            let record = tx.policy(&publication.uid());
+            let day = request.day.unwrap_or(record.today);
+            let mut base = Base::of_values(salt, &edited.base, stated(&record), day);
+            base.seen = shown_amendments(stated(&record), &request.timeline);
+            base
+        }
+    };
     (base.appends, base.is_typed) = (true, request.is_typed);
     base.seen.extend(seen_values(tx, &publication, request, edited));
     base.seen.extend(merges_of_seen(tx, &publication.uid(), &base.seen));
@@ -109,6 +162,25 @@ fn change(
         written.warnings.extend(merges.iter().filter_map(pending_merge_warning));
     }
     Ok((written, outcomes))
+}
+
+/// A draft shows each period apart, so no amendment supplies its terms.
+fn base_of_draft(
+    salt: Salt,
+    request: &EditTerms,
+    draft: &DraftEdit,
+    edited: &Edited,
+) -> Result<Base, CommandError> {
+    let is_cancelled = draft.cancels == Some(false);
+    let mut base = Base::of_periods(salt, &edited.base, is_cancelled);
+
+    let amended_days = edited.paths.iter().filter_map(|path| paths::split(path).0);
+    for day in BTreeSet::from_iter(amended_days) {
+        let terms = terms_on(day, &request.base, &draft.base_amendments);
+        base.terms_on
+            .insert(day.to_owned(), Base::of_periods(salt, &paths::flatten(terms)?, false));
+    }
+    Ok(base)
 }
 
 /// The stored form of each value that the author has seen in a changed field, by the path that the change writes.
