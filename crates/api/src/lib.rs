@@ -24,6 +24,7 @@
 //! | `http`, `listing`, `openapi` | Errors, preconditions, long responses and the OpenAPI description |
 //! | `client`, `handle`, `readers`, `state` | Access to the node |
 //! | `document`, `document_keeper`, `editing` | The policy calendar as an Automerge document, and the writes of its editors |
+//! | `drafts` | The writes of a draft of the network's Automerge document |
 //! | `files`, `inventory`, `named_documents` | The files that policies name as their documents |
 //! | `conflict` | A conflict with its passages, for all responses |
 //! | `duties` | The items that each user must act on |
@@ -40,6 +41,7 @@ mod demo;
 pub mod doctor;
 mod document;
 mod document_keeper;
+mod drafts;
 mod duties;
 mod editing;
 mod files;
@@ -75,6 +77,7 @@ pub use client::Client;
 pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
+pub use drafts::{DraftOutcome, DraftOutcomeKind, SubmitError, Submitted, submit_draft};
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
 pub use editing::{AppliedChanges, apply_automerge, save_automerge};
 pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};

@@ -19,7 +19,7 @@ use crate::http::problem::Problem;
 use crate::http::{attachments, dry_run};
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::{attempts, automerge, documents, duties, people, policy_spans, tokens};
+use crate::v1::{attempts, automerge, documents, drafts, duties, people, policy_spans, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, offices,
@@ -141,9 +141,12 @@ routes! {
     READER   get    "/v1/report/overview"              report::{overview, OVERVIEW};
 
     READER   get    "/v1/automerge"                    automerge::{read, READ};
+    READER   get    "/v1/automerge/network"            automerge::{read_network, READ_NETWORK};
     READER   post   "/v1/automerge/urls"               automerge::{add_url, ADD_URL};
     READER   delete "/v1/automerge/urls/{id}"          automerge::{remove_url, REMOVE_URL};
     ANYONE   get    "/automerge"                       automerge::{connect, CONNECT};
+    ANYONE   post   "/automerge/submit"                drafts::{submit, SUBMIT};
+    ANYONE   options "/automerge/submit"               drafts::{preflight, PREFLIGHT};
 
     READER   get    "/v1/resources"                    bookings::{resources, RESOURCES};
     EDITOR   post   "/v1/resources"                    bookings::{add, ADD};
@@ -346,6 +349,7 @@ pub(crate) fn router(app: ServerState) -> Router {
         .layer(from_fn(attachments::omit_on_request))
         .layer(from_fn_with_state(app.clone(), browser::guard))
         .layer(from_fn_with_state(app.clone(), audit_log::write))
+        .layer(from_fn(browser::open_to_any_origin))
         .layer(from_fn(crate::http::compression::in_chunks))
         .layer(crate::http::compression::layer())
         .with_state(app)

@@ -16,6 +16,7 @@ pub(crate) mod deliveries;
 pub(crate) mod departures;
 pub(crate) mod doctor;
 pub(crate) mod documents;
+pub(crate) mod drafts;
 pub(crate) mod duties;
 pub(crate) mod effects;
 pub(crate) mod erasures;

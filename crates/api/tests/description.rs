@@ -14,7 +14,8 @@ use fasti_core::statement::{KeyRequest, Succeed};
 use serde_json::{Value, json};
 
 /// Those that can't be answered here, and where they are.
-const ELSEWHERE: [(&str, &str); 6] = [
+const ELSEWHERE: [(&str, &str); 7] = [
+    ("submitDraft", "its body is binary: tests/drafts.rs"),
     ("followAutomerge", "it is a WebSocket: tests/automerge_sync.rs"),
     ("validatePublisher", "it needs a header: tests/cloud_events.rs"),
     ("signOn", "it leads elsewhere: tests/sign_on.rs"),
@@ -369,6 +370,8 @@ fn callers(tour: &mut Tour) {
     tour.ask("PUT /v1/privacy", json!({ "visibility": "office" }));
     let feed = tour.ask("POST /v1/feeds", json!({ "calendar": "default" })).json();
     tour.get("/v1/automerge");
+    tour.get("/v1/automerge/network");
+    tour.ask("OPTIONS /automerge/submit", Value::Null);
     let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
     tour.get("/v1/feeds");
     tour.ask(&format!("DELETE /v1/automerge/urls/{}", url["id"].as_str().unwrap()), Value::Null);

@@ -18,6 +18,7 @@ mod contention;
 mod dav;
 mod description;
 mod documents;
+mod drafts;
 mod dry_runs;
 mod duties;
 mod earlier_versions;

@@ -651,6 +651,9 @@ pub enum FeedCall {
         /// Make its strings collaborative text, so that updateText and splice work
         #[arg(long, requires = "edit")]
         text: bool,
+        /// Open the network's document, which every office holds; with --edit, also print the URL for drafts
+        #[arg(long, conflicts_with = "text")]
+        network: bool,
         /// The device or app that it is for; it replaces an earlier URL of this name and kind
         #[arg(long)]
         name: Option<String>,

@@ -40,7 +40,8 @@ mod recovery;
 pub(crate) mod setup;
 
 pub use fasti_api::{
-    AppliedChanges, EditAnswer, EditOutcome, EditOutcomeKind, SavedDocument, SignOn,
+    AppliedChanges, DraftOutcome, DraftOutcomeKind, EditAnswer, EditOutcome, EditOutcomeKind,
+    SavedDocument, SignOn, SubmitError, Submitted,
 };
 pub use fasti_core::command::{self, CommandError, EventView, Written};
 pub use fasti_core::level::Level;

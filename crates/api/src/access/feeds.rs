@@ -52,6 +52,9 @@ pub(crate) struct UrlKind {
     /// Whether its strings are collaborative text.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) text: bool,
+    /// Whether it opens the network's document, and not the office's. With `edit`, it accepts drafts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) network: bool,
 }
 
 impl Feed {

@@ -20,6 +20,7 @@ pub(crate) enum Scope {
 
 const READS: &[&str] = &[
     "/v1/automerge",
+    "/v1/automerge/network",
     "/v1/bookings",
     "/v1/calendars",
     "/v1/changes",

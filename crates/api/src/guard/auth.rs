@@ -182,6 +182,24 @@ async fn run_admitted(
     response
 }
 
+/// Runs a request of a secret URL's user within the limits on the bodies and memory of authenticated requests.
+pub(crate) async fn within_limits<T>(
+    app: &ServerState,
+    caller: &Caller,
+    work: impl Future<Output = T>,
+) -> T {
+    let admitted = Arc::new(Admitted {
+        app: app.clone(),
+        caller: Arc::clone(caller),
+        proof: None,
+        token: None,
+        role: caller.role,
+        room: OnceLock::new(),
+        memory: OnceLock::new(),
+    });
+    body::DOORKEEPER.scope(admitted, work).await
+}
+
 /// An admitted request whose body may still be arriving. The code that reads the body calls it, as a [`Doorkeeper`], to
 /// reserve capacity and to check the credentials again.
 struct Admitted {

@@ -2,6 +2,8 @@
 //!
 //! A browser repeats saved credentials in requests from any page, so a write must come from the node's own origin or
 //! from a client that is not a browser. There are no CORS headers, so other origins cannot read responses.
+//!
+//! The one exception is [`SUBMIT_PATH`]. Its only credential is the secret in its URL, which no browser adds by itself.
 
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
@@ -11,6 +13,9 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use crate::http::problem::Problem;
 use crate::state::ServerState;
+
+/// The route for drafts of the network's Automerge document, which any origin may use.
+pub(crate) const SUBMIT_PATH: &str = "/automerge/submit";
 
 /// The content security policy of every response: only the node's own scripts, styles and connections, nothing inline, and
 /// no embedding in a frame.
@@ -78,8 +83,11 @@ pub(crate) async fn guard(
     request: Request,
     next: Next,
 ) -> Response {
-    let refusal = misdirected(&app, request.headers())
-        .or_else(|| forged(&app, request.method(), request.headers()));
+    let refusal = match request.uri().path() {
+        SUBMIT_PATH => misdirected(&app, request.headers()),
+        _ => misdirected(&app, request.headers())
+            .or_else(|| forged(&app, request.method(), request.headers())),
+    };
     let is_page = is_page(&app, &request);
     let mut response = match refusal {
         Some(problem) => problem.into_response(),
@@ -99,6 +107,30 @@ pub(crate) async fn guard(
     set(header::REFERRER_POLICY, "no-referrer");
     set(CROSS_ORIGIN_RESOURCE_POLICY, "same-origin");
     set(header::CONTENT_SECURITY_POLICY, POLICY);
+    response
+}
+
+/// Hides a browser's credentials from [`SUBMIT_PATH`], and lets any origin read each of its responses.
+pub(crate) async fn open_to_any_origin(mut request: Request, next: Next) -> Response {
+    if request.uri().path() != SUBMIT_PATH {
+        return next.run(request).await;
+    }
+    request.headers_mut().remove(header::AUTHORIZATION);
+    request.headers_mut().remove(header::COOKIE);
+    let is_preflight = request.method() == Method::OPTIONS;
+
+    let mut response = next.run(request).await;
+    let mut set =
+        |name, value| response.headers_mut().insert(name, HeaderValue::from_static(value));
+    set(header::ACCESS_CONTROL_ALLOW_ORIGIN, "*");
+    set(header::ACCESS_CONTROL_EXPOSE_HEADERS, "Retry-After");
+    set(CROSS_ORIGIN_RESOURCE_POLICY, "cross-origin");
+    set(header::CACHE_CONTROL, "no-store");
+    if is_preflight {
+        set(header::ACCESS_CONTROL_ALLOW_METHODS, "POST");
+        // The wildcard does not cover `Authorization`.
+        set(header::ACCESS_CONTROL_ALLOW_HEADERS, "*, Authorization");
+    }
     response
 }
 

@@ -54,6 +54,9 @@ pub(crate) struct FeedSummary {
     /// For an Automerge URL: whether its strings are collaborative text.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     text: bool,
+    /// For an Automerge URL: whether it opens the network's document.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    network: bool,
     /// For an Automerge URL: the device or app that it is for.
     #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<String>,
@@ -93,6 +96,7 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<FeedList>
         user: feed.user.map(|author| app.people.name_of(&author)),
         edit: feed.kind.edit,
         text: feed.kind.text,
+        network: feed.kind.network,
         name: feed.name,
     };
     let all = app.feeds.list().into_iter().map(summary).collect();

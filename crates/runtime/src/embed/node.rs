@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use fasti_api::services::Network as _;
-use fasti_api::{AppliedChanges, SavedDocument};
+use fasti_api::{AppliedChanges, SavedDocument, SubmitError, Submitted};
 use fasti_core::command::{EventView, Request, WithEffects, Written};
 use fasti_core::policy::PolicyEvent;
 use fasti_core::query::Reader;
@@ -83,7 +83,65 @@ impl Node {
         self.0.handle.read(move |reader: Reader<'_>| Ok(reader.event(&uid)?)).await
     }
 
-    /// The policy calendar as an Automerge document, with every change that was durable before the call.
+    /// The network's Automerge document. Offices with the same entries have the same ID, changes and heads.
+    ///
+    /// # Errors
+    /// [`CommandError::FeatureInactive`] below level 2. [`CommandError::Unavailable`] if [`Config::automerge`] is off, or the
+    /// document cannot be served now.
+    pub async fn network_automerge(&self) -> Result<SavedDocument, CommandError> {
+        Ok(self.0.handle.network_document()?.save().await?)
+    }
+
+    /// Writes a draft of [the network's document](Self::network_automerge), with the operator's permissions.
+    ///
+    /// `document` is the [`SavedDocument::url`] that it was forked from, at any office. `draft` is a secret name for it, of 22 to
+    /// 256 characters with 128 random bits. `changes` has all changes since the fork, and the last one's message is the reason.
+    /// With the same name, a retry or a later submit writes only what is new.
+    ///
+    /// ```
+    /// use automerge::transaction::Transactable as _;
+    /// use automerge::{ActorId, AutoCommit, ROOT, ReadDoc as _};
+    /// use fasti_runtime::embed::DraftOutcomeKind;
+    /// # use fasti_runtime::embed::{self, Config, Node, PolicyEvent};
+    ///
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let dir = tempfile::tempdir()?;
+    /// # embed::init(&dir, "Denver").await?;
+    /// # let node = Node::start(Config::loopback(dir.path())).await?;
+    /// # node.publish(PolicyEvent::from_json(serde_json::json!({
+    /// #     "type": "policy_start", "payload": { "policy_id": "YSP-2024", "start_date": "2024-04-01" },
+    /// # }))?).await?;
+    /// let saved = node.network_automerge().await?;
+    /// let mut draft = AutoCommit::load(&saved.bytes)?;
+    /// let name = ActorId::random().to_string();
+    /// let base = draft.get_heads();
+    ///
+    /// let mut terms = ROOT;
+    /// for key in ["policies", "YSP-2024", "terms"] {
+    ///     terms = draft.get(&terms, key)?.ok_or("no such policy")?.1;
+    /// }
+    /// draft.put(&terms, "budget", 300_000)?;
+    ///
+    /// let submitted = node.submit_draft(&saved.url, &name, &draft.save_after(&base)).await?;
+    /// assert_eq!(submitted.outcomes[0].outcome, DraftOutcomeKind::Applied);
+    /// # node.shutdown().await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// If the draft is refused as a whole, or the node cannot write now.
+    pub async fn submit_draft(
+        &self,
+        document: &str,
+        draft: &str,
+        changes: &[u8],
+    ) -> Result<Submitted, SubmitError> {
+        fasti_api::submit_draft(&self.0.handle, document, draft, changes).await
+    }
+
+    /// The office's own Automerge document, with every change that was durable before the call.
     ///
     /// It includes the edits made through [`Self::apply_automerge`], even pending and refused ones, and the node's
     /// answer to each.

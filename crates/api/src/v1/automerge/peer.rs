@@ -17,6 +17,8 @@ use crate::state::ServerState;
 pub(crate) enum SyncError {
     Replaced,
     Unavailable,
+    /// The network's document is unavailable.
+    Unserved,
     Malformed,
     /// The client has sent more changes than can wait.
     Backlog,

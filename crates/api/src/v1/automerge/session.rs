@@ -1,4 +1,4 @@
-//! One client's connection. It serves one document, whose URL is the node's peer ID, and ends when that is replaced.
+//! One client's connection. It serves one document, whose URL starts the node's peer ID, and ends when that is replaced.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -12,11 +12,13 @@ use async_tungstenite::tungstenite::{Bytes, Error, Message};
 use futures::StreamExt as _;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::messages::{Incoming, Metadata, Outgoing, VERSION};
+use super::network_peer::NetworkPeer;
 use super::peer::{Access, Peer, SyncError};
-use crate::document::{self, PolicyDocument};
+use crate::document;
 
 /// The largest message from a read-only client. It needs about one byte for each change that it has.
 const READER_MESSAGE_BYTES_MAX: usize = 256 << 10;
@@ -43,6 +45,8 @@ const TOO_LARGE: End = End(CloseCode::Size, "the message is too large");
 const REPLACED: End = End(CloseCode::Restart, "the document was replaced; connect again");
 const UNAVAILABLE: End =
     End(CloseCode::Again, "the document is unavailable; GET /v1/automerge has the reason");
+const UNSERVED: End =
+    End(CloseCode::Again, "the document is unavailable; GET /v1/automerge/network has the reason");
 const BACKLOG: End = End(CloseCode::Again, "too many changes are waiting; connect again");
 const MEMORY: End = End(
     CloseCode::Again,
@@ -54,6 +58,7 @@ impl From<SyncError> for End {
         match error {
             SyncError::Replaced => REPLACED,
             SyncError::Unavailable => UNAVAILABLE,
+            SyncError::Unserved => UNSERVED,
             SyncError::Malformed => MALFORMED,
             SyncError::Backlog => BACKLOG,
             SyncError::Memory => MEMORY,
@@ -63,11 +68,12 @@ impl From<SyncError> for End {
 
 pub(super) async fn serve(
     connection: Upgraded,
-    document: &PolicyDocument,
+    updates: watch::Receiver<()>,
     access: Access,
     ended: impl Future<Output = &'static str>,
 ) {
-    let limit = if access.feed.kind.edit {
+    // A client of the network's document can offer the changes that it has from another office.
+    let limit = if access.feed.kind.edit || access.feed.kind.network {
         fasti_document::MESSAGE_BYTES_MAX
     } else {
         READER_MESSAGE_BYTES_MAX
@@ -82,7 +88,7 @@ pub(super) async fn serve(
     let End(code, reason) = tokio::select! {
         biased;
         reason = ended => End(CloseCode::Away, reason),
-        Err(end) = follow(&mut socket, document, access) => end,
+        Err(end) = follow(&mut socket, updates, access) => end,
     };
     tracing::debug!(reason, "an Automerge connection ended");
     let close = async {
@@ -95,12 +101,11 @@ pub(super) async fn serve(
 
 async fn follow(
     socket: &mut Socket,
-    document: &PolicyDocument,
+    mut updates: watch::Receiver<()>,
     access: Access,
 ) -> Result<Infallible, End> {
     let join = timeout(CLIENT_TIMEOUT, socket.receive()).await.unwrap_or(Err(TIMED_OUT));
     let client = join.as_ref().map(|join| join.sender_id.clone()).unwrap_or_default();
-    let mut updates = document.updates.subscribe();
     let mut peer = match async { accept(join?, access).await }.await {
         Ok(peer) => peer,
         Err(end) => {
@@ -111,9 +116,9 @@ async fn follow(
             return Err(end);
         }
     };
-    let id = peer.id.clone();
-    let url = document::url(&id);
-    let (sender_id, target_id) = (url.as_str(), client.as_str());
+    let id = peer.document_id().to_owned();
+    let own_id = peer.own_id();
+    let (sender_id, target_id) = (own_id.as_str(), client.as_str());
     let peer_metadata = Metadata { is_ephemeral: true };
     socket
         .send(Outgoing::Peer {
@@ -130,7 +135,9 @@ async fn follow(
         let incoming = tokio::select! {
             incoming = socket.receive() => match incoming {
                 Err(End(CloseCode::Size, _)) => {
-                    peer.refuse_backlog().await;
+                    if let AnyPeer::Office(peer) = peer {
+                        peer.refuse_backlog().await;
+                    }
                     return Err(TOO_LARGE);
                 }
                 incoming => Some(incoming?),
@@ -161,6 +168,7 @@ async fn follow(
                 continue;
             }
             Some(Incoming { kind, document_id, .. }) if kind == "sync" => {
+                let AnyPeer::Office(peer) = &peer else { continue };
                 peer.note_other_copy(document_id).await.map(|()| None)?
             }
             // Clients also send messages for other clients.
@@ -175,14 +183,50 @@ async fn follow(
 }
 
 /// Checks a client's first message.
-async fn accept(join: Incoming, access: Access) -> Result<Peer, End> {
+async fn accept(join: Incoming, access: Access) -> Result<AnyPeer, End> {
     let versions = join.supported_protocol_versions;
     if join.kind != "join"
         || versions.is_some_and(|all| !all.iter().any(|version| version == VERSION))
     {
         return Err(MALFORMED);
     }
-    Ok(Peer::join(access, &join.sender_id).await?)
+    if access.feed.kind.network {
+        return Ok(AnyPeer::Network(Box::new(NetworkPeer::join(&access.app).await?)));
+    }
+    Ok(AnyPeer::Office(Box::new(Peer::join(access, &join.sender_id).await?)))
+}
+
+/// A client of the office's document or of the network's.
+enum AnyPeer {
+    Office(Box<Peer>),
+    Network(Box<NetworkPeer>),
+}
+
+impl AnyPeer {
+    fn document_id(&self) -> &str {
+        match self {
+            Self::Office(peer) => &peer.id,
+            Self::Network(peer) => &peer.id,
+        }
+    }
+
+    /// The node's peer ID. A client keeps one connection for each, so the offices that share a document must differ.
+    fn own_id(&self) -> String {
+        match self {
+            Self::Office(peer) => document::url(&peer.id),
+            Self::Network(peer) => format!("{}/{}", document::url(&peer.id), peer.office),
+        }
+    }
+
+    async fn exchange(
+        &mut self,
+        message: Option<automerge::sync::Message>,
+    ) -> Result<Option<Vec<u8>>, SyncError> {
+        match self {
+            Self::Office(peer) => peer.exchange(message).await,
+            Self::Network(peer) => peer.exchange(message).await,
+        }
+    }
 }
 
 struct Socket {

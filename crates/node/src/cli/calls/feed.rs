@@ -16,8 +16,8 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
         FeedCall::AutomergeUrl { edit } => {
             automerge(client, &UrlOptions { edit, ..read_only }, json)
         }
-        FeedCall::AddAutomergeUrl { edit, text, name } => {
-            automerge(client, &UrlOptions { edit, text, name }, json)
+        FeedCall::AddAutomergeUrl { edit, text, network, name } => {
+            automerge(client, &UrlOptions { edit, text, network, name }, json)
         }
         FeedCall::List => render(&client.get("/v1/feeds")?, json, list),
         FeedCall::Remove { id } => remove(client, &id, json),
@@ -47,6 +47,7 @@ fn add(client: &Client, calendar: &str, json: bool) -> anyhow::Result<String> {
 struct UrlOptions {
     edit: bool,
     text: bool,
+    network: bool,
     name: Option<String>,
 }
 
@@ -56,14 +57,19 @@ impl UrlOptions {
         let query = parameters(&[
             ("edit", self.edit.then_some("true")),
             ("text", self.text.then_some("true")),
+            ("network", self.network.then_some("true")),
             ("name", self.name.as_deref()),
         ]);
         query.replacen('&', "?", 1)
     }
 
-    /// Whether `/v1/automerge` downloads the document that the URL syncs. A text URL has another document.
-    fn has_download(&self) -> bool {
-        !self.text
+    /// The route that downloads the document which the URL syncs. A text URL has none.
+    fn download_path(&self) -> Option<&'static str> {
+        match (self.network, self.text) {
+            (true, _) => Some("/v1/automerge/network"),
+            (false, false) => Some("/v1/automerge"),
+            (false, true) => None,
+        }
     }
 }
 
@@ -72,7 +78,9 @@ impl UrlOptions {
 struct AutomergeUrl {
     path: String,
     document: Option<String>,
+    submit: Option<String>,
     id: Option<String>,
+    reveals: Option<String>,
 }
 
 fn automerge(client: &Client, options: &UrlOptions, json: bool) -> anyhow::Result<String> {
@@ -83,9 +91,15 @@ fn automerge(client: &Client, options: &UrlOptions, json: bool) -> anyhow::Resul
 
     let address = client.address();
     let websocket = format!("{}{}", address.replacen("http", "ws", 1), url.path);
-    let download = options.has_download().then(|| format!("{address}/v1/automerge"));
+    let download = options.download_path().map(|path| format!("{address}{path}"));
+    // The node's own answer lacks its address if the request came through the local socket.
+    let submit = url.submit.map(|_| format!("{address}{}", url.path.replacen('?', "/submit?", 1)));
+
     if json {
         response["websocket"] = json!(websocket);
+        if let Some(submit) = submit {
+            response["submit"] = json!(submit);
+        }
         if let Some(download) = download {
             response["download"] = json!(download);
         }
@@ -95,8 +109,10 @@ fn automerge(client: &Client, options: &UrlOptions, json: bool) -> anyhow::Resul
     let facts = [
         ("websocket", Some(websocket)),
         ("document", url.document),
+        ("submit", submit),
         ("download", download),
         ("id", url.id),
+        ("reveals", url.reveals),
     ];
     let mut out = String::new();
     for (name, value) in facts {
@@ -119,6 +135,8 @@ struct Feed {
     calendar: String,
     added: i64,
     #[serde(default)]
+    network: bool,
+    #[serde(default)]
     edit: bool,
     #[serde(default)]
     text: bool,
@@ -134,6 +152,9 @@ fn list(Feeds { feeds }: Feeds) -> String {
 
 fn row(feed: &Feed) -> [Cell; 3] {
     let mut notes = Vec::new();
+    if feed.network {
+        notes.push("network");
+    }
     if feed.edit {
         notes.push("edit");
     }

@@ -1,0 +1,55 @@
+//! One client's sync with the network's document. The client's own changes go nowhere.
+//!
+//! It gets no notice of that, because a change that this office lacks can also be another office's.
+
+use automerge::sync::{Message, State};
+use fasti_core::OfficeId;
+use fasti_core::command::DescribeNode;
+use fasti_document::exchange_read_only;
+
+use super::peer::SyncError;
+use crate::network_document::{NetworkDocument, Served};
+use crate::state::{AppState, ServerState};
+
+pub(crate) struct NetworkPeer {
+    document: NetworkDocument,
+    /// The document's ID.
+    pub(crate) id: String,
+    pub(crate) office: OfficeId,
+    /// `None` until the client asks for the document.
+    state: Option<State>,
+}
+
+impl NetworkPeer {
+    pub(crate) async fn join(app: &ServerState) -> Result<Self, SyncError> {
+        let document = app.node.network_document()?.clone();
+        let id = document.id().await.map_err(|_| SyncError::Unserved)?;
+        let office = AppState::of_node(app.clone()).handle.ask(DescribeNode).await?.office;
+        Ok(Self { document, id, office, state: None })
+    }
+
+    /// One step of the protocol: takes the client's message, if any, and returns the next one for it.
+    pub(crate) async fn exchange(
+        &mut self,
+        message: Option<Message>,
+    ) -> Result<Option<Vec<u8>>, SyncError> {
+        let mut state = self.state.take();
+        if message.is_some() {
+            state.get_or_insert_with(State::new_read_only);
+        }
+
+        let id = self.id.clone();
+        let step = self.document.immediate(move |served: Served<'_>| {
+            if served.id != id {
+                return Err(SyncError::Replaced);
+            }
+            let Some(mut state) = state else { return Ok((None, None)) };
+            let response = exchange_read_only(served.automerge, &mut state, message);
+            Ok((response.map_err(|_| SyncError::Malformed)?, Some(state)))
+        });
+        let (response, state) = step.await.unwrap_or(Err(SyncError::Unserved))?;
+
+        self.state = state;
+        Ok(response.map(Message::encode))
+    }
+}
