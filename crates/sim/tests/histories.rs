@@ -46,7 +46,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::sync::Mutex;
 
-use self::generator::{CURRENT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
+use self::generator::{CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
 use self::run::run;
@@ -94,6 +94,16 @@ fn the_rules_hold_on_text_urls() {
     if setting("FASTI_SEEDS").is_none() {
         let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
         assert_eq!(outcomes, ["applied", "conflict", "not_applied", "pending"]);
+    }
+}
+
+#[test]
+fn the_rules_hold_with_drafts() {
+    let sweep = Sweep::run(DRAFT_SEEDS..DRAFT_SEEDS + 4, 1);
+    sweep.assert_nothing_new();
+    if setting("FASTI_SEEDS").is_none() {
+        let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
+        assert_eq!(outcomes, ["already_written", "applied", "conflict", "not_applied", "pending"]);
     }
 }
 

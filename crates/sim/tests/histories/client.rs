@@ -178,6 +178,26 @@ impl Client {
     }
 }
 
+/// Makes one change of a policy's terms in a draft, if it has that policy.
+pub(crate) fn edit_terms(copy: &mut AutoCommit, policy: &str, operations: &[Operation]) {
+    let mut editor = Editor { copy, uses_text: true, splices: Some(true) };
+    for operation in operations {
+        let terms = Content::of(editor.copy).json["policies"][policy]["terms"].take();
+        let path_of = |path: &str| format!("policies/{policy}/terms/{path}");
+        match operation {
+            _ if terms.is_null() => {}
+            Operation::Set(path, value) => editor.set(&path_of(path), value),
+            Operation::Revise(name, revisions) => {
+                editor.revise(&path_of(name), &terms[name], revisions)
+            }
+            Operation::Add(_) | Operation::SetReadOnly(..) => {
+                panic!("{operation:?} is no edit of terms")
+            }
+        }
+    }
+    copy.commit_with(CommitOptions::default().with_time(0));
+}
+
 impl Content {
     pub(crate) fn of(document: &AutoCommit) -> Self {
         let mut content = Self::default();

@@ -2,6 +2,7 @@
 
 mod calendars;
 mod clients;
+mod drafts;
 mod level_4;
 mod level_5;
 mod offices;
@@ -78,6 +79,8 @@ enum Inputs {
 
 /// Earlier seeds stay at level 3.
 pub(crate) const LEVEL_4_SEEDS: u64 = 100_000;
+/// Seeds from this one to [`TEXT_SEEDS`] have little but drafts of the network's document.
+pub(crate) const DRAFT_SEEDS: u64 = 800_000;
 /// Seeds from this one to [`CURRENT_SEEDS`] have little but edits on text URLs.
 pub(crate) const TEXT_SEEDS: u64 = 900_000;
 /// Seeds from this one on have every input, and reach level 5.
@@ -87,7 +90,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     let inputs = match seed {
         0..10_000 => Inputs::Basic,
         10_000..LEVEL_4_SEEDS => Inputs::Extended,
-        LEVEL_4_SEEDS..TEXT_SEEDS => Inputs::Level4,
+        LEVEL_4_SEEDS..DRAFT_SEEDS => Inputs::Level4,
         _ => Inputs::All,
     };
     let mut generator = Generator {
@@ -108,6 +111,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         backups: Vec::new(),
     };
     generator.writes_documents = inputs == Inputs::All && generator.rng.chance(0.85);
+    if (DRAFT_SEEDS..TEXT_SEEDS).contains(&seed) {
+        return generator.draft_history(length);
+    }
     if (TEXT_SEEDS..CURRENT_SEEDS).contains(&seed) {
         return generator.text_history(length);
     }

@@ -2,6 +2,7 @@
 
 mod calendars;
 mod clients;
+mod drafts;
 mod network_document;
 mod offices;
 mod passages;
@@ -84,6 +85,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         sent_times: SentTimes::default(),
         last_values: LastValues::default(),
         clients: BTreeMap::new(),
+        drafts: BTreeMap::new(),
         unadopted: Unadopted::default(),
         registers: BTreeMap::new(),
         node_backups: BTreeMap::new(),
@@ -184,6 +186,7 @@ struct Run {
     requests: Requests,
     matches: Matches,
     clients: BTreeMap<Actor, Client>,
+    drafts: BTreeMap<User, drafts::Draft>,
     unadopted: Unadopted,
     /// The edition of its register that each office imported last.
     registers: BTreeMap<Office, Vec<Row>>,
@@ -241,6 +244,7 @@ impl Run {
                 self.revise(*by, (policy, field), *from, revisions);
             }
             Step::EditInClient(edit) => self.edit_in_client(edit),
+            Step::Draft(step) => self.perform_draft_step(step),
             Step::SyncClient(by) => return self.sync_client(*by),
             Step::UseTextUrls(office) => return self.use_text_urls(*office),
             Step::Race(race) => return self.race(race),

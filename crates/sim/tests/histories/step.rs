@@ -2,6 +2,7 @@
 
 mod calendars;
 mod clients;
+mod drafts;
 
 use std::fmt;
 
@@ -13,6 +14,7 @@ pub(crate) use self::calendars::{
     ROOM_ADDRESS,
 };
 pub(crate) use self::clients::{ClientEdit, Ending, Operation, Session};
+pub(crate) use self::drafts::DraftStep;
 
 pub(crate) const POLICIES: [&str; 3] = ["A", "B", "C"];
 pub(crate) const FIRST_DAY: Date = date(2090, 3, 20);
@@ -96,6 +98,7 @@ pub(crate) enum Step {
     EditInClient(ClientEdit),
     /// The user's Automerge client syncs, and starts if it has not yet.
     SyncClient(Actor),
+    Draft(DraftStep),
     /// The office's users get text URLs, and their clients start again.
     UseTextUrls(Office),
     /// A publication, write-back or client's edit that says that it was made this many seconds ago.
@@ -466,6 +469,7 @@ impl fmt::Display for Step {
             }
             Self::Race(race) => write!(f, "{race}"),
             Self::EditInClient(edit) => write!(f, "{edit}"),
+            Self::Draft(step) => step.fmt(f),
             Self::SyncClient(by) => write!(f, "The Automerge client of {by} syncs"),
             Self::UseTextUrls(office) => write!(f, "The users at {office} get text URLs"),
             Self::Reconnect => write!(f, "All links recover"),

@@ -200,7 +200,7 @@ pub(crate) fn app_calendar(world: &mut World, by: Actor) -> BTreeMap<String, Cal
             format!("REPORT /dav/calendars/{calendar}/"),
             [("content-type", "application/xml"), ("depth", "1")],
         );
-        let response = world.request(by, &line, &headers, query.into());
+        let response = world.request(by, &line, &headers, query);
         assert_eq!(response.status, 207, "{}", response.text());
         let (xml, mut path) = (response.text(), "");
         for element in elements(&xml) {

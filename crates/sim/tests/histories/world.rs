@@ -295,8 +295,9 @@ impl World {
         by: Actor,
         line: &str,
         headers: &[(&str, &str)],
-        body: String,
+        body: impl Into<Vec<u8>>,
     ) -> Response {
+        let body: Vec<u8> = body.into();
         let (Actor(office, user), (method, path)) = (by, line.split_once(' ').unwrap());
         let mut request = Request::builder().method(method).uri(path).header("host", "localhost");
         request = request.header("authorization", &self.credentials[&(office, user)]);

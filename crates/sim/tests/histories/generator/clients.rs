@@ -186,7 +186,11 @@ impl Generator {
         (0..self.rng.within([1, count_max])).map(|_| self.pick(all)).collect()
     }
 
-    fn operations(&mut self, paths: &[&'static str], directives: &[Operation]) -> Vec<Operation> {
+    pub(super) fn operations(
+        &mut self,
+        paths: &[&'static str],
+        directives: &[Operation],
+    ) -> Vec<Operation> {
         paths.iter().map(|path| self.operation(path)).chain(directives.iter().cloned()).collect()
     }
 

@@ -1,0 +1,30 @@
+//! The steps of a user who edits a draft of the network's Automerge document. Each user has one draft for all offices.
+
+use std::fmt;
+
+use super::{Actor, Operation, User};
+
+#[derive(Clone, Debug)]
+pub(crate) enum DraftStep {
+    /// The user replaces their draft with a fork of this office's document.
+    Fork(Actor),
+    Edit {
+        user: User,
+        policy: &'static str,
+        operations: Vec<Operation>,
+    },
+    /// The user keeps the draft, so a later submit can be a retry.
+    Submit(Actor),
+}
+
+impl fmt::Display for DraftStep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Fork(by) => write!(f, "{by} starts a draft"),
+            Self::Edit { user, policy, operations } => {
+                write!(f, "{user:?} edits {policy} in their draft: {operations:?}")
+            }
+            Self::Submit(by) => write!(f, "{by} submits their draft"),
+        }
+    }
+}
