@@ -1,11 +1,12 @@
-// Prints a node's policy calendar as one line of JSON, and again after every change. See docs/automerge.md.
+// Prints the network's document as one line of JSON, and again after every change.
+// Set FASTI_AUTOMERGE_URL to the WebSocket URL from `fasti feed automerge --network`.
 
 import { Repo } from '@automerge/automerge-repo';
 import { WebSocketClientAdapter } from '@automerge/automerge-repo-network-websocket';
 
 const RETRY_MS = 1000;
-const node = new WebSocketClientAdapter(process.env.FASTI_AUTOMERGE_URL, RETRY_MS);
-const repo = new Repo({ network: [node] });
+const office = new WebSocketClientAdapter(process.env.FASTI_AUTOMERGE_URL, RETRY_MS);
+const repo = new Repo({ network: [office] });
 let calendar;
 
 function show() {
@@ -13,9 +14,9 @@ function show() {
   console.log(JSON.stringify({ url: calendar.url, document: calendar.doc() }, printable));
 }
 
-// The node's peer ID is the URL of its current document. It changes after an erasure, so delete the previous copy.
-repo.networkSubsystem.on('peer', async ({ peerId: url }) => {
-  const found = await repo.find(url).catch(console.error);
+// An office's peer ID starts with the document's URL. That changes after an erasure, so delete the previous copy.
+repo.networkSubsystem.on('peer', async ({ peerId }) => {
+  const found = await repo.find(peerId.split('/')[0]).catch(console.error);
   if (!found || found === calendar) return;
   if (calendar) {
     calendar.off('change', show);

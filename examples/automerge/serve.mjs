@@ -2,9 +2,10 @@
 
 import { context } from 'esbuild';
 
-const [nodeUrl = ''] = process.argv.slice(2);
-if (!/^wss?:\/\//.test(nodeUrl) || !URL.canParse(nodeUrl)) {
-  console.error("Usage: npm start -- 'ws://...', with the URL from `fasti feed automerge --edit --text`");
+const offices = process.argv.slice(2);
+const isWebSocket = (url) => /^wss?:\/\//.test(url) && URL.canParse(url);
+if (offices.length === 0 || !offices.every(isWebSocket)) {
+  console.error("Usage: npm start -- 'ws://...' ['ws://...'], with each office's URL from `fasti feed automerge --network --edit`");
   process.exit(2);
 }
 
@@ -23,4 +24,4 @@ const bundler = await context({
 const { port } = await bundler.serve({ host: '127.0.0.1', port: Number(process.env.PORT ?? 5377) });
 
 // Browsers never send a fragment. The server therefore has no secret that another site or local user could fetch.
-console.log(`Open http://127.0.0.1:${port}/#${new URL(nodeUrl)}`);
+console.log(`Open http://127.0.0.1:${port}/#${offices.map((url) => new URL(url)).join(',')}`);

@@ -1,19 +1,15 @@
-// Scenarios for the browser app in examples/automerge, in Chromium.
+// Scenarios for release 0.6's example app, which edits the office's document, in Chromium.
 
-import { deepStrictEqual, match, ok, strictEqual } from 'node:assert';
-import { execFileSync, spawn } from 'node:child_process';
+import { deepStrictEqual, match, strictEqual } from 'node:assert';
+import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { newProfile, serveApp } from './browser.mjs';
 import { becomes, control, main, repository } from './harness.mjs';
 
-const { chromium } = createRequire(`${repository}/crates/web/`)('playwright-core');
-const browser = await chromium.launch({
-  executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium-headless-shell',
-  // The same as in crates/web/playwright.config.ts.
-  args: ['--no-sandbox', '--disable-dev-shm-usage', '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
-});
+// The current example has all of that app's packages.
+cpSync(`${repository}/tests/releases/0.6.0.automerge`, 'app', { recursive: true });
+cpSync(`${repository}/examples/automerge/node_modules`, 'app/node_modules', { recursive: true, verbatimSymlinks: true });
 
 /** Holds each of the node's messages for up to 1.5 seconds, and keeps their order. */
 function delayAnswers(socket) {
@@ -25,22 +21,10 @@ function delayAnswers(socket) {
 
 class App {
   /** Runs the documented command, and opens its address in a new browser profile. */
-  static async start(nodeUrl, { root = repository, isSlow = false } = {}) {
-    const options = { cwd: `${root}/examples/automerge`, env: { ...process.env, PORT: '0' }, stdio: ['ignore', 'pipe', 2] };
-    // npm starts the server through a shell, so the whole process group has to end.
-    const server = spawn('npm', ['start', '--', nodeUrl], { ...options, detached: true });
-    process.on('exit', () => server.exitCode === null && process.kill(-server.pid));
+  static async start(nodeUrl, { directory = 'app', isSlow = false } = {}) {
     const app = new App();
-    for await (const line of createInterface({ input: server.stdout })) {
-      app.address = line.match(/^Open (\S+)$/)?.[1];
-      if (app.address) break;
-    }
-    ok(app.address, 'npm start printed no address');
-    app.profile = await browser.newContext();
-    app.profile.setDefaultTimeout(60_000);
-    app.profile.on('weberror', (error) => {
-      throw error.error();
-    });
+    app.address = await serveApp(directory, [nodeUrl]);
+    app.profile = await newProfile();
     if (isSlow) await app.profile.routeWebSocket(/automerge/, delayAnswers);
     await app.open();
     return app;
@@ -183,8 +167,8 @@ async function upgrade(ohio) {
   execFileSync('tar', ['x'], { input: execFileSync('git', ['archive', 'c7d52bc9', 'examples/automerge'], { cwd: repository }) });
   cpSync(`${repository}/examples/automerge/node_modules`, 'examples/automerge/node_modules', { recursive: true, verbatimSymlinks: true });
   for (const id of ['A', 'B', 'GONE']) await ohio.create(id, { title: 'Old', description: 'Pay 5. Ask HR.', tags: ['travel'] });
-  const ann = await App.start(await ohio.editor('ann'), { root: '.' });
-  const bob = await App.start(await ohio.editor('bob'), { root: '.' });
+  const ann = await App.start(await ohio.editor('ann'), { directory: 'examples/automerge' });
+  const bob = await App.start(await ohio.editor('bob'), { directory: 'examples/automerge' });
   await ann.edit('A', { Title: 'Meals', Tags: 'travel\nfood' });
   await ann.answered();
   await bob.shows(`${policy('A')} h3`, 'Meals');

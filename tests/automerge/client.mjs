@@ -1,4 +1,4 @@
-// A stock client with storage on disk. editing.mjs runs it beside a copy of the example's carry-over.mjs, and calls `commands`.
+// A stock client with storage on disk. editing.mjs runs it beside a copy of release 0.6's carry-over.mjs, and calls `commands`.
 // Usage: client.mjs DIRECTORY [URL]. Without a URL, it stays offline.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

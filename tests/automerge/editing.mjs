@@ -11,7 +11,7 @@ import { becomes, control, eventually, main, repository } from './harness.mjs';
 
 copyFileSync(`${repository}/tests/automerge/client.mjs`, 'client.mjs');
 copyFileSync(`${repository}/tests/automerge/typist.mjs`, 'typist.mjs');
-copyFileSync(`${repository}/examples/automerge/carry-over.mjs`, 'carry-over.mjs');
+copyFileSync(`${repository}/tests/releases/0.6.0.automerge/carry-over.mjs`, 'carry-over.mjs');
 
 class Client {
   /** Starts a client, and waits until it has a document. Clients with the same name use the same storage. */
@@ -288,8 +288,8 @@ async function devices(ohio) {
 async function readme(ohio) {
   await ohio.create('YSP-2024', {});
   const [, code] = readFileSync(`${repository}/README.md`, 'utf8').match(/```js\n(.*?)```/s);
-  const { websocket } = ohio.cli('feed', 'automerge', '--edit', '--text');
-  writeFileSync('readme.mjs', `const secretUrl = ${JSON.stringify(websocket)};\n${code}`);
+  const urls = ohio.cli('feed', 'automerge', '--network', '--edit');
+  writeFileSync('readme.mjs', `const { websocket, document, submit } = ${JSON.stringify(urls)};\n${code}`);
   await import(`${process.cwd()}/readme.mjs`);
   await becomes(async () => (await ohio.terms('YSP-2024')).start_date, '2024-05-01');
 }

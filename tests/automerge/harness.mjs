@@ -96,6 +96,19 @@ class Office {
     await eventually(async () => ok((await this.download()).url !== url));
   }
 
+  /** The sorted heads of the network's document. */
+  async networkHeads({ getHeads, load }) {
+    const response = await this.request('GET', '/v1/automerge/network');
+    return getHeads(load(new Uint8Array(await response.arrayBuffer()))).toSorted();
+  }
+
+  /** Adds an editor, and returns their `websocket`, `document` and `submit` URLs for the network's document. */
+  async networkEditor(name) {
+    const { password } = this.cli('user', 'add', name, '--role', 'editor');
+    const response = await this.request('POST', '/v1/automerge/urls?network=true&edit=true', undefined, `Basic ${btoa(`${name}:${password}`)}`);
+    return response.json();
+  }
+
   /** Adds an editor, and returns their editing URL. */
   async editor(name, text = false) {
     const { password } = this.cli('user', 'add', name, '--role', 'editor');

@@ -3,6 +3,7 @@
 
 mod editing;
 mod live;
+mod network;
 mod shared_heads;
 
 use std::path::Path;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::compatibility::compat::Release;
 
 /// Runs one scenario. Its script prints requests such as `kill Ohio`, and reads a line when each is done.
-fn run(script: &str, scenario: &str, offices: &[&str]) {
+pub(super) fn run(script: &str, scenario: &str, offices: &[&str]) {
     run_from(&fasti_with_faults(), script, scenario, offices);
 }
 

@@ -28,7 +28,7 @@ impl Client {
         node.start().unwrap();
         let addresses = run(node, "feed automerge");
         let example =
-            fs::read_to_string(tests_dir().join("../examples/automerge/follow.mjs")).unwrap();
+            fs::read_to_string(tests_dir().join("releases/0.6.0.automerge/follow.mjs")).unwrap();
         let mut process = Command::new("node")
             .args(["--input-type=module", "--eval", &(example + script)])
             .env("FASTI_AUTOMERGE_URL", addresses.split_whitespace().nth(1).unwrap())

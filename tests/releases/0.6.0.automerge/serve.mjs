@@ -1,0 +1,26 @@
+// Bundles the app, serves it on loopback, and prints the address to open.
+
+import { context } from 'esbuild';
+
+const [nodeUrl = ''] = process.argv.slice(2);
+if (!/^wss?:\/\//.test(nodeUrl) || !URL.canParse(nodeUrl)) {
+  console.error("Usage: npm start -- 'ws://...', with the URL from `fasti feed automerge --edit --text`");
+  process.exit(2);
+}
+
+const bundler = await context({
+  entryPoints: ['index.html', 'style.css', 'app.ts'],
+  loader: { '.html': 'copy' },
+  bundle: true,
+  format: 'esm',
+  // Selects the build of Automerge that includes its WebAssembly, so no plugin is needed.
+  conditions: ['webpack'],
+  outdir: 'dist',
+  write: false,
+});
+
+// The browser keeps its copy by origin, so the default port is fixed.
+const { port } = await bundler.serve({ host: '127.0.0.1', port: Number(process.env.PORT ?? 5377) });
+
+// Browsers never send a fragment. The server therefore has no secret that another site or local user could fetch.
+console.log(`Open http://127.0.0.1:${port}/#${new URL(nodeUrl)}`);
