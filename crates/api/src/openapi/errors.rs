@@ -4,13 +4,14 @@ use schemars::Schema;
 use serde_json::{Value, json};
 
 /// Status, component name and description.
-const ERRORS: [(u16, &str, &str); 14] = [
+const ERRORS: [(u16, &str, &str); 15] = [
     (400, "Malformed", "The request cannot be parsed."),
     (401, "Unauthorized", "The credentials are missing or wrong."),
     (403, "NotAllowed", "The user or the office lacks permission."),
     (404, "Unknown", "The request names something that does not exist."),
     (408, "Timeout", "The body did not arrive within a minute."),
     (409, "Conflict", "The request conflicts with the current state, or was already processed."),
+    (410, "Gone", "The request is for an Automerge document that this node does not have."),
     (412, "PreconditionFailed", "ETag mismatch: the event has changed."),
     (413, "TooLarge", "The body or the resulting log entry is too large."),
     (415, "MediaType", "The media type is not supported."),
