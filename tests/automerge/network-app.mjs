@@ -45,22 +45,24 @@ class App {
   }
 }
 
-/** Subscribes a webhook, and returns the list to which it adds each delivered payload. */
+/** Subscribes a webhook, and returns the list to which it adds each delivery's state and text. */
 async function receiver(office) {
-  const payloads = [];
+  const deliveries = [];
   const server = createServer(async (request, response) => {
-    payloads.push(JSON.parse(await text(request)).data['fasti:payload']);
+    const { state, description } = JSON.parse(await text(request)).data;
+    deliveries.push({ state, description });
     response.end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   office.cli('subscription', 'add', 'payroll', `http://127.0.0.1:${server.address().port}/`, '--kind', 'webhook');
-  return payloads;
+  return deliveries;
 }
 
 async function offlineDraft(ohio, texas) {
   const delivered = await receiver(texas);
   await ohio.create('A', { title: 'Expenses', description: TEXT });
-  await becomes(() => delivered.length, 1);
+  await becomes(() => delivered.at(-1).state, 'settled');
+  delivered.length = 0;
   const urls = [await ohio.networkEditor('ann'), await texas.networkEditor('ann')];
   const app = await App.start(urls.map((url) => url.websocket));
   await app.shows('#policies h3', 'Expenses');
@@ -78,7 +80,7 @@ async function offlineDraft(ohio, texas) {
   await app.shows('#refusal', 'Your draft is kept. It was not submitted: the office is unreachable.');
   const colleagues = TEXT.replace('up to 300 dollars', 'up to 350 dollars');
   await texas.update('A', { description: colleagues });
-  await becomes(() => delivered.length, 2);
+  await becomes(() => delivered.length, 1);
 
   await app.reload();
   await app.shows('#policies h3', 'Expenses');
@@ -105,8 +107,13 @@ async function offlineDraft(ohio, texas) {
 
   await control('start Ohio');
   await becomes(async () => (await ohio.terms('A')).description, merged);
-  await eventually(async () => deepStrictEqual((await texas.get('/v1/deliveries')).deliveries, []));
-  deepStrictEqual(delivered.map((payload) => payload.description), [TEXT, colleagues, merged]);
+  await becomes(() => delivered.at(-1).state, 'settled');
+  // The last delivery only says that every office now has the version.
+  deepStrictEqual(delivered, [
+    { state: 'tentative', description: colleagues },
+    { state: 'tentative', description: merged },
+    { state: 'settled', description: merged },
+  ]);
   await app.shows('#error', '');
 }
 
