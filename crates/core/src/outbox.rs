@@ -46,6 +46,7 @@ mod row;
 mod rows;
 pub(crate) mod skipped;
 mod status;
+mod step_cache;
 mod transitions;
 mod upgrade;
 
@@ -71,6 +72,7 @@ pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
 use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
+use self::step_cache::StepCache;
 use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
 pub use crate::model::systems::receipt::{ERASED, IDENTITY, SplitReceipt, feed_identity};
@@ -224,13 +226,14 @@ impl Outbox {
         // The status names the entries that it covers, so any new entry outdates it.
         self.status_changed |= !appended.is_empty();
 
-        self.take_changes(cx, appended, redisplayed, first_new);
+        let mut cache = StepCache::default();
+        self.take_changes(cx, appended, redisplayed, first_new, &mut cache);
         self.follow_rooms(cx, appended);
         for id in std::mem::take(&mut self.redirected) {
             self.forget_recipient(cx, id);
         }
         if self.review_after.is_none() && self.watch_due.is_some_and(|due| due <= now.monotonic) {
-            self.check_watched(cx);
+            self.check_watched(cx, &mut cache);
         }
         self.take_backlogs(cx);
 
@@ -243,7 +246,7 @@ impl Outbox {
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             self.sweep(now);
         }
-        self.launch(cx)
+        self.launch(cx, &mut cache)
     }
 
     /// Records where each new subscription starts. Other subscriptions keep their values.

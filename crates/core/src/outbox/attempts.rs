@@ -20,6 +20,7 @@ use super::mailer::{Mailers, Turn};
 use super::origin::{self, Origin};
 use super::plan::plan;
 use super::row::Row;
+use super::step_cache::StepCache;
 use super::{Outbox, StepContext, bases, delivery, revision};
 use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
 use crate::model::systems::{
@@ -101,7 +102,11 @@ impl Outbox {
     }
 
     /// Starts all attempts that are due.
-    pub(super) fn launch(&mut self, cx: StepContext<'_>) -> Vec<Attempt> {
+    pub(super) fn launch<'a>(
+        &mut self,
+        cx: StepContext<'a>,
+        cache: &mut StepCache<'a>,
+    ) -> Vec<Attempt> {
         let now = cx.now;
         let mut attempts = Vec::new();
         for id in self.ids(|line| line.next_due().is_some_and(|due| due <= now.monotonic)) {
@@ -114,19 +119,20 @@ impl Outbox {
             };
 
             while let Some((uid, owed)) = self.lines.get_mut(&id).and_then(|line| line.next(now)) {
-                attempts.extend(self.launch_one(cx, &recipient, &uid, owed));
+                attempts.extend(self.launch_one(cx, &recipient, &uid, owed, cache));
             }
         }
         attempts
     }
 
     /// Starts the attempt of one delivery. `None` if the delivery is dropped or postponed instead.
-    fn launch_one(
+    fn launch_one<'a>(
         &mut self,
-        cx: StepContext<'_>,
+        cx: StepContext<'a>,
         recipient: &Recipient,
         uid: &str,
         owed: Owed,
+        cache: &mut StepCache<'a>,
     ) -> Option<Attempt> {
         let StepContext { log, calendars, gossip, now } = cx;
         let subscription = &recipient.subscription;
@@ -141,7 +147,8 @@ impl Outbox {
             return None;
         }
 
-        let mut current = self.current(log, calendars, uid);
+        let cached = cache.take(uid, self.finality(uid));
+        let mut current = cached.unwrap_or_else(|| self.current(log, calendars, uid));
         let Prepared { mut delivery, after_start, changed_row } =
             self.prepare(&self.lines[id], &mut current, &owed);
         if let Some(row) = changed_row {
@@ -179,6 +186,7 @@ impl Outbox {
         // An approved version can be older than the last edits, and its own heads are not recorded.
         let is_latest = !filter.approved || current.is_approved_as_is();
         let heads = if is_latest { history::heads(log, calendars, uid) } else { Vec::new() };
+        cache.keep(current);
         Some(Attempt { number, subscription: Arc::clone(subscription), delivery, heads })
     }
 

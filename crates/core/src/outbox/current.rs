@@ -55,12 +55,14 @@ pub(super) struct Current<'a> {
     restricted: Option<Restricted>,
     pub(super) state: DeliveryState,
     /// The state that the event would have if it were not canceled.
-    finality: DeliveryState,
+    pub(super) finality: DeliveryState,
     pub(super) awaits_booking: bool,
     /// The resources that it has booked, even if it released them since.
     rooms: Vec<ResourceId>,
     /// The event has no accepted edit: it was erased, or its author was removed.
     gone: bool,
+    /// This node's office.
+    own_office: OfficeIdentity,
     /// The office that edited it last.
     office: OfficeId,
     /// The time of that edit, by that office's clock.
@@ -71,6 +73,8 @@ pub(super) struct Current<'a> {
     effective_terms: OnceCell<Event>,
     /// Whether the last edit changed nothing but the publication type.
     is_retyped: OnceCell<bool>,
+    /// Whether the policy's meeting lacks its room.
+    lacks_room: OnceCell<bool>,
     approved: OnceCell<Event>,
     /// Whether subscribers may have received an approval, even one that is void now.
     was_approved: bool,
@@ -146,11 +150,13 @@ impl<'a> Current<'a> {
             finality,
             awaits_booking,
             gone: last.is_none() && !is_private,
+            own_office: log.origin(),
             office,
             changed,
             record,
             effective_terms: OnceCell::new(),
             is_retyped: OnceCell::new(),
+            lacks_room: OnceCell::new(),
             transitions: Transitions::default(),
             is_recalled: false,
             approved: OnceCell::new(),
@@ -357,7 +363,7 @@ impl<'a> Current<'a> {
 
     /// The policy's last day at this office before a successor starts, in the version that a system gets.
     pub(super) fn cutoff(&self, interest: Interest<'_>) -> Option<Date> {
-        self.followed(interest)?.cutoff(&self.log.origin(), self.calendars.today())
+        self.followed(interest)?.cutoff(&self.own_office, self.calendars.today())
     }
 
     /// `None` for a part.
@@ -401,7 +407,7 @@ impl<'a> Current<'a> {
             if is_canceled || needs_todays_standing { self.followed(interest) } else { None };
         let today = self.calendars.today();
 
-        match timeline.map(|timeline| timeline.nearest_standing(&self.log.origin(), today)) {
+        match timeline.map(|timeline| timeline.nearest_standing(&self.own_office, today)) {
             Some(policy::Standing::Superseded) => Some(Standing::Superseded),
             Some(policy::Standing::Suspended) => Some(Standing::Suspended),
             _ if is_canceled => Some(Standing::Cancelled),
@@ -413,10 +419,9 @@ impl<'a> Current<'a> {
     /// Whether the policy first reaches this office later than its publication: as a former draft or proposal, or by
     /// an amendment.
     pub(super) fn arrives_late(&self, interest: Interest<'_>) -> bool {
-        let office = self.log.origin();
         let is_added_later = self
             .timeline(interest)
-            .is_some_and(|timeline| !timeline.covers(&office, timeline.first));
+            .is_some_and(|timeline| !timeline.covers(&self.own_office, timeline.first));
         let waited_for_approval = interest.omits_proposals && self.has_approval();
         is_added_later || waited_for_approval || self.began_as_draft()
     }
@@ -521,10 +526,10 @@ impl<'a> Current<'a> {
 
     /// A token's subscription gets no private event, whatever its options and the office's settings.
     fn is_kept_from_token(&self, interest: Interest<'_>) -> bool {
-        let has_token =
-            interest.subscription.is_some_and(|subscription| subscription.target.token().is_some());
         // Approved content comes from the log, so it has no private details.
-        has_token && !interest.filter.approved && self.calendars.private().contains(&self.uid)
+        interest.has_token
+            && !interest.filter.approved
+            && self.calendars.private().contains(&self.uid)
     }
 
     /// Whether the subscription may not read a user's private event.
@@ -589,11 +594,10 @@ impl<'a> Current<'a> {
         let Some(timeline) = self.timeline(interest) else { return false };
 
         // If an amendment drops Denver from July on, its systems lose the policy then, but its calendars keep the earlier days.
-        let office = self.log.origin();
         if interest.is_calendar {
-            !timeline.ever_covers(&office)
+            !timeline.ever_covers(&self.own_office)
         } else {
-            !timeline.covers_nearest(&office, self.calendars.today())
+            !timeline.covers_nearest(&self.own_office, self.calendars.today())
         }
     }
 
@@ -613,8 +617,10 @@ impl<'a> Current<'a> {
         if self.own_record().is_none() || interest.is_calendar {
             return false;
         }
-        room_status::meeting_lacks_room(self.log, self.calendars, &self.uid)
-            && !self.is_ended(interest)
+        let lacks_room = self
+            .lacks_room
+            .get_or_init(|| room_status::meeting_lacks_room(self.log, self.calendars, &self.uid));
+        *lacks_room && !self.is_ended(interest)
     }
 
     pub(super) fn is_policy(&self) -> bool {

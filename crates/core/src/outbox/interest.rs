@@ -15,6 +15,8 @@ pub(super) struct Interest<'a> {
     pub(super) is_calendar: bool,
     /// Whether it gets a policy only once that is published or approved.
     pub(super) omits_proposals: bool,
+    /// Whether an API token manages it.
+    pub(super) has_token: bool,
     /// `None` if only the filter is known.
     pub(super) subscription: Option<&'a Subscription>,
 }
@@ -27,6 +29,7 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
             is_plain: subscription.target.format() == Format::Plain,
             is_calendar: subscription.target.is_calendar(),
             omits_proposals: subscription.target.omits_proposals(),
+            has_token: subscription.target.token().is_some(),
             subscription: Some(subscription),
         }
     }
@@ -41,6 +44,7 @@ impl<'a> Interest<'a> {
             is_plain: false,
             is_calendar: false,
             omits_proposals: false,
+            has_token: false,
             subscription: None,
         }
     }

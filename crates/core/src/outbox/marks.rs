@@ -22,6 +22,7 @@ use super::finality::{self, Finality};
 use super::line::{Flight, Line, Slot};
 use super::plan::{Input, Known, Presence, Queue, is_news, plan};
 use super::row::{Row, key};
+use super::step_cache::StepCache;
 use super::{Outbox, StepContext, WATCH_PAUSE, former, origin, progress, restored, revision};
 use crate::model::Appended;
 use crate::model::systems::{DeliveryState, Format, Owed, Subscription, SubscriptionId};
@@ -29,12 +30,13 @@ use crate::state::rules::history;
 
 impl Outbox {
     /// Marks the events that a step changed. `first_new` is the step's first entry.
-    pub(super) fn take_changes(
+    pub(super) fn take_changes<'a>(
         &mut self,
-        cx: StepContext<'_>,
+        cx: StepContext<'a>,
         appended: &[Appended],
         redisplayed: &BTreeSet<String>,
         first_new: Index,
+        cache: &mut StepCache<'a>,
     ) {
         let StepContext { log, calendars, now, .. } = cx;
         if appended.is_empty() {
@@ -70,20 +72,24 @@ impl Outbox {
                     Some(state) => *state,
                     None => finality.of(log, calendars, uid),
                 };
-                self.mark(&Current::of(log, calendars, uid, state), now, |_| true);
+                let current = Current::of(log, calendars, uid, state);
+                self.mark(&current, now, |_| true);
+                cache.keep(current);
             }
         }
     }
 
     /// Marks the watched events whose finality has changed.
-    pub(super) fn check_watched(&mut self, cx: StepContext<'_>) {
+    pub(super) fn check_watched<'a>(&mut self, cx: StepContext<'a>, cache: &mut StepCache<'a>) {
         self.watch_due = None;
         self.watch_pause = cx.now.monotonic.after(WATCH_PAUSE);
 
         let watched = self.watched.keys().cloned().collect();
         for (uid, state) in self.assess_finality(cx, &watched) {
             if state != self.finality(&uid) {
-                self.mark(&Current::of(cx.log, cx.calendars, &uid, state), cx.now, |_| true);
+                let current = Current::of(cx.log, cx.calendars, &uid, state);
+                self.mark(&current, cx.now, |_| true);
+                cache.keep(current);
             }
         }
     }

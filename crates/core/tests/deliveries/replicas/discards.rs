@@ -1,11 +1,14 @@
 //! Systems that were sent a change that is later discarded.
 
+use std::collections::BTreeSet;
+
 use fasti_core::outbox::Filter;
 use fasti_core::policy::PolicyEvent;
 use fasti_core::statement::Remove;
 use serde_json::json;
 
 use super::{CALENDAR, EFFECTIVE, Network, PLAIN, WEBHOOK, only, start, update};
+use crate::common::systems::confirm_all;
 
 #[test]
 fn a_discarded_change_is_corrected_although_no_remaining_change_matches_the_filter() {
@@ -86,6 +89,39 @@ fn an_event_is_canceled_if_its_move_into_the_calendars_is_discarded() {
         network.world.patch(core, uid, json!({"fasti:calendar": "public"}));
         assert_eq!(network.run([]).pop().unwrap().event["title"], "Dinner");
     }
+}
+
+#[test]
+fn a_recall_from_one_system_cancels_nothing_in_the_others() {
+    let mut network = Network::new();
+    let Network { core, branch, other, .. } = network;
+    network.run([start()]);
+
+    // Systems are served in the order of their random IDs, so there are several of each kind.
+    let public = Filter { calendars: ["public".to_owned()].into(), ..Filter::default() };
+    for number in 0..3 {
+        network.subscribe(&format!("public {number}"), WEBHOOK, "{}", public.clone());
+        network.subscribe(&format!("all {number}"), WEBHOOK, "{}", Filter::default());
+    }
+
+    network.world.cut(core, branch);
+    network.world.cut(core, other);
+    network.world.link(branch, other);
+    network.world.patch(other, "policy-A", json!({"fasti:calendar": "public"}));
+    network.run([]);
+
+    network.world.ask(core, Remove { office: other }).unwrap();
+    network.world.link(core, branch);
+    network.world.settle();
+
+    let mut served = BTreeSet::new();
+    for attempt in confirm_all(&mut network.world, branch) {
+        let name = &attempt.subscription.name;
+        let is_canceled = attempt.delivery.kind == "policy_cancel";
+        assert_eq!(is_canceled, name.starts_with("public"), "{name}");
+        served.insert(name.clone());
+    }
+    assert_eq!(served.len(), 6);
 }
 
 #[test]
