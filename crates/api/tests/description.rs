@@ -370,7 +370,6 @@ fn callers(tour: &mut Tour) {
     tour.ask("PUT /v1/privacy", json!({ "visibility": "office" }));
     let feed = tour.ask("POST /v1/feeds", json!({ "calendar": "default" })).json();
     tour.get("/v1/automerge");
-    tour.get("/v1/automerge/network");
     tour.ask("OPTIONS /automerge/submit", Value::Null);
     let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
     tour.get("/v1/feeds");
@@ -419,6 +418,7 @@ fn members(tour: &mut Tour) {
     let unknown = json(&tour.node, "PUT /v1/level", r#"{"level":999}"#);
     unknown.assert_problem(422, "invalid", "not 999");
     tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
+    tour.get("/v1/automerge/network");
     assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
     evidence(tour);
     timeline(tour);

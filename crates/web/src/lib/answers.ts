@@ -299,6 +299,41 @@ export interface components {
          * @enum {string}
          */
         AttemptStatus: "confirmed" | "flagged" | "failed";
+        /**
+         * @description How the document relates to the node's log.
+         *
+         *     - `current`: It reflects every entry.
+         *     - `updating`: The node has yet to read its newest entries, which usually takes under a second.
+         *     - `held_back`: Some changes wait for a receipt or for an entry's body. Clients get the state before them.
+         *     - `building`: The node is deriving it from the log, and serves nothing yet.
+         *     - `unavailable`: The node cannot serve it.
+         * @enum {string}
+         */
+        AutomergeState: "current" | "updating" | "held_back" | "building" | "unavailable";
+        /**
+         * @description The network's Automerge document at this node. Nodes with the same frontier and `format` have the same `document` and
+         *     `heads` once their `state` is `current`.
+         */
+        AutomergeStatus: {
+            /** @description Whether the heads reflect the whole log. */
+            state: components["schemas"]["AutomergeState"];
+            /** @description The document's `automerge:` URL. Null while it has none. */
+            document: string | null;
+            /** @description The hashes of the last changes that clients get, in hex and sorted. Empty while they get none. */
+            heads: string[];
+            /**
+             * Format: int64
+             * @description The version of the rules by which the document is derived.
+             */
+            format: number;
+            /**
+             * Format: int64
+             * @description The number of the log's entries that the node has read for it.
+             */
+            entries: number;
+            /** @description Why it is being built, held back or unavailable. Null otherwise. */
+            reason: string | null;
+        };
         AutomergeUrl: {
             /** @description The ID by which to revoke it. */
             id: string;
@@ -306,6 +341,12 @@ export interface components {
             path: string;
             /** @description The current document's `automerge:` URL. */
             document: string;
+            /** @description For the network's document: the WebSocket's URL, with the host of this request. */
+            websocket?: string | null;
+            /** @description For the network's document with `edit`: the URL to which drafts are posted, with the host of this request. */
+            submit?: string | null;
+            /** @description For the network's document: what anyone with the URL can read. */
+            reveals?: string | null;
             /** @description Names the URL that this one has replaced. Absent otherwise. */
             warnings?: string[];
         };
@@ -1195,6 +1236,35 @@ export interface components {
             /** @description The other offices that lacked documents when they last reported to this node. */
             offices: components["schemas"]["OfficeShortfall"][];
         };
+        /** @description What became of one value in a draft. */
+        DraftOutcome: {
+            /** @description The policy ID, unless the value is outside the policies. */
+            policy?: string | null;
+            /**
+             * @description The path in the policy, such as `terms/limits/meals`, `amendments/2027-01-01/title` or `status`. Absent with
+             *     `already_written`.
+             */
+            field?: string | null;
+            /** @description What happened to it. */
+            outcome: components["schemas"]["DraftOutcomeKind"];
+            /** @description Why the result may differ from the user's intent. */
+            reason?: string | null;
+            /** @description The entry that has the value. Absent if it was not applied, or the policy had it already. */
+            entry?: components["schemas"]["Id"] | null;
+            /** @description Whether the value awaits approval, also in a conflict. */
+            pending?: boolean;
+        };
+        /**
+         * @description What happened to a value in a draft.
+         *
+         *     - `applied`: The policy has it.
+         *     - `pending`: It awaits approval.
+         *     - `conflict`: It replaced a change that its author had not seen.
+         *     - `not_applied`: It was not written.
+         *     - `already_written`: An earlier submit wrote the draft's changes to this policy.
+         * @enum {string}
+         */
+        DraftOutcomeKind: "applied" | "pending" | "conflict" | "not_applied" | "already_written";
         /** @description A policy that only editors see until it is approved. */
         DraftSummary: {
             /** @description The policy ID. */
@@ -1916,6 +1986,8 @@ export interface components {
             edit?: boolean;
             /** @description For an Automerge URL: whether its strings are collaborative text. */
             text?: boolean;
+            /** @description For an Automerge URL: whether it opens the network's document. */
+            network?: boolean;
             /** @description For an Automerge URL: the device or app that it is for. */
             name?: string | null;
         };
@@ -4449,12 +4521,21 @@ export interface components {
             backups: components["schemas"]["BackupStatus"] | null;
             /** @description Absent if the disk cannot be read. */
             documents?: components["schemas"]["DocumentStatus"];
+            /** @description The network's Automerge document. Absent if it is disabled. */
+            automerge?: components["schemas"]["AutomergeStatus"];
             /** @description Present if the request names a policy. */
             policy?: components["schemas"]["Reach"];
             /** @description Present if the request asks for it. */
             topology?: components["schemas"]["Topology"];
             /** @description Present, and true, only on a node that `fasti demo` started. */
             demo?: boolean;
+        };
+        /** @description The result of submitting a draft. */
+        Submitted: {
+            /** @description One for each changed value, or one for a policy whose changes were already written. */
+            outcomes: components["schemas"]["DraftOutcome"][];
+            /** @description Surprising effects and probable mistakes. */
+            warnings: string[];
         };
         /** @description A subscription and its delivery status. */
         Subscription: {
@@ -5070,6 +5151,8 @@ export type ApprovedPolicy = components['schemas']['ApprovedPolicy'];
 export type AsOf = components['schemas']['AsOf'];
 export type AttemptList = components['schemas']['AttemptList'];
 export type AttemptStatus = components['schemas']['AttemptStatus'];
+export type AutomergeState = components['schemas']['AutomergeState'];
+export type AutomergeStatus = components['schemas']['AutomergeStatus'];
 export type AutomergeUrl = components['schemas']['AutomergeUrl'];
 export type BackupStatus = components['schemas']['BackupStatus'];
 export type BatchItem = components['schemas']['BatchItem'];
@@ -5132,6 +5215,8 @@ export type DoctorCheck = components['schemas']['DoctorCheck'];
 export type DoctorStatus = components['schemas']['DoctorStatus'];
 export type DocumentList = components['schemas']['DocumentList'];
 export type DocumentStatus = components['schemas']['DocumentStatus'];
+export type DraftOutcome = components['schemas']['DraftOutcome'];
+export type DraftOutcomeKind = components['schemas']['DraftOutcomeKind'];
 export type DraftSummary = components['schemas']['DraftSummary'];
 export type DueSignOff = components['schemas']['DueSignOff'];
 export type Duty = components['schemas']['Duty'];
@@ -5326,6 +5411,7 @@ export type SkippedSystem = components['schemas']['SkippedSystem'];
 export type SplitEventBody = components['schemas']['SplitEventBody'];
 export type Standing = components['schemas']['Standing'];
 export type Status = components['schemas']['Status'];
+export type Submitted = components['schemas']['Submitted'];
 export type Subscription = components['schemas']['Subscription'];
 export type SubscriptionKind = components['schemas']['SubscriptionKind'];
 export type SubscriptionList = components['schemas']['SubscriptionList'];
