@@ -543,7 +543,7 @@ impl Mirror {
         match &written {
             // The server already had this version.
             Written::There(_, stored) if etag == Some(stored.etag.as_str()) => {
-                self.check_no_late_write(uid)?
+                self.check_no_late_write(uid)?;
             }
             Written::There(..) => self.note_change(uid, true),
             Written::Absent => self.note_change(uid, false),

@@ -146,7 +146,7 @@ impl Summary {
                 None if self.has_unknown_skipped_rows => absent.moved += 1,
                 // The export may be older than the source's last import.
                 _ if !exported_keys.is_empty() && !exported_keys.contains(key) => {
-                    absent.unlisted += 1
+                    absent.unlisted += 1;
                 }
                 _ => absent.missing.push(name.clone()),
             }

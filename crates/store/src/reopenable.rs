@@ -257,7 +257,7 @@ impl Reopenable {
             None | Some(Err(OpenError::Damaged { .. })) => {
                 let Some(checked) = guarded(|| disk.load(Check::All)) else {
                     let what = "its pages are inconsistent".into();
-                    return Err(OpenError::Damaged { path: disk.path.clone(), what });
+                    return Err(OpenError::Damaged { path: disk.path, what });
                 };
                 checked?
             }

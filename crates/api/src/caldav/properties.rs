@@ -203,7 +203,7 @@ impl View<'_> {
             }
             "sync-token" => match target {
                 Target::Calendar(id) => {
-                    xml.write_text(&Token::now(self.reader, id).ok()?.to_string())
+                    xml.write_text(&Token::now(self.reader, id).ok()?.to_string());
                 }
                 _ => return None,
             },
@@ -220,7 +220,7 @@ impl View<'_> {
                 let event = of.event()?;
                 match &self.context.data_request {
                     Some(request) => {
-                        xml.write_text(&request.render(event, &self.context.zone).ok()?)
+                        xml.write_text(&request.render(event, &self.context.zone).ok()?);
                     }
                     None => xml.write_text(event.text()),
                 }

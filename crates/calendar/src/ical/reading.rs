@@ -456,7 +456,7 @@ fn collected(line: &Line, clock: &Clock, object: &mut Object) {
             add("links", id_of(line, &href), attachment(line, &href));
         }
         "CONFERENCE" if !value.is_empty() => {
-            add("virtualLocations", id_of(line, value), conference(line))
+            add("virtualLocations", id_of(line, value), conference(line));
         }
         "ORGANIZER" | "ATTENDEE" if !value.is_empty() => participant(line, object),
         "COMPLETED" => {

@@ -188,7 +188,7 @@ pub(crate) fn edit_terms(copy: &mut AutoCommit, policy: &str, operations: &[Oper
             _ if terms.is_null() => {}
             Operation::Set(path, value) => editor.set(&path_of(path), value),
             Operation::Revise(name, revisions) => {
-                editor.revise(&path_of(name), &terms[name], revisions)
+                editor.revise(&path_of(name), &terms[name], revisions);
             }
             Operation::Add(_) | Operation::SetReadOnly(..) => {
                 panic!("{operation:?} is no edit of terms")

@@ -21,6 +21,7 @@ use super::step::{Actor, Office, POLICIES, Step, User, policy_uid};
 use super::world::{CACHED_OUTPUTS, Response, World};
 use super::{history, sample, setting};
 
+const BROKEN_RULE: &str = "A broken rule";
 /// Headers that come from the real clock or the system's random numbers.
 const UNREPEATABLE_HEADERS: [&str; 4] =
     ["fasti-document", "if-match", "webhook-signature", "webhook-timestamp"];
@@ -94,6 +95,8 @@ fn the_caches_change_no_output() {
     let difference = plain.lines().zip(cached.lines()).find(|(one, other)| one != other);
     assert_eq!(difference, None);
     assert_eq!(plain.len(), cached.len());
+    // A panic would end both transcripts early, and leave them equal.
+    assert_eq!(plain.split("\n## ").find(|output| output.starts_with(BROKEN_RULE)), None);
 }
 
 pub(crate) fn add_response(by: Actor, line: &str, response: &Response) {
@@ -181,7 +184,7 @@ fn fixed_seeds() -> impl Iterator<Item = u64> {
 fn record(history: &[Step]) -> String {
     RECORDING.set(Some(Transcript::default()));
     for finding in run(history, None).findings.found {
-        add("A broken rule", &finding.fault.to_string());
+        add(BROKEN_RULE, &finding.fault.to_string());
     }
     RECORDING.take().unwrap().text
 }

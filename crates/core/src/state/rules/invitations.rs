@@ -113,7 +113,7 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
         match reason_without_claims(calendars, register, uid, event) {
             Some(reason) => responses.push(declined(reason)),
             None => {
-                responses.extend(booked_responses(register, &invited, uid, event, &declined("")))
+                responses.extend(booked_responses(register, &invited, uid, event, &declined("")));
             }
         }
     }

@@ -61,7 +61,7 @@ impl Run {
         match step {
             DraftStep::Fork(by) => self.fork(*by),
             DraftStep::Edit { user, policy, operations } => {
-                self.edit_draft(*user, policy, operations)
+                self.edit_draft(*user, policy, operations);
             }
             DraftStep::Submit(by) => {
                 let Some(mut draft) = self.drafts.remove(&by.1) else { return };

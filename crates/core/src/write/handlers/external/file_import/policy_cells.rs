@@ -75,7 +75,7 @@ impl Selection {
             match outcome {
                 Outcome::Stale => selection.kept.push(name.clone()),
                 Outcome::Conflict if last_imported.is_some() => {
-                    selection.replaced.push(name.clone())
+                    selection.replaced.push(name.clone());
                 }
                 Outcome::Conflict | Outcome::Same | Outcome::Applied => {}
             }
