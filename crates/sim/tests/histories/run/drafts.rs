@@ -109,6 +109,11 @@ impl Run {
             (true, _) => 200,
         };
         let parts = POLICIES.map(|policy| self.unwritten(by, draft, policy));
+        for part in &parts {
+            let sent =
+                part.changed().into_iter().map(|name| (name.into(), part.terms[name].clone()));
+            self.note_sent(part.policy, &sent.collect());
+        }
         let before = WorkingCopies::read(&mut self.world, by.0);
         let entries = self.world.network.entries();
 
@@ -201,8 +206,6 @@ impl Run {
             self.findings.compare_sets(OUTCOMES, "The fields", &expected, &named);
         }
 
-        let sent = changed.iter().map(|name| (name.to_string(), part.terms[name].clone()));
-        self.note_sent(policy, &sent.collect());
         let stored = Terms::of(&self.world.find(by, &format!("/v1/events/{}", policy_uid(policy))));
         let after = WorkingCopies::read(&mut self.world, by.0);
         self.written.check(&after, &mut self.findings);
