@@ -48,7 +48,8 @@ pub(super) fn unseen_fields(
 }
 
 /// Takes out the writes that only repeat a disputed value. An organizer's copy writes all of its fields, and writing a
-/// cancellation again would confirm it.
+/// cancellation again would confirm it. So would a copy that has the current value, but is taken to be based on an
+/// earlier version.
 pub(super) fn drop_repeats(
     new: NewEdit<'_>,
     edits: &mut FieldEdits,
@@ -56,13 +57,16 @@ pub(super) fn drop_repeats(
     conflict: &Conflict,
 ) {
     let is_disputed = is_disputed_as_shown(new, conflict);
-    if edits.keys().any(|path| is_disputed(path)) {
-        let shown = shown_fields(new, effect);
-        edits.retain(|path, value| {
-            let is_repeat = value.is_some() && shown.get(path) == value.as_ref();
-            !is_repeat || !is_disputed(path)
-        });
+    if !edits.keys().any(|path| is_disputed(path)) {
+        return;
     }
+
+    let versions = [shown_fields(new, effect), current_fields(effect)];
+    edits.retain(|path, value| {
+        let Some(value) = value else { return true };
+        let is_repeat = versions.iter().any(|fields| fields.get(path) == Some(&*value));
+        !is_repeat || !is_disputed(path)
+    });
 }
 
 impl CopyEdit<'_> {
@@ -166,12 +170,13 @@ fn is_disputed_as_shown(new: NewEdit<'_>, conflict: &Conflict) -> impl Fn(&str) 
 }
 
 fn shown_fields(NewEdit { scope, uid, parents, .. }: NewEdit<'_>, effect: &Effect) -> Flat {
-    let fields = match parents {
-        Some(parents) => history::fields_at(scope.log, scope.calendars, uid, |at| {
-            scope.log.graph().is_ancestor(at, parents)
-        }),
-        None => effect.before.as_ref().and_then(|event| event::flatten(event.object()).ok()),
-    };
+    let Some(parents) = parents else { return current_fields(effect) };
+    let is_seen = |at| scope.log.graph().is_ancestor(at, parents);
+    history::fields_at(scope.log, scope.calendars, uid, is_seen).unwrap_or_default()
+}
+
+fn current_fields(effect: &Effect) -> Flat {
+    let fields = effect.before.as_ref().and_then(|event| event::flatten(event.object()).ok());
     fields.unwrap_or_default()
 }
 
