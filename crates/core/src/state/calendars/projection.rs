@@ -1,5 +1,10 @@
-//! The read model: events and their indexes, written once per step for readers on other threads.
-//! `rows` has the layout.
+//! The read model, or *projection*: events and their indexes, written once per step for readers on other threads. `rows` has the
+//! layout, and defines *working copy*, *effective version*, *place*, *span* and *change number*.
+//!
+//! A *step* is one batch of the node's work. Events are stored at its end, so a lookup sees them *as of the last step*, without
+//! the current step's edits. `uid_at` and `place_of` also see this step's local moves.
+//!
+//! A joining node shows a *preview*: events as a peer sent them. They are *unverified* until it has checked them against the log.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +32,7 @@ use crate::model::Rsvp;
 const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";
 /// In [`Table::Meta`]: see [`Projection::follows_creators_from`].
 const FOLLOWS_CREATORS: &[u8] = b"bookings follow creators from";
-/// The most spellings of one prefix that a search without letter case follows.
+/// The most spellings of one prefix that the case-insensitive search in `policy_spellings` follows.
 const SPELLINGS_MAX: usize = 8;
 
 #[derive(Clone)]
@@ -37,11 +42,11 @@ pub(crate) struct Projection {
     count: u64,
     /// The number of events that come from a peer's preview.
     unverified: u64,
-    /// Local writes of this step that changed an event's address, which the indexes lack so far.
+    /// The new addresses from this step's local writes, by UID, which the indexes lack so far. `None` if the event was removed.
     moves: BTreeMap<String, Option<Address>>,
-    /// Those of them that left an address.
+    /// The UIDs in `moves` that had an address before their move.
     vacated: BTreeSet<String>,
-    /// Unchanged events that sync tokens must list again after this step.
+    /// Unchanged events that get a new change number at the end of this step, so that calendar apps list them again.
     resent: BTreeSet<String>,
     /// False for a store that release 0.1 wrote last.
     has_effective_rows: bool,
@@ -79,6 +84,7 @@ impl Projection {
         &self.pages
     }
 
+    /// Drops the cached calendars, because the caller may change their rows.
     pub(super) fn pages_mut(&mut self) -> &mut Pages {
         self.calendars.take();
         &mut self.pages
@@ -93,7 +99,7 @@ impl Projection {
         self.pages.read_as(Table::Views, uid.as_bytes())
     }
 
-    /// The size of an event's row.
+    /// The size of an event's row in bytes, or zero if it has none.
     pub(crate) fn row_bytes(&self, uid: &str) -> usize {
         self.pages.read(Table::Views, uid.as_bytes()).map_or(0, |row| row.len())
     }
@@ -108,11 +114,12 @@ impl Projection {
         Some(self.row(uid)?.item_etag(&EffectiveRow::read(&self.pages, uid)))
     }
 
+    /// Whether the stored effective version already equals this one. `validity` and `is_draft` are not compared.
     pub(crate) fn has_effective(&self, uid: &str, effective: &Effective) -> bool {
         EffectiveRow::read(&self.pages, uid) == EffectiveRow::of(effective)
     }
 
-    /// Whether an event belongs to a policy for other offices, as of the last step.
+    /// Whether an event belongs to a draft or to a policy for other offices, as of the last step.
     pub(crate) fn is_hidden(&self, uid: &str) -> bool {
         EffectiveRow::read(&self.pages, uid).is_hidden
     }
@@ -151,7 +158,8 @@ impl Projection {
         approval.is_some_and(|status| status.changed || status.disputed)
     }
 
-    /// Returns true once for each release and office: all effective versions must then be checked.
+    /// Returns whether all effective versions must be checked, and records the check as done. That is the case if another release
+    /// or office made the last check, or after `require_effective_check`.
     pub(crate) fn begin_effective_check(&mut self, office: OfficeId) -> bool {
         let current = (Release::THIS, office);
         let is_due = self.pages.read_as(Table::Meta, EFFECTIVE_CHECKED) != Some(current);
@@ -161,12 +169,15 @@ impl Projection {
         is_due
     }
 
-    /// The first entry that arrived after the upgrade from release 0.5. Earlier moves by an event's creator wait for a user.
+    /// The index of the first entry that arrived after the upgrade from release 0.5.
+    ///
+    /// From that entry on, when an event's creator moves it, this office's booking follows automatically. After an earlier move,
+    /// the booking still waits for a user's decision.
     pub(crate) fn follows_creators_from(&self) -> u32 {
         self.pages.read_as(Table::Meta, FOLLOWS_CREATORS).unwrap_or_default()
     }
 
-    /// Call at each start, with the length of the log.
+    /// Sets `follows_creators_from`, unless it is already stored. Call at each start, with the length of the log.
     pub(crate) fn begin_following_creators(&mut self, entries: u32) {
         if self.pages.read(Table::Meta, FOLLOWS_CREATORS).is_none() {
             self.pages.put_as(Table::Meta, FOLLOWS_CREATORS, &entries);
@@ -198,7 +209,8 @@ impl Projection {
         self.pages.each(Table::Views, from.as_bytes(), |uid, _| visit(key_text(uid)));
     }
 
-    /// Among `limit` events with the same local start and a similar length, the UIDs of those whose text has the title.
+    /// Possible duplicates of an event. It examines up to `limit` events whose spans have the same start and length class, and
+    /// returns the UIDs of those whose JSON contains the event's title.
     pub(crate) fn resembling(&self, event: &Event, limit: usize) -> Vec<String> {
         let (length, first) = rows::span(event);
         let prefix = rows::time_key(length, first, "");
@@ -217,7 +229,8 @@ impl Projection {
         uids
     }
 
-    /// Among `limit` events that may take place at an event's start, the UIDs of those that have a response.
+    /// Examines up to `limit` events that may take place at an event's start, and returns the UIDs of those in which a
+    /// participant has a response.
     pub(crate) fn answered_near(&self, event: &Event, limit: usize) -> Vec<String> {
         let (_, start) = rows::span(event);
         let moment = |second| Timestamp::from_second(second).unwrap_or_default();
@@ -226,7 +239,8 @@ impl Projection {
         self.near(range, limit, |text| text.contains("participationStatus"))
     }
 
-    /// Among `limit` events that may take place in a range, the UIDs of those whose JSON passes a test.
+    /// Examines up to `limit` events that may take place in a range, and returns the UIDs of those whose working copy's JSON
+    /// passes `test`. A UID can repeat, because each version of an event can have its own span.
     pub(crate) fn near(
         &self,
         range: std::ops::Range<Timestamp>,
@@ -257,12 +271,13 @@ impl Projection {
     pub(crate) fn starting_with(&self, event: &Event, limit: usize) -> Vec<String> {
         let (length, first) = rows::span(event);
         let mut uids = Vec::new();
+        // The next length class to scan. An undated event has no start, so nothing is scanned for it.
         let mut next = (length <= Span::ENDLESS).then_some(0);
         while let Some(length) = next.take().filter(|length| *length <= Span::ENDLESS) {
             let prefix = rows::time_key(length, first, "");
             self.pages.each(Table::Times, &prefix, |key, _| {
                 let Some(uid) = key.strip_prefix(&prefix[..]) else {
-                    // This skips the lengths that no event has.
+                    // The scan has passed the prefix. Continuing at this key's class skips the classes that no event has.
                     next = key.first().map(|found| (*found).max(length + 1));
                     return false;
                 };
@@ -273,7 +288,10 @@ impl Projection {
         uids
     }
 
-    /// The UIDs that have this policy ID in any letter case. It follows stored prefixes, so it never scans all policies.
+    /// The UIDs that have this policy ID in any letter case.
+    ///
+    /// It extends the ID one letter at a time, and keeps only the prefixes that are stored, so it never scans all policies. For
+    /// `hr-1`, it tries `h` and `H`. If only `H` begins a stored ID, it goes on with `Hr` and `HR`.
     pub(crate) fn policy_spellings(&self, id: &str) -> Vec<String> {
         let is_stored = |prefix: &String| {
             let mut is_found = false;
@@ -337,6 +355,7 @@ impl Projection {
             self.pages.each(Table::Places, &from, |key, _| {
                 let id = key.split(|byte| *byte == 0).next().unwrap_or_default();
                 ids.insert(String::from_utf8_lossy(id).into_owned());
+                // All of this calendar's keys have a zero byte after the ID, so this key sorts after them.
                 next = Some([id, &[1]].concat());
                 false
             });
@@ -380,7 +399,8 @@ impl Projection {
         self.indexed_at(&place).map(|_| place)
     }
 
-    /// Records a local write that creates, moves or removes an event, until the end of the step.
+    /// Records a local write that creates, moves or removes an event, until the end of the step. `had_address` is false for a
+    /// creation, and `address` is `None` for a removal.
     pub(crate) fn note_move(&mut self, uid: &str, had_address: bool, address: Option<Address>) {
         if had_address {
             self.vacated.insert(uid.to_owned());
@@ -388,7 +408,9 @@ impl Projection {
         self.moves.insert(uid.to_owned(), address);
     }
 
-    /// Frees the old addresses of the moved events, which others may take in the same step.
+    /// Frees the old addresses of the moved events, which others may take in the same step. `to_store` has the UIDs that this
+    /// step is about to store, and `number_of` gives each one's change number.
+    ///
     /// An event that is not stored again in this step, because its merge was postponed, keeps its address.
     pub(crate) fn vacate_moved<'a>(
         &mut self,
@@ -403,7 +425,8 @@ impl Projection {
         self.calendars.take();
     }
 
-    /// Stores or removes an event under a change's number.
+    /// Stores an event as part of the change `number`, or removes it if `versions` is `None`. `rsvps` has its resources'
+    /// responses.
     pub(crate) fn store(
         &mut self,
         uid: &str,
@@ -431,7 +454,7 @@ impl Projection {
         rows::index_first_occurrences(&mut self.pages, uid);
     }
 
-    /// Attributes an unchanged event to a later change.
+    /// Gives an unchanged event a later change number, so that calendar apps list it again at their next sync.
     pub(crate) fn renumber(&mut self, uid: &str, number: u64) {
         rows::renumber(&mut self.pages, uid, number);
     }
@@ -443,7 +466,7 @@ impl Projection {
         }
     }
 
-    /// Records that a place is empty, for apps that sync.
+    /// Records that an event left a place, so that the next sync tells calendar apps to delete it there.
     pub(crate) fn note_departure(&mut self, uid: &str, place: &Place, number: u64) {
         rows::note_departure(&mut self.pages, uid, &place.calendar, &place.name, number);
         rows::note_last(&mut self.pages, &place.calendar, number);
@@ -469,6 +492,7 @@ impl Projection {
         self.pages.collect(Table::Unverified, &[], |uid, _| Some(key_text(uid)))
     }
 
+    /// Call only for an event that is not marked yet, because each call increases the count.
     pub(crate) fn mark_unverified(&mut self, uid: &str) {
         self.pages.put(Table::Unverified, uid.as_bytes(), Vec::new());
         self.unverified += 1;
@@ -481,6 +505,7 @@ impl Projection {
         }
     }
 
+    /// The UID and the new address of each event that this step's local writes created or moved.
     fn moved(&self) -> impl Iterator<Item = (&String, &Address)> {
         self.moves.iter().filter_map(|(uid, address)| Some((uid, address.as_ref()?)))
     }

@@ -1,5 +1,28 @@
-//! The layout of the rows that `query::reader` reads: events and their indexes. Each step updates them, so readers and the
-//! core never wait for each other.
+//! The stored form of events for `query::reader`, and the code that keeps an event's index rows consistent with it. Each step
+//! updates these rows, so readers and the core never wait for each other.
+//!
+//! - An event's *working copy* has all edits, approved or not. Its *effective version* is the one that calendars show. The two
+//!   differ only for policies and for other events with approvals.
+//! - A *place* is a calendar's ID and a CalDAV resource name in it, such as `4711.ics`. A *departure* records that an event left
+//!   a place, so that the next sync tells calendar apps to delete it there.
+//! - A *change number* is a position in this node's change feed (`changes`). Sync tokens refer to these numbers.
+//! - A *span* is a period that covers all of an event's occurrences. It is stored as `(length, first)`: it begins at Unix second
+//!   `first` and lasts at most `2^length` seconds. `length` is therefore a *length class*, not a duration.
+//!
+//! | Table | Key | Value |
+//! |---|---|---|
+//! | `Views` | UID | `Stored` |
+//! | `Meta` | `effective_key` | `EffectiveRow` |
+//! | `Meta` | `last_in` | The number of a calendar's last change |
+//! | `Places` | `place_key` | `Placed` |
+//! | `Places` | `uid_key` | The event's resource name |
+//! | `Times` | `time_key` | Empty, or `EFFECTIVE_SPAN` |
+//! | `Departures` | `departure_key`, then the resource name | The hash of the UID |
+//! | `Changes` | `change_place` | A list of `ChangeRow` |
+//!
+//! Two things need care. The structs are encoded with postcard, which stores fields by position, so adding or reordering a field
+//! changes the disk format. And no list of an event's index rows is stored: `show` finds the rows to delete by running
+//! `index_rows` on the old event. If `index_rows` stops producing a key, the rows already stored under it stay behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,20 +42,26 @@ use super::working_copy::WorkingCopy;
 use crate::model::{ApprovalStatus, Rsvp, Version};
 use crate::state::present::{Content, RoomNotes, Shown, Versions};
 
-/// The class of length in [`Table::Times`] for an event without a time.
+/// The length class in [`Table::Times`] for an event without a usable time, such as a task without dates.
 pub(crate) const UNDATED: u8 = 255;
 
-/// Added to a length in [`Table::Times`] for rows that index only a first occurrence, by its local time. They exist for
-/// versions without a finite span: endless series, unusable schedules, and events that were removed from their calendar.
+/// Added to the length class in [`Table::Times`] for rows that index only a first occurrence, by its local time.
+///
+/// `query::reader::ranges` finds events by their first occurrence. A finite span already covers it, so these rows exist only for
+/// versions without one: endless series, unusable schedules, and events that were removed from their calendar.
 pub(crate) const FIRST_OCCURRENCE: u8 = 128;
 
-/// The value of a row in [`Table::Times`] for an effective version. The event may have a second row, for its working copy.
+/// The value of a row in [`Table::Times`] for an effective version's span. All other rows there are empty.
+///
+/// The event may have a second row, for its working copy. If both spans have the same key, only the empty row is stored.
 pub(crate) const EFFECTIVE_SPAN: &[u8] = &[1];
 
-/// Values by table and key.
+/// One event's rows in `Table::Places` and `Table::Times`: their values, by table and key.
 type IndexRows = BTreeMap<(Table, Vec<u8>), Vec<u8>>;
 
-/// A row in [`Table::Views`], by uid.
+/// An event's working copy, as a row in [`Table::Views`], by UID. A calendar's properties are stored in the same form.
+///
+/// `Self::text_in` repeats the order and the types of the fields up to `event`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Stored {
     /// The number of its last change: see [`Table::Changes`].
@@ -40,11 +69,13 @@ pub(crate) struct Stored {
     pub(crate) etag: String,
     /// See [`WorkingCopy::creator`].
     office: Option<OfficeId>,
-    /// The calendar and the name of its effective version.
+    /// The calendar ID and the resource name under which its effective version is listed. `None` if that version is hidden or was
+    /// removed from its calendar, or if the row holds a calendar's properties.
     pub(crate) place: Option<(String, String)>,
-    /// Where its working copy is in [`Table::Times`].
+    /// The working copy's span in [`Table::Times`]: its length class and first second. `None` if it was removed from its
+    /// calendar, or if the row holds a calendar's properties.
     span: Option<(u8, i64)>,
-    /// JSCalendar.
+    /// The working copy, as JSCalendar text.
     event: String,
     /// The responses of the resources that it invites.
     pub(crate) rsvps: Vec<Rsvp>,
@@ -53,27 +84,30 @@ pub(crate) struct Stored {
 /// An event's effective version at this office. The default stands for an ordinary event.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Effective {
-    /// `None` if it equals the working copy.
+    /// The version that calendars show. `None` if it equals the working copy.
     pub(crate) event: Option<WorkingCopy>,
-    /// Whether the policy is a draft, or applies to other offices only.
+    /// Whether this office's calendars omit the policy, because it is a draft or applies to other offices only.
     pub(crate) is_hidden: bool,
     pub(crate) approval: Option<ApprovalStatus>,
-    /// The events for its meeting and deadlines.
+    /// The policy's *parts*: the events that are derived from it, such as its meeting and deadlines.
     pub(crate) parts: Vec<WorkingCopy>,
     pub(crate) is_draft: bool,
-    /// The days with today's terms and standing. `None` if neither the day nor the time zone matters.
+    /// The days on which this version stays correct, because the policy has the same terms and standing as today. `None` if
+    /// neither the day nor the time zone matters.
     pub(crate) validity: Option<std::ops::Range<jiff::civil::Date>>,
 }
 
 /// An [`Effective`] in [`Table::Meta`], under [`effective_key`]. The default has no row.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct EffectiveRow {
-    /// The ETag and the JSCalendar text.
+    /// The effective version's ETag and JSCalendar text. `None` if it equals the working copy. `Self::text_in` needs this field
+    /// to come first.
     event: Option<(String, String)>,
-    /// Where that event is in [`Table::Times`].
+    /// That version's span in [`Table::Times`]: its length class and first second. `None` if `event` is `None`.
     span: Option<(u8, i64)>,
     pub(super) is_hidden: bool,
     pub(super) approval: Option<ApprovalStatus>,
+    /// The UIDs of the policy's parts.
     pub(super) parts: Vec<String>,
 }
 
@@ -100,6 +134,7 @@ impl EffectiveRow {
         event.map(|(_, text)| text)
     }
 
+    /// An event's row, or the default if it has none.
     pub(super) fn read(pages: &Pages, uid: &str) -> Self {
         pages.read_as(Table::Meta, &effective_key(uid)).unwrap_or_default()
     }
@@ -125,7 +160,8 @@ impl EffectiveRow {
 }
 
 impl Stored {
-    /// The entity tag for calendar apps: the effective version's, and that of the resources' responses after a dash.
+    /// The ETag for calendar apps: the effective version's, then a dash and a hash of the resources' responses, if there are any.
+    /// A room's response therefore changes the ETag even if no field of the event changes.
     pub(crate) fn item_etag(&self, effective: &EffectiveRow) -> String {
         let etag = effective.event.as_ref().map_or(&self.etag, |(etag, _)| etag);
         if self.rsvps.is_empty() {
@@ -165,12 +201,12 @@ impl Stored {
     }
 }
 
-/// A row in [`Table::Places`], by calendar and name. It has all that a calendar's list needs.
+/// A row in [`Table::Places`], under `place_key`. It is enough to list a calendar without reading the events.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Placed {
     pub(crate) uid: String,
     pub(crate) etag: String,
-    /// Its index in [`Kind::ALL`].
+    /// The index of the event's kind in [`Kind::ALL`].
     pub(crate) kind: u8,
 }
 
@@ -178,33 +214,38 @@ pub(crate) fn effective_key(uid: &str) -> Vec<u8> {
     [EFFECTIVE_ROWS.as_bytes(), uid.as_bytes()].concat()
 }
 
-/// Calendars' ids and names have no control characters.
+/// The key of a `Placed` row. The zero byte is a safe separator, because calendar IDs and names have no control characters.
 pub(crate) fn place_key(calendar: &str, name: &str) -> Vec<u8> {
     [calendar.as_bytes(), &[0], name.as_bytes()].concat()
 }
 
-/// The key that maps the UID which apps know to an event's name. It sorts before all names in the calendar.
+/// The key that maps an iCalendar UID, as calendar apps know it, to the event's resource name. The second zero byte sorts it
+/// before every `place_key` of the calendar.
 pub(crate) fn uid_key(calendar: &str, known_as: &str) -> Vec<u8> {
     [calendar.as_bytes(), &[0, 0], known_as.as_bytes()].concat()
 }
 
+/// The start of a key in `Table::Departures`. `note_departure` appends the resource name.
 pub(crate) fn departure_key(calendar: &str, number: u64) -> Vec<u8> {
     [calendar.as_bytes(), &[0], &number.to_be_bytes()].concat()
 }
 
-/// By the length of the event's span, then its first second: see [`Span::reaching`].
+/// A key in [`Table::Times`]. Keys sort by length class and then by first second, so a search for a time range needs one scan for
+/// each class: see [`Span::reaching`]. Flipping the sign bit makes times before 1970 sort first.
 pub(crate) fn time_key(length: u8, first: i64, uid: &str) -> Vec<u8> {
     [&[length], &(first ^ i64::MIN).to_be_bytes()[..], uid.as_bytes()].concat()
 }
 
-/// The first second and the uid of such a key.
+/// The first second and the UID in a `time_key`. `None` if the key is too short.
 pub(crate) fn time_of(key: &[u8]) -> Option<(i64, String)> {
     let (first, uid) = key.get(1..)?.split_first_chunk()?;
     let first = i64::from_be_bytes(*first) ^ i64::MIN;
     Some((first, String::from_utf8_lossy(uid).into_owned()))
 }
 
-/// Stores an event and its index rows under a change's number, or removes them. Returns whether it was stored before.
+/// Stores an event and updates its index rows, as part of the change `number`. If `versions` is `None`, removes the event.
+///
+/// Returns whether the event was stored before this call.
 pub(super) fn show(
     pages: &mut Pages,
     uid: &str,
@@ -221,6 +262,7 @@ pub(super) fn show(
         None => IndexRows::new(),
     };
 
+    // Build the new rows. The place follows the effective version, and `Stored::span` follows the working copy.
     let mut after = None;
     let mut new_index = IndexRows::new();
     if let Some((WorkingCopy { etag, creator: office, event, .. }, effective)) = versions {
@@ -242,6 +284,7 @@ pub(super) fn show(
     }
     replace_index_rows(pages, &old_index, &new_index);
 
+    // Advance the sync tokens of the old and the new calendar, and record a departure if the event left its place.
     let old_place = before.as_ref().and_then(|stored| stored.place.as_ref());
     let new_place = after.as_ref().and_then(|stored| stored.place.as_ref());
     let calendars = new_place.into_iter().chain(old_place).map(|(calendar, _)| calendar);
@@ -275,7 +318,10 @@ fn replace_index_rows(pages: &mut Pages, old: &IndexRows, new: &IndexRows) {
     }
 }
 
-/// Removes an event from its calendar's index, before [`show`] gives it a new place.
+/// Frees an event's place and records the departure, so that another event can take the place in the same step.
+///
+/// Call [`show`] for the event afterward. For example, if two events swap names, both are vacated first. Otherwise `free_place`
+/// would find the first one's new name taken, and add a prefix.
 pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
     let Some(mut stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) else { return };
     let Some((calendar, name)) = stored.place.clone() else { return };
@@ -292,7 +338,10 @@ pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
     pages.put_as(Table::Views, uid.as_bytes(), &stored);
 }
 
-/// The row holds the [`Tag`] of the UID, to hide the departure of a secret event. Release 0.1 left it empty.
+/// Records that an event left a place in the change `number`.
+///
+/// The value is the [`Tag`] of the UID, with which readers hide the departure of a secret event. Release 0.1 left the value
+/// empty, so readers must accept a row without a tag.
 pub(super) fn note_departure(
     pages: &mut Pages,
     uid: &str,
@@ -305,7 +354,7 @@ pub(super) fn note_departure(
     pages.put(Table::Departures, &key, Tag::of(uid).0.to_vec());
 }
 
-/// Attributes an unchanged event to a later change.
+/// Gives an unchanged event a later change number, so that calendar apps list it again at their next sync.
 pub(super) fn renumber(pages: &mut Pages, uid: &str, number: u64) {
     if let Some(stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) {
         if let Some((calendar, _)) = &stored.place {
@@ -315,6 +364,7 @@ pub(super) fn renumber(pages: &mut Pages, uid: &str, number: u64) {
     }
 }
 
+/// Raises the number of a calendar's last change, which advances its sync token. A lower number is ignored.
 pub(super) fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
     let key = last_in(calendar);
     let last: u64 = pages.read_as(Table::Meta, &key).unwrap_or_default();
@@ -323,7 +373,7 @@ pub(super) fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
     }
 }
 
-/// The rows that find an event by place, by UID and by time.
+/// The rows that find an event by place, by iCalendar UID and by time. `event` is its effective version.
 fn index_rows(uid: &str, stored: &Stored, effective: &EffectiveRow, event: &Object) -> IndexRows {
     let mut rows = BTreeMap::new();
     if let Some((calendar, name)) = &stored.place {
@@ -346,7 +396,7 @@ fn index_rows(uid: &str, stored: &Stored, effective: &EffectiveRow, event: &Obje
     rows
 }
 
-/// An event's keys under [`FIRST_OCCURRENCE`].
+/// An event's keys under [`FIRST_OCCURRENCE`]: one for each version that has a start but no finite span.
 fn first_occurrences(uid: &str, stored: &Stored, effective: &EffectiveRow) -> Vec<Vec<u8>> {
     let working = (!is_calendar(uid)).then_some((stored.span, &stored.event));
     let other = effective.event.as_ref().map(|(_, text)| (effective.span, text));
@@ -356,6 +406,7 @@ fn first_occurrences(uid: &str, stored: &Stored, effective: &EffectiveRow) -> Ve
         }
         let (start, end) = Schedule::of(&serde_json::from_str(text).ok()?).local_span()?;
         let [start, end] = [start, end].map(local_seconds);
+        // The length class: the smallest `length` for which `2^length` seconds cover the occurrence.
         let length = end.abs_diff(start).next_power_of_two().trailing_zeros() as u8;
         Some(time_key(FIRST_OCCURRENCE + length, start, uid))
     };
@@ -375,8 +426,10 @@ pub(super) fn index_first_occurrences(pages: &mut Pages, uid: &str) {
     }
 }
 
-/// The calendar and name under which to list an event. Two offices may give two events one name concurrently. Both are
-/// shown, one with a prefix.
+/// The calendar ID and the resource name under which to list an event. `None` if it is in no calendar.
+///
+/// Two offices may give two events one name concurrently. Both are shown: the event that this node stores second gets a hash of
+/// its UID as a prefix.
 fn free_place(pages: &Pages, uid: &str, event: &Event) -> Option<(String, String)> {
     let Place { calendar, mut name } = Place::of(uid, event.object())?;
     let occupant = pages.read_as::<Placed>(Table::Places, &place_key(&calendar, &name));
@@ -386,7 +439,7 @@ fn free_place(pages: &Pages, uid: &str, event: &Event) -> Option<(String, String
     Some((calendar, name))
 }
 
-/// An event's class of length and its first second, for [`time_key`].
+/// An event's length class and first second, for [`time_key`]. `(UNDATED, 0)` if it has no usable time.
 pub(super) fn span(event: &Event) -> (u8, i64) {
     event.series().map_or((UNDATED, 0), |series| {
         let Span { length, first } = Span::of(series);
@@ -394,22 +447,29 @@ pub(super) fn span(event: &Event) -> (u8, i64) {
     })
 }
 
-/// Where [`Table::Meta`] has the number of a calendar's last change.
+/// The key in [`Table::Meta`] of the number of a calendar's last change.
 pub(crate) fn last_in(calendar: &str) -> Vec<u8> {
     [LAST_NUMBER.as_bytes(), b" in ", calendar.as_bytes()].concat()
 }
 
-/// Names in [`Table::Meta`].
+/// The number of this node's last change. This and the following strings are keys in [`Table::Meta`].
 pub(crate) const LAST_NUMBER: &str = "last number";
+/// The number of events, including canceled ones.
 pub(crate) const EVENT_COUNT: &str = "events";
+/// The prefix of `effective_key`.
 pub(crate) const EFFECTIVE_ROWS: &str = "effective/";
+/// Present once the store has effective versions, which release 0.1 did not write.
 pub(super) const HAS_EFFECTIVE_ROWS: &str = "effective versions";
+/// Identifies this disk's sequence of change numbers. Backups omit it, so a restore gets a new value, which tells clients that
+/// their earlier numbers are invalid.
 pub(crate) const NUMBERING: &str = "numbering";
 /// The ranges of change numbers that restores skipped, in order.
 pub(crate) const SKIPPED_NUMBERS: &str = "skipped numbers";
 pub(crate) const OFFICE_NAME: &str = "office name";
 pub(crate) const DISPLAY_NAME: &str = "office display name";
+/// Whether this office may write.
 pub(crate) const MAY_WRITE: &str = "may write";
+/// The network's active feature level.
 pub(crate) const LEVEL: &str = "feature level";
 
 /// The number of consecutive changes in a row of [`Table::Changes`].
@@ -418,13 +478,15 @@ pub(crate) const CHANGES: usize = if cfg!(test) { 4 } else { 64 };
 /// One stored change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ChangeRow {
-    /// The entry that caused it. `None` for a change without one, such as a peer's preview.
+    /// The local index of the log entry that caused it. `None` for a change without one, such as a peer's preview.
     pub(crate) entry: Option<u32>,
-    /// The events that it affected. `None` stands for the event that the entry edits.
+    /// The UIDs of the events that it affected. `None` if the entry is an edit: the UID is then read from the entry's body, so
+    /// that erasing the body also removes the UID.
     pub(crate) uids: Option<Vec<String>>,
 }
 
-/// The key of a change's row, and its offset in that row. Numbers start at 1.
+/// The key of a change's row in `Table::Changes`, and the change's offset in that row. Numbers start at 1, so with 64 changes in
+/// a row, change 65 is at offset 0 of row 1.
 pub(crate) fn change_place(number: u64) -> ([u8; 8], usize) {
     let row = (number - 1) / CHANGES as u64;
     let offset = (number - 1) % CHANGES as u64;
