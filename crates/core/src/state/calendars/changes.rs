@@ -1,4 +1,7 @@
-//! This node's numbered sequence of changes, which streams and CalDAV sync tokens follow.
+//! This node's change feed: a numbered sequence of changes, which streams and CalDAV sync tokens follow.
+//!
+//! A *change* names the events that one log entry affected. It is *pending* until the end of the step, when it gets the next
+//! number and is stored. The numbers are local, so another node may give the same entry a different one.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -21,7 +24,8 @@ pub(crate) struct Changes {
 pub(crate) struct Change {
     pub(crate) entry: Index,
     pub(crate) uids: Vec<String>,
-    /// The UID is in the entry's body, and is not stored again, so that erasure removes it.
+    /// Whether the entry is an edit of the one event in `uids`. The stored change then omits the UID, which is in the entry's
+    /// body, so that erasing the body removes it.
     is_edit: bool,
 }
 
@@ -44,10 +48,14 @@ impl Changes {
         self.last
     }
 
-    /// Continues above the numbers that this node may have used on a lost disk, so that a client's cursor skips nothing.
-    /// `now` is a Unix time in milliseconds. In microseconds, it outruns any node and stays below 2^53.
+    /// After a restore or a repair, continues above any number that this node may have used on the lost disk. Otherwise a client
+    /// that had read up to 900 would miss the new changes 801 to 900 after the restore of a backup that ends at 800.
+    ///
+    /// `now` is a Unix time in milliseconds. The numbers continue from that time in microseconds, which grows faster than any
+    /// node makes changes. It is capped so that the numbers stay below 2^53.
     pub(crate) fn skip_used_numbers(&mut self, now: i64) {
         let clock = u64::try_from(now).unwrap_or_default().saturating_mul(1000).min(1 << 52);
+        // Rounding up starts a new row, because a change's offset in its row follows from its number.
         let last = clock.max(self.last).next_multiple_of(CHANGES as u64);
 
         let key = SKIPPED_NUMBERS.as_bytes();
@@ -67,7 +75,7 @@ impl Changes {
         self.pending.push(Change { entry, uids: vec![uid.to_owned()], is_edit: true });
     }
 
-    /// Adds a change for those events that no pending change names.
+    /// Adds one change for those of `uids` that are not yet in a pending change, if there are any.
     pub(crate) fn add_unnamed(&mut self, entry: Index, uids: BTreeSet<String>) {
         let uids = self.unnamed(uids);
         if !uids.is_empty() {
@@ -75,7 +83,7 @@ impl Changes {
         }
     }
 
-    /// Those of these events that no pending change names.
+    /// The subset of `uids` that is not yet in a pending change.
     pub(crate) fn unnamed(&self, mut uids: BTreeSet<String>) -> BTreeSet<String> {
         if !uids.is_empty() {
             for uid in self.pending.iter().flat_map(|change| &change.uids) {

@@ -1,4 +1,9 @@
 //! This node's progress in destroying erased and expired data.
+//!
+//! An *erasure* is a log entry that asks every node to destroy some events. It is *blocked* while a legal hold covers one of
+//! them. If an office erased an event without knowing of its hold, the event is *reinstated*: written to the log again.
+//!
+//! Deleted rows leave their bytes in the database file. The `destroyed` counter tells the node when to rewrite that file.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,6 +37,7 @@ pub fn destroyed(disk: &dyn Disk) -> Result<u64, DiskError> {
     Ok(read(disk, Table::Meta, DESTROYED)?.unwrap_or_default())
 }
 
+/// When another office's request erased each of this office's users, by user ID, in Unix milliseconds.
 pub(crate) fn erased_accounts(disk: &dyn Disk) -> Result<BTreeMap<String, i64>, DiskError> {
     let mut rows = Vec::new();
     disk.range(Table::Meta, ACCOUNT_ROWS, &mut |key, row| {
@@ -45,9 +51,9 @@ pub(crate) fn erased_accounts(disk: &dyn Disk) -> Result<BTreeMap<String, i64>, 
 #[derive(Clone)]
 pub(crate) struct Cleanup {
     pages: Pages,
-    /// Open erasures that only a legal hold keeps from finishing, with the number of held events.
+    /// The number of held events for each blocked erasure, by the erasure's entry.
     blocked: BTreeMap<Index, u64>,
-    /// Held events that those erasures hide.
+    /// The UIDs of the held events that those erasures hide.
     to_reinstate: BTreeSet<String>,
 }
 
@@ -93,12 +99,13 @@ impl Cleanup {
         self.pages.put_as(Table::Meta, DESTROYED, &(before + 1));
     }
 
+    /// Records the current value of `destroyed` for an erasure that has just finished.
     pub(crate) fn note_finished(&mut self, erasure: &EntryHash) {
         let count: u64 = self.pages.read_as(Table::Meta, DESTROYED).unwrap_or_default();
         self.pages.put_as(Table::Meta, &[FINISHED_ROWS, &erasure.0].concat(), &count);
     }
 
-    /// The value of [`destroyed`] when an erasure finished, or zero.
+    /// The value of [`destroyed`] when an erasure finished, which is a count and not a time. Zero if none was recorded.
     pub(crate) fn finished_at(&self, erasure: &EntryHash) -> u64 {
         self.pages.read_as(Table::Meta, &[FINISHED_ROWS, &erasure.0].concat()).unwrap_or_default()
     }

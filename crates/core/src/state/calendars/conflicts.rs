@@ -1,4 +1,9 @@
 //! The index of possible conflicts. `rules::conflicts` detects them and decides which are open.
+//!
+//! A *mark* records one possible conflict within an event, and is stored. A *contested* policy is disputed, or was edited after
+//! its approval. Contested policies are kept only in memory, and found again after a start.
+//!
+//! A *stale* policy or booking is one whose inputs changed in this step. `derive::finish_step` checks it again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -18,19 +23,20 @@ const DAYS_CHECKED: &[u8] = b"policy days checked";
 #[derive(Clone)]
 pub(crate) struct Conflicts {
     pages: Pages,
-    /// A copy of [`Table::Conflicts`]: UIDs, with marks in their stored form.
+    /// A copy of [`Table::Conflicts`]. Each pair is an event's UID and a mark in its stored form.
     marks: BTreeSet<(String, String)>,
-    /// Policies that are disputed, or were edited after their approval.
+    /// The contested policies, by UID.
     policies: BTreeMap<String, Contest>,
     stale_policies: BTreeSet<String>,
-    /// The policies whose statements were replayed at startup, until the first step.
+    /// The policies whose statements were replayed at startup. `Some` only from the end of loading until the first step.
     replayed_policies: Option<BTreeSet<String>>,
+    /// The UIDs of the events whose bookings must be checked again.
     stale_bookings: BTreeSet<String>,
     /// The forked histories that admins have reviewed, by the entry of each review.
     reviews: BTreeMap<Index, Vec<EntryHash>>,
 }
 
-/// What listing and counting need to know of a contested policy, as of the last step.
+/// The facts needed to list and count a contested policy, as of the last step.
 #[derive(Clone)]
 pub(crate) struct Contest {
     /// The version of its working copy.
@@ -43,7 +49,8 @@ pub(crate) struct Contest {
 pub(crate) enum Mark {
     /// The field at this path has concurrent values.
     Field(String),
-    /// A removal or a replaced value at this path awaits a decision, as after a write-back whose sender had not seen it.
+    /// A value at this path was removed or replaced, and that awaits a decision. For example, an external system wrote the field
+    /// back without having seen the value.
     Overwritten(String),
     /// The amendment's field at this path undoes a concurrent change to an earlier period.
     Outdated(String),
@@ -51,7 +58,8 @@ pub(crate) enum Mark {
     Nested(String),
     /// The event was canceled and edited concurrently.
     Canceled,
-    /// This occurrence has a time that no office wrote. Empty for the event's whole schedule.
+    /// The merge gave the occurrence with this recurrence ID a time that no office wrote. An empty ID stands for the event's
+    /// whole schedule.
     Time(String),
     /// The occurrence with this recurrence ID was excluded and edited concurrently.
     Dropped(String),
@@ -59,9 +67,9 @@ pub(crate) enum Mark {
     Split,
     /// The participant at this path was removed and edited concurrently.
     Guest(String),
-    /// The override with this recurrence ID lost its occurrence.
+    /// The override with this recurrence ID no longer matches an occurrence of the series.
     Orphan(String),
-    /// Another office moved the event away from the booking that this office made.
+    /// Another office moved the event away from the time for which `office` booked `resource`.
     Moved { resource: ResourceId, office: OfficeId },
 }
 
@@ -89,7 +97,10 @@ impl Conflicts {
         }
     }
 
-    /// Fasti 0.1 did not compare a policy's two forms of dates, and listed each field separately.
+    /// Adds the whole-schedule `Mark::Time` to policies that Fasti 0.1 stored.
+    ///
+    /// A policy has its dates in two forms: in its terms, and in the event's schedule. Fasti 0.1 did not compare them, and listed
+    /// a separate conflict for each field of the schedule.
     fn mark_stored_policies(&mut self) {
         let (prefix, mut found, mut has_policies) = (policy::uid(""), Vec::new(), false);
         self.pages.each(Table::Views, prefix.as_bytes(), |key, row| {
@@ -126,7 +137,7 @@ impl Conflicts {
         &mut self.pages
     }
 
-    /// The marks of all events from a UID on.
+    /// The marks of all events from this UID on, each with its event's UID, in UID order.
     pub(crate) fn marks_from(&self, uid: String) -> impl Iterator<Item = (&str, Mark)> {
         self.marks
             .range((uid, String::new())..)
@@ -161,6 +172,7 @@ impl Conflicts {
         &self.policies
     }
 
+    /// `None` records that the policy is not contested.
     pub(crate) fn set_policy(&mut self, uid: String, contest: Option<Contest>) {
         match contest {
             Some(contest) => self.policies.insert(uid, contest),
@@ -168,10 +180,13 @@ impl Conflicts {
         };
     }
 
+    /// Call after the startup replay. It sets aside the policies that the replay made stale, so that the first step can trust
+    /// their stored versions instead of computing each again.
     pub(super) fn note_loaded(&mut self) {
         self.replayed_policies = Some(self.take_stale_policies());
     }
 
+    /// `Some` only at the first call after a start.
     pub(crate) fn take_replayed_policies(&mut self) -> Option<BTreeSet<String>> {
         self.replayed_policies.take()
     }
@@ -205,6 +220,7 @@ impl Conflicts {
 }
 
 impl Mark {
+    /// The inverse of `Display`. Text in no other form is a field's path.
     fn parse(text: &str) -> Self {
         let moved = || {
             let (resource, office) = text.strip_prefix("/moved/")?.split_once('/')?;

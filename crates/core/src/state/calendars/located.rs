@@ -1,4 +1,5 @@
-//! An index of the current and future events whose location is the name of a room.
+//! An index of the current and future events whose location is the name of a room, such as an event in which a user typed
+//! "Boardroom". It finds those events without a scan of all others.
 //!
 //! ```text
 //! Table::Meta   "located/names"       -> the names that the index covers
@@ -15,13 +16,15 @@ use fasti_booking::Span;
 const NAMES: &[u8] = b"located/names";
 const EVENTS: &[u8] = b"located/event/";
 
-/// The names that an event uses, and a span that includes all its occurrences.
+/// The room names that an event uses, and a span that includes all its occurrences.
 type Located = (BTreeSet<String>, Span);
 
-/// It is rebuilt at its first use after the rooms' names change, and shared with dry runs.
+/// Loads and saves the index. The index is rebuilt at its first use after the rooms' names change. A dry run's clone of the state
+/// shares it.
 #[derive(Clone, Default)]
 pub(crate) struct LocatedEvents {
     index: RefCell<Arc<LocationIndex>>,
+    /// The names as they are on disk, so that `save` writes them only after a change.
     saved_names: BTreeSet<String>,
     /// Whether a room changed in a way that no single booking explains, as with a new name or capacity.
     pub(crate) has_changed_rooms: bool,
@@ -32,6 +35,7 @@ pub(crate) struct LocationIndex {
     /// The present and former names of all rooms, in lowercase.
     pub(crate) names: BTreeSet<String>,
     events: BTreeMap<String, Located>,
+    /// The UIDs whose rows the next `save` must write or remove.
     unsaved: BTreeSet<String>,
 }
 
@@ -63,7 +67,7 @@ impl LocatedEvents {
         }
     }
 
-    /// The index for these names. `fill` adds the events to an empty one.
+    /// The index for these room names. If it was built for other names, it is emptied, and `fill` adds the events again.
     pub(crate) fn get(
         &self,
         names: BTreeSet<String>,
@@ -72,6 +76,7 @@ impl LocatedEvents {
         if self.index.borrow().names != names {
             let mut index = Arc::unwrap_or_clone(self.index.take());
             index.names = names;
+            // This drops every event, and marks its stored row for the next save.
             index.drop_ended(i64::MAX);
             fill(&mut index);
             self.index.replace(Arc::new(index));
@@ -79,7 +84,8 @@ impl LocatedEvents {
         Arc::clone(&self.index.borrow())
     }
 
-    /// Call if another release may have written events.
+    /// Clears the names, so that the next `get` with any room's name rebuilds the index. Call if another release may have written
+    /// events.
     pub(crate) fn invalidate(&mut self) {
         self.index_mut().names.clear();
     }
@@ -95,6 +101,7 @@ impl LocationIndex {
         &self.events
     }
 
+    /// `None` removes the event from the index.
     pub(crate) fn set(&mut self, uid: &str, located: Option<Located>) {
         if self.events.remove(uid) != located {
             self.unsaved.insert(uid.to_owned());
@@ -102,7 +109,7 @@ impl LocationIndex {
         self.events.extend(located.map(|located| (uid.to_owned(), located)));
     }
 
-    /// `time` is in Unix seconds.
+    /// Removes the events that have ended by `time`, in Unix seconds.
     pub(crate) fn drop_ended(&mut self, time: i64) {
         let ended = self.events.extract_if(.., |_, (_, span)| span.end <= time);
         self.unsaved.extend(ended.map(|(uid, _)| uid));

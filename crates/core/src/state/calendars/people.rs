@@ -1,7 +1,14 @@
-//! Whom each event concerns, and each user's personal data. None of it leaves this node, except in backups.
+//! Records who created, owns and is invited to each event, and decides from that who may see a private one. It also stores each
+//! user's *personal data* about an event, such as reminders. None of it leaves this node, except in backups.
 //!
-//! The rows are in [`Table::Meta`]. They name events and users by [`Tag`], so that erasure need not search them.
-//! The rows of accounts are a copy, which the node provides at each start and after each change.
+//! Other offices see only the times of a *private* event, and nothing of a *secret* one. If private events are *per user*, the
+//! same limits apply to this office's users, unless the event *concerns* them: it belongs to them or invites them.
+//!
+//! An *author name* is a name under which an account writes entries. A user's *predecessor* is another user who had one of their
+//! addresses earlier.
+//!
+//! The rows are in [`Table::Meta`]. They name events and users by [`Tag`], a hash, so that erasure need not search them. The rows
+//! of accounts are a copy, which the node provides at each start and after each change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,13 +25,13 @@ use crate::state::present::Access;
 
 /// Present if private events are visible only to their owners and invitees.
 const PER_USER: &[u8] = b"private per user";
-/// While the rows of an older store are being added: the last UID that is done.
+/// The last UID that the *backfill* has done. The backfill adds the `EventPeople` rows that an older store lacks.
 const BACKFILL: &[u8] = b"people backfill";
 /// The prefix of the accounts, by each of their author names.
 const ACCOUNTS: &[u8] = b"account/";
 /// Present once every event has its row.
 pub(crate) const COMPLETE: &[u8] = b"people complete";
-/// An owner's name that matches no user.
+/// An owner's name that matches no user. It keeps a private event restricted after its real owner is erased or lost.
 const UNKNOWN_OWNER: &str = "\0";
 
 #[derive(Clone)]
@@ -47,7 +54,7 @@ pub(crate) struct EventPeople {
     pub(crate) invited: BTreeSet<Tag>,
     /// The addresses that were invited earlier. Their apps must learn that the event is gone.
     pub(crate) former: BTreeSet<Tag>,
-    /// If this office has private details: whether the whole event is secret.
+    /// `None` if this office has no private details for it, `Some(false)` if it is private, and `Some(true)` if it is secret.
     pub(crate) is_secret: Option<bool>,
     /// Whether all users saw it before it became private.
     pub(crate) was_public: bool,
@@ -91,11 +98,12 @@ impl PeopleIndex {
         }
     }
 
-    /// The UID after which events may lack their rows, unless all have them.
+    /// The UID after which events may still lack their rows. `None` once the backfill is complete.
     pub(crate) fn backfill(&self) -> Option<&str> {
         self.backfill.as_deref()
     }
 
+    /// Records the last UID that is done. `None` marks the backfill as complete.
     pub(crate) fn set_backfill(&mut self, after: Option<String>) {
         match &after {
             Some(uid) => self.pages.put_as(Table::Meta, BACKFILL, uid),
@@ -107,7 +115,7 @@ impl PeopleIndex {
         self.backfill = after;
     }
 
-    /// The account that has an author name.
+    /// The account that has an author name, or a new account with that name if none is stored.
     pub(crate) fn account(&self, author: &str) -> Account {
         self.pages
             .read_as(Table::Meta, &account_key(author))
@@ -119,7 +127,7 @@ impl PeopleIndex {
         self.pages.collect(Table::Meta, ACCOUNTS, |_, row| postcard::from_bytes(row).ok())
     }
 
-    /// Replaces all accounts, and writes only the differences. Returns whether one was deleted.
+    /// Replaces all accounts, and writes only the differences. Returns whether an author name lost its row.
     pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) -> bool {
         let mut rows = BTreeMap::new();
         for account in accounts {
@@ -184,7 +192,8 @@ impl PeopleIndex {
         self.pages.remove_all(Table::Meta, &personal_prefix(uid));
     }
 
-    /// Removes all data about an event that is gone for good. That it was secret remains, to keep its UID hidden.
+    /// Removes all data about an event that is permanently gone. A secret event keeps its `EventPeople` row, so that its UID
+    /// stays hidden.
     pub(crate) fn purge(&mut self, uid: &str) {
         self.purge_personal(uid);
         copies::purge_notes(&mut self.pages, uid);
@@ -208,7 +217,8 @@ impl EventPeople {
         }
     }
 
-    /// What those whom it does not concern see of it. A private event without an owner belongs to the office.
+    /// The privacy that applies to the users whom the event does not concern. A private event with neither an owner nor an author
+    /// belongs to the whole office, so it counts as public here.
     pub(crate) fn restriction(&self) -> Privacy {
         if self.owner.is_none() && self.author.is_none() {
             return Privacy::Public;
@@ -236,7 +246,8 @@ impl EventPeople {
 
     /// Whether the user created it or made it private.
     pub(crate) fn belongs_to(&self, user: &User) -> bool {
-        // An address can pass to another user. The private events of its former user do not.
+        // An address can pass to another user, who must not get the former user's private events. So a match on any current
+        // address counts only for an event without private details.
         let is_author = |tag: Tag| {
             let counts_by_address = self.is_secret.is_none() && user.address_tags.contains(&tag);
             user.author_tags.contains(&tag) || counts_by_address
@@ -272,7 +283,10 @@ impl EventPeople {
         self.lists(&self.invited, user) && !self.is_predecessors(user)
     }
 
-    /// Whether it is a private appointment that lists the user's address only because its creator had that address.
+    /// Whether it is the private appointment of a predecessor, and lists the user's address only for that reason.
+    ///
+    /// For example, a user creates a private event whose only participant is their own address. The address later passes to a new
+    /// user, who must not count as invited. The result is false if the event also lists an address that the user lacks.
     pub(crate) fn is_predecessors(&self, user: &User) -> bool {
         self.is_secret.is_some()
             && self.invited.iter().all(|tag| user.address_tags.contains(tag))
@@ -283,7 +297,8 @@ impl EventPeople {
                 .any(|tag| user.predecessors.contains(&hex::encode(tag.0)))
     }
 
-    /// Whether one of these addresses identifies the user.
+    /// Whether one of these addresses identifies the user. For a private or secret event, an address that several users share
+    /// does not count.
     pub(crate) fn lists(&self, addresses: &BTreeSet<Tag>, user: &User) -> bool {
         let identifies = |tag: &Tag| self.is_secret.is_none() || user.shared_tag != Some(*tag);
         user.address_tags.iter().any(|tag| addresses.contains(tag) && identifies(tag))
@@ -296,7 +311,7 @@ impl PersonalRow {
     }
 }
 
-/// The rows with which a new node begins.
+/// The rows with which a new node begins: private events are per user, and no backfill is needed.
 pub(crate) fn initial_rows() -> [Write; 2] {
     [PER_USER, COMPLETE].map(|key| Write {
         table: Table::Meta,
@@ -311,7 +326,7 @@ pub(crate) fn visibility_row(is_per_user: bool) -> Write {
     Write { table: Table::Meta, key: PER_USER.to_vec(), value: is_per_user.then(Vec::new) }
 }
 
-/// A row of personal data for a disk that renumbers its changes.
+/// Resets the change number in an encoded `PersonalRow` to zero, for a repaired disk that numbers its changes again.
 pub(crate) fn without_change_number(row: &[u8]) -> Result<Vec<u8>, DiskError> {
     let row = PersonalRow { number: 0, ..decoded(Table::Meta, row)? };
     Ok(postcard::to_stdvec(&row).unwrap_or_default())
@@ -336,7 +351,7 @@ pub(crate) fn read_people(disk: &dyn Disk, event: Tag) -> Result<EventPeople, Di
     Ok(read(disk, Table::Meta, &people_key(event))?.unwrap_or_default())
 }
 
-/// A user's data about an event, and the number of its last change.
+/// The number of the last change to a user's data about an event, and that data. `None` if the user has no row for it.
 pub(crate) fn read_personal(
     disk: &dyn Disk,
     uid: &str,

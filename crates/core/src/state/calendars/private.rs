@@ -1,7 +1,10 @@
 //! The details of private events, which never enter the log.
 //!
-//! They are stored as an overlay on the shared fields. Other offices can therefore move a private
-//! event, but cannot reveal it.
+//! They are stored as an *overlay*: field edits that only this office applies on top of the *shared fields* from the log. Other
+//! offices can therefore move a private event, but cannot reveal it. For a *secret* event, the overlay is the whole event.
+//!
+//! A repair salvages overlays from a damaged store. They are *unprojected* until their events are stored again for readers
+//! (`projection`), which happens in batches.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +15,7 @@ use fasti_events::privacy::Privacy;
 use fasti_replication::log::entry::Capacity;
 use serde::{Deserialize, Serialize};
 
-/// In [`Table::Meta`] after a repair: the UID after which the projection lacks the overlays.
+/// In [`Table::Meta`] after a repair: the UID after which the overlays are still unprojected.
 pub(crate) const UNPROJECTED: &[u8] = b"unprojected overlays";
 const PROJECTED_PER_STEP: usize = 200;
 
@@ -22,6 +25,7 @@ pub(crate) struct PrivateDetails {
     pages: Pages,
     /// The events whose overlay changed in this step.
     changed: BTreeSet<String>,
+    /// A copy of the `UNPROJECTED` row. `None` if no salvaged overlays are waiting.
     unprojected_after: Option<String>,
 }
 
@@ -77,6 +81,7 @@ impl PrivateDetails {
         self.changed.insert(uid.to_owned());
     }
 
+    /// Removes an overlay, and marks its event to be projected again at the end of the step.
     pub(crate) fn remove(&mut self, uid: &str) {
         if self.contains(uid) {
             self.purge(uid);
@@ -84,7 +89,7 @@ impl PrivateDetails {
         }
     }
 
-    /// Removes the overlay of an event that readers already know to be gone.
+    /// Removes an overlay without marking its event as changed. Use it if readers already know that the event is gone.
     pub(crate) fn purge(&mut self, uid: &str) {
         self.pages.remove(Table::Own, uid.as_bytes());
     }
@@ -93,7 +98,7 @@ impl PrivateDetails {
         self.unprojected_after.is_some()
     }
 
-    /// The next overlays that a repair has salvaged. The caller projects them.
+    /// The UIDs of the next batch of unprojected overlays, which the caller must project. Empty if none remain.
     pub(crate) fn take_unprojected(&mut self) -> Vec<String> {
         let Some(after) = self.unprojected_after.take() else { return Vec::new() };
         let uids = self.uids_after(&after, PROJECTED_PER_STEP);

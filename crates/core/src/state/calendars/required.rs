@@ -1,6 +1,10 @@
-//! A cache of the meetings that policies require, by time. It keeps a write from expanding every policy's meeting.
+//! A cache of the meetings that policies require, by time. With it, a write can check for collisions without expanding every
+//! policy's meeting.
 //!
-//! It is in memory only, and is filled on first use. `rules::collisions` supplies its content.
+//! To *expand* a series is to compute its occurrences. Time is divided into *periods* of 32 days, numbered from 1970, and a
+//! period is expanded when a lookup first needs it.
+//!
+//! The cache is in memory only, and is filled on first use. `rules::collisions` supplies its content.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +22,7 @@ const PERIOD_SECONDS: i64 = 32 * 86_400;
 const PERIODS_MAX: usize = 48;
 /// The limit on one series' occurrences in a period. A meeting is at most daily, and others can be moved there.
 const OCCURRENCES_MAX: usize = 1000;
-/// With more outdated policies, the cache starts over.
+/// The limit on policies that wait to be read again. Beyond it, the whole cache is dropped.
 const STALE_MAX: usize = 4096;
 
 /// One series of a policy's meeting.
@@ -30,7 +34,8 @@ pub(crate) struct MeetingSeries {
     pub(crate) series: Series,
 }
 
-/// The inputs that all policies' meetings depend on: the number of entries about members and settings, and the day.
+/// The inputs that all policies' meetings depend on: the number of entries about members and settings, and the current day. If
+/// either changes, every policy is read again.
 pub(crate) type Generation = (usize, Date);
 
 #[derive(Clone, Default)]
@@ -42,14 +47,16 @@ struct Cache {
     generation: Option<Generation>,
     /// The UIDs of the policies to read again.
     stale: BTreeSet<String>,
-    /// A dry run's copy of the state shares it.
+    /// A dry run clones the state. The `Arc` lets that clone share the index until one side changes it.
     index: Arc<Index>,
 }
 
 #[derive(Clone, Default)]
 struct Index {
+    /// The series of each policy that has a meeting, by the policy's UID.
     by_policy: BTreeMap<String, Vec<Arc<MeetingSeries>>>,
-    /// Each period's occurrences, in the order of their series' UIDs.
+    /// The occurrences in each expanded period, by period number. Each has its time and its series, and they are sorted by the
+    /// series' UID.
     periods: BTreeMap<i64, Vec<(Span, Arc<MeetingSeries>)>>,
 }
 
@@ -71,7 +78,10 @@ impl RequiredMeetings {
         cache.stale.insert(policy.to_owned());
     }
 
-    /// Brings the cache up to date, and returns whether it has any meeting. `all` lists the policies that may have one.
+    /// Brings the cache up to date, and returns whether it has any meeting.
+    ///
+    /// `all` lists the UIDs of the policies that may have a meeting, and is called only for a new generation. `load` reads one
+    /// policy's series.
     pub(crate) fn refresh(
         &self,
         generation: Generation,
@@ -91,7 +101,8 @@ impl RequiredMeetings {
         !cache.index.by_policy.is_empty()
     }
 
-    /// Visits the series of each meeting that overlaps a span, until `visit` returns false.
+    /// Calls `visit` with the series of each occurrence that overlaps a span, until it returns false. A series can be visited
+    /// more than once. Only the span's first `PERIODS_MAX` periods are searched, which is about four years.
     pub(crate) fn each_overlapping(
         &self,
         span: Span,
@@ -113,6 +124,7 @@ impl RequiredMeetings {
 }
 
 impl Index {
+    /// Replaces a policy's series, and their occurrences in every expanded period.
     fn replace(&mut self, policy: String, meetings: Vec<Arc<MeetingSeries>>) {
         let old = self.by_policy.remove(&policy).unwrap_or_default();
         for (period, occurrences) in &mut self.periods {
