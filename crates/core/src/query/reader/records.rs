@@ -1,5 +1,12 @@
-//! The records that a node holds about a person: the entries that they wrote, and the entries and private events that mention
-//! them. They answer legal requests for access, so other people's names are redacted.
+//! Finds the data that a node holds about a person, for legal requests for access and for erasure.
+//!
+//! A *record* is a log entry that the person wrote, or an entry or a private event that mentions them. Its content is readable
+//! JSON, in `RecordView::said`. A report redacts other people's names.
+//!
+//! The *subject* is the person in question, and the *terms* are the normalized names and addresses to search for. An *author
+//! name* is the user name in an entry. A *bookable* person is a resource of the kind `person`, which is booked like a room.
+//!
+//! `index` narrows the search with the Bloom filters of `word_filter`. `quotes` avoids repeated work on a policy's amendments.
 
 mod index;
 mod quotes;
@@ -78,6 +85,8 @@ impl Subject {
         Self { names: [person.to_owned()].into(), ..Self::default() }
     }
 
+    /// The subject's names and addresses, the addresses that events use with those names, and the subject's addresses as a
+    /// bookable person. Other users' addresses are left out. `people` is the result of `index.people()`.
     fn search_terms(
         &self,
         index: &RecordsIndex,
@@ -117,10 +126,13 @@ impl Subject {
         of_account.chain(in_log.map(|(_, name)| name)).map(|name| normalize(name)).collect()
     }
 
+    /// Whether a normalized address belongs to another user.
     fn excludes(&self, normalized: &str) -> bool {
         self.excluded.iter().any(|address| compose(address) == normalized)
     }
 
+    /// Whether an entry with this signing key and author name is the subject's. Another office's entries match by the author's
+    /// internal address, and this office's by the account.
     fn wrote(&self, office: &OfficeId, author: &str) -> bool {
         if let Some(name) = self.offices.get(office) {
             return is_user_name(author)
@@ -175,6 +187,7 @@ impl Reader<'_> {
             quoted.omit_repeats(&mut record.said);
             redact(&mut record.said, &others, &names);
             record.event = record.said["event"].as_str().map(str::to_owned);
+            // Redact the author too, unless the subject wrote the entry.
             let is_by_other = !record.person.is_empty()
                 && !names.contains(&record.person)
                 && !subject.wrote(&record.office, &record.person);
@@ -296,8 +309,10 @@ impl Reader<'_> {
         Ok(PersonMatches { names, uids, other_records })
     }
 
-    /// Visits the records by or about a person, and says whether each is erasable, until `each` returns false.
-    /// It may skip records outside `time`.
+    /// Visits the records by or about a person, until `each` returns false: first the log's entries in order of arrival, then the
+    /// private events. The second argument of `each` says whether the record is erasable.
+    ///
+    /// `person` has the terms. `time` only narrows the search, so the caller must still filter the records by time.
     fn each_record(
         &self,
         index: &RecordsIndex,
@@ -326,7 +341,7 @@ impl Reader<'_> {
             // Searching the raw bytes rules out most entries without decoding them.
             let text = String::from_utf8_lossy(&body.statement).to_lowercase();
             let has_word = |text: &str| first_words.iter().any(|word| text.contains(word));
-            // A booking has its resource's ID in binary, and no name.
+            // A booking has its resource's ID in binary, and no name, so this shortcut cannot be used for a bookable person.
             if !is_author && booked.is_empty() && !has_word(&text) && !has_word(&compose(&text)) {
                 continue;
             }
@@ -395,7 +410,7 @@ impl Reader<'_> {
         Ok(found)
     }
 
-    /// This office's private details of an event, which are not in the log.
+    /// This office's private details of an event, which are not in the log, as a record without an author. `None` if it has none.
     fn private_record(&self, uid: &str) -> Result<Option<RecordView>, DiskError> {
         let Some(own) = read::<Overlay>(self.disk, Table::Own, uid.as_bytes())? else {
             return Ok(None);
@@ -490,8 +505,10 @@ fn describe_statement(entry: EntryHash, statement: &Statement) -> Value {
     }
 }
 
-/// A name or an address, and the addresses used with it. An address that also appears under an unrelated name is a
-/// shared mailbox and does not identify the person.
+/// The normalized name or address `person`, and the addresses that events use with it.
+///
+/// An address that also appears under an unrelated name is a shared mailbox and does not identify the person. For example, if
+/// both "Kim Lee" and "Ann Roe" appear with `desk@example.com`, that address is an alias of neither.
 fn aliases(person: &str, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
     let person = normalize(person);
     let words = |name: &str| -> BTreeSet<String> {
@@ -515,6 +532,8 @@ fn aliases(person: &str, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
     addresses.cloned().chain([person.clone()]).collect()
 }
 
+/// Redacts `names` in all strings of a JSON value, except within the subject's names in `own`. A key that contains a name is
+/// replaced whole, and gets its position as a suffix so that the keys stay distinct.
 fn redact(value: &mut Value, names: &Names, own: &Names) {
     match value {
         Value::String(text) => *text = redact_text(text, names, own),
@@ -531,7 +550,7 @@ fn redact(value: &mut Value, names: &Names, own: &Names) {
     }
 }
 
-/// A text without these names, except where one is part of a name in `own`.
+/// Replaces each of `names` in a text with `REDACTED`, except where it is part of a name in `own`.
 fn redact_text(text: &str, names: &Names, own: &Names) -> String {
     let mut out = String::new();
     let mut copied = 0;

@@ -1,4 +1,7 @@
-//! An index in memory of the people in the log and in private events. Each report updates it, so writes do not pay for it.
+//! An in-memory index of the people in the log and in private events. Each report updates it, so writes do not pay for it.
+//!
+//! The log is divided into *groups* of consecutive entries. Each group has a time range and a Bloom filter of its words, so a
+//! search reads only the groups that may match. Each private event has a filter of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
@@ -24,21 +27,25 @@ pub(super) type Identifiers = Vec<String>;
 /// Lets [`Reader::records`] skip the entries and private events that cannot mention a person.
 #[derive(Debug, Default)]
 pub struct RecordsIndex {
+    /// `None` if the index is new or its last update failed. The next update then rebuilds it.
     position: Option<Position>,
     groups: Vec<Group>,
     people_in_log: BTreeSet<Identifiers>,
     authors: BTreeSet<(OfficeId, String)>,
     /// The ID and each current or former name of the resources that are people.
     bookable: BTreeSet<(String, String)>,
+    /// The events that have private details, by UID.
     private: BTreeMap<String, PrivateEvent>,
 }
 
 /// The state of the disk that the index reflects.
 #[derive(Clone, Copy, Debug)]
 struct Position {
+    /// Identifies the sequence of change numbers. If it differs, `last_change` cannot be compared.
     numbering: u64,
     last_change: u64,
     entries: u32,
+    /// A counter that increases when an entry's body is erased or arrives late.
     replaced_bodies: u64,
 }
 
@@ -66,7 +73,8 @@ impl RecordsIndex {
             replaced_bodies: log::replaced_bodies(reader.disk)?,
         };
 
-        // An erased body takes its names along, and a late one brings names into an old group.
+        // The index can only be extended. It is rebuilt if a body was erased, because its names must go, or if a body arrived
+        // late, because its names belong in a finished group.
         let has_only_grown = |before: &Position| {
             (before.numbering, before.replaced_bodies) == (now.numbering, now.replaced_bodies)
                 && before.entries <= now.entries
@@ -92,7 +100,7 @@ impl RecordsIndex {
         self.people_in_log.iter().chain(in_private).collect()
     }
 
-    /// The key and the author name of every entry.
+    /// The distinct pairs of signing key and author name in the log's entries.
     pub(super) fn authors(&self) -> &BTreeSet<(OfficeId, String)> {
         &self.authors
     }
@@ -102,7 +110,7 @@ impl RecordsIndex {
         self.bookable.iter().filter(|(_, name)| names.contains(name)).collect()
     }
 
-    /// In order, the entries that may be from this time, and by or about one of these names.
+    /// The indexes of the entries that may be from this time, and by or about one of these names, in order of arrival.
     pub(super) fn entries<'a>(
         &'a self,
         names: &'a [Words],
@@ -125,6 +133,7 @@ impl RecordsIndex {
         candidates.map(|(uid, _)| uid.as_str())
     }
 
+    /// Indexes the log up to a length of `count` entries. An incomplete last group is built again.
     fn extend_to(&mut self, reader: Reader<'_>, count: u32) -> Result<(), DiskError> {
         self.groups.pop_if(|last| last.entries.len() < GROUP as usize);
         let first = self.groups.last().map_or(0, |last| last.entries.end);
@@ -179,7 +188,8 @@ impl RecordsIndex {
     }
 }
 
-/// The events whose private details may have changed since a position, or all that have any.
+/// The UIDs of the events whose private details may have changed since `before`. If that is `None`, the UIDs of all events with
+/// private details.
 fn private_uids_since(
     reader: Reader<'_>,
     before: Option<Position>,

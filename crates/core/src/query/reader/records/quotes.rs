@@ -1,5 +1,8 @@
-//! Each proposal and decision quotes the whole policy, so its quoted amendments grow with the square of their number.
-//! A search reads each distinct amendment once, and a page of records shows it once.
+//! Avoids searching and showing the same amendment many times.
+//!
+//! Each proposal and decision *quotes* the whole policy: its entry has a copy, with all amendments so far. The number of copies
+//! therefore grows with the square of the number of amendments. A search reads each distinct amendment once, and a page of
+//! records shows it once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
@@ -11,12 +14,12 @@ use fasti_events::policy_terms::Policy;
 use fasti_policy::fields::AMENDMENTS;
 use serde_json::Value;
 
-/// The amendments that earlier records have quoted.
+/// The amendments that earlier records have quoted, as hashes of the event's UID, the amendment's day and its terms.
 #[derive(Default)]
 pub(super) struct Quoted(BTreeSet<u64>);
 
 impl Quoted {
-    /// Replaces the amendments that were quoted earlier with a list of their days.
+    /// Removes the amendments that were quoted earlier from a record, and lists their days under `repeated_amendments`.
     pub(super) fn omit_repeats(&mut self, record: &mut Value) {
         let event = hash(&record["event"]);
         let mut repeated = Vec::new();
@@ -37,6 +40,7 @@ impl Quoted {
 /// Decides whether records mention a person, and remembers the result for each amendment.
 pub(super) struct Mentions<'a> {
     person: &'a Names,
+    /// Whether an amendment mentions the person, by the hash of the record's participants and the amendment's terms.
     known: BTreeMap<u64, bool>,
 }
 
@@ -45,7 +49,8 @@ impl<'a> Mentions<'a> {
         Self { person, known: BTreeMap::new() }
     }
 
-    /// Leaves the record unchanged.
+    /// Whether a record mentions the person. The amendments are taken out to search them separately, and then put back, so the
+    /// record ends up unchanged.
     pub(super) fn is_in(&mut self, record: &mut Value) -> bool {
         // The participants decide which names in a text are the person's.
         let context = hash(&participants(record));
@@ -62,6 +67,7 @@ impl<'a> Mentions<'a> {
     }
 }
 
+/// The amendments that a record quotes, by day. `None` unless it is a proposal, an approval or a rejection that has any.
 fn amendments(record: &mut Value) -> Option<&mut Object> {
     let is_quote = |key: &str| ["proposed", "approved", "rejected"].contains(&key);
     let (_, content) = record.as_object_mut()?.iter_mut().find(|(key, _)| is_quote(key))?;

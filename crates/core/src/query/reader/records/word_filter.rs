@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use fasti_base::names::{compose, normalize, tokens};
 use serde_json::Value;
 
-/// With these, an absent word passes for about 0.1% of filters.
+/// With this size and `PROBES` bits set for each word, the false positive rate is about 0.1%.
 const BYTES_PER_WORD: usize = 2;
 const PROBES: u64 = 6;
 /// Longer texts make the filter less selective instead of larger.
@@ -85,7 +85,7 @@ impl WordFilter {
     }
 }
 
-/// Double hashing, scaled to the filter's size.
+/// The bits that stand for a word's hash in a filter of this many bytes, by double hashing.
 fn positions(word: u64, bytes: usize) -> impl Iterator<Item = usize> {
     let step = word.rotate_left(32) | 1;
     (0..PROBES).map(move |probe| {
