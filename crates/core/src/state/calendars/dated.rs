@@ -32,7 +32,7 @@ pub(super) const DRAFT: &[u8] = b"policies/draft/";
 const GONE: &[u8] = b"policies/gone/";
 const EDITS: &[u8] = b"policies/edits/";
 
-/// Sorts like the day.
+/// The year, month and day, which compare in date order.
 type StoredDay = (i16, i8, i8);
 
 /// Why an edit matters to a policy's adoption. Stored by position.
@@ -53,7 +53,8 @@ pub(crate) struct DatedIndex {
     stale_sign_offs: BTreeSet<String>,
     /// The sign-offs and retractions of this step, by any office, with their policies.
     signed: BTreeMap<Index, String>,
-    /// A copy of the row, which every step compares.
+    /// A copy of the `SIGN_OFF_PREMISES` row, which every step compares. The *premises* are the facts on which all sign-off
+    /// requests depend. `None` makes the next comparison report a change.
     sign_off_premises: Option<Vec<u8>>,
 }
 

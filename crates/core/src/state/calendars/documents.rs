@@ -428,7 +428,7 @@ impl Documents {
         self.peek(&self.about(uid), extent)
     }
 
-    /// The values of a field that nobody has overwritten: ascending, the last one shows.
+    /// The values of a field that no edit has replaced, in ascending order of rank. The last one is shown.
     pub(crate) fn values(&self, graph: &Graph, uid: &str, path: &str) -> Vec<Written> {
         self.look(graph, uid, |open| {
             let values = open.document.as_ref().map(|document| document.values(path));
@@ -508,13 +508,13 @@ impl Documents {
         self.listings.borrow(graph, lent, |about| self.peek(about, |row| row.past.count as usize));
     }
 
-    /// `None` for a short history, and for an event that is no policy.
+    /// `None` for a short history, and for an event that is not a policy.
     pub(crate) fn stored_footprints(&self, graph: &Graph, uid: &str) -> Option<Arc<Footprints>> {
         let listing = self.listing(graph, uid);
         is_indexed(uid, listing.entries.len()).then(|| self.footprints_of(graph, uid, &listing))
     }
 
-    /// For an event that is no policy, this reads the whole history.
+    /// For an event that is not a policy, this reads the whole history.
     pub(crate) fn footprints(&self, graph: &Graph, uid: &str) -> Arc<Footprints> {
         self.footprints_of(graph, uid, &self.listing(graph, uid))
     }

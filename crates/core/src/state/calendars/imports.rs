@@ -149,6 +149,7 @@ impl ImportIndex {
         self.pages.put_as(Table::Meta, &key(b'g', group, &source.0), &json);
     }
 
+    /// The sources that have this name, up to two.
     pub(crate) fn namesakes(&self, name: Tag) -> Vec<Tag> {
         self.pages.read_as(Table::Meta, &key(b'n', name, &[])).unwrap_or_default()
     }

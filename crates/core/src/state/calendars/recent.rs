@@ -1,4 +1,7 @@
-//! Recent uploads that may be half of one action. Apps need two requests to move an event or to split a series.
+//! Recent uploads that may be *half* of one action. They are kept only in memory.
+//!
+//! Calendar apps need two requests to move an event or to split a series. For a split, one request ends the series earlier, and
+//! the other creates its *continuation*: a new series with the later occurrences.
 
 use std::collections::VecDeque;
 
@@ -23,11 +26,12 @@ pub(crate) enum Half {
     Created,
     /// The series had these responses before it was shortened.
     Answered(Responses),
-    /// A copy gave the series these rules, which end it earlier. That counts only if a new series continues it.
+    /// A synced copy tried to end another office's series earlier, with these recurrence rules, and the edit was dropped. The
+    /// rules are applied after all if a continuation arrives.
     Undone(Value),
-    /// The same, but the series stays whole in any case.
+    /// Like `Undone`, but the rules are never applied. A continuation is marked as `Doubled` instead.
     Refused(Value),
-    /// It continues such a series, and has a note that says so.
+    /// It continues a `Refused` series, so it duplicates that series' later occurrences, and has a note that says so.
     Doubled,
 }
 

@@ -8,9 +8,9 @@ use fasti_base::disk::{Pages, Table};
 use fasti_base::person::Tag;
 use fasti_policy::sender_time::SentTimes;
 
-/// The most times of fields that are kept for one policy, over all sources. The oldest are dropped.
+/// The limit on the field timestamps that are kept for one policy, over all sources. The oldest are dropped.
 const FIELDS_MAX: usize = 4096;
-/// Likewise for entries.
+/// The limit on the entry timestamps that are kept for one policy. The oldest are dropped.
 const ENTRIES_MAX: usize = 64;
 
 #[derive(Clone)]
