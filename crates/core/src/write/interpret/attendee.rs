@@ -1,4 +1,9 @@
-//! What an attendee's actions mean. They change only that attendee's responses (RFC 6638, section 3.2.2).
+//! Turns an attendee's reply, save or deletion into edits. They change only that attendee's responses (RFC 6638, section
+//! 3.2.2).
+//!
+//! `shown` is the version that the attendee's calendar app was given, and `copy` is the version that the app saves. An
+//! occurrence of a recurring meeting is named by its *recurrence ID*, its original start. It inherits the response to the
+//! series unless it has one of its own.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +25,7 @@ use super::target::Target;
 /// One attendee's response to a series or to one occurrence.
 pub(crate) struct Reply {
     pub(crate) address: String,
-    /// The recurrence ID.
+    /// The occurrence's recurrence ID. `None` responds to the series, or to a meeting that does not recur.
     pub(crate) occurrence: Option<String>,
     pub(crate) response: Response,
 }
@@ -39,7 +44,8 @@ impl<'a> Responder<'a> {
         Self { fields: target.fields(), meeting, address, edits: FieldEdits::new() }
     }
 
-    /// Returns false if the attendee is not invited to it.
+    /// Sets the response to one occurrence, or to the series for `None`. Returns false if the attendee is not invited to
+    /// it.
     fn set(&mut self, occurrence: Option<&str>, response: Response) -> bool {
         let Some(attendee) = self.meeting.find(occurrence, self.address) else { return false };
         // An occurrence inherits the response to the series, which this edit may change.
@@ -50,7 +56,8 @@ impl<'a> Responder<'a> {
         true
     }
 
-    /// Responds to the series, and to those occurrences with a response of their own that `replaces` selects.
+    /// Responds to the series, and to those occurrences with a response of their own that `replaces` selects. Returns false
+    /// if the attendee is invited to none of these.
     fn set_all(&mut self, response: Response, replaces: impl Fn(Response) -> bool) -> bool {
         let occurrences = self.meeting.occurrences();
         let replaced = occurrences.filter(|id| self.own_response(id).is_some_and(&replaces));
@@ -72,7 +79,8 @@ impl<'a> Responder<'a> {
     }
 }
 
-/// An explicit response. One to the series also answers its unanswered occurrences.
+/// Returns the edits for an explicit reply. A reply to the series also answers its unanswered occurrences. If the attendee
+/// is invited only to single occurrences, it answers all of those.
 pub(super) fn respond(target: &Target<'_>, reply: &Reply) -> Result<FieldEdits, CommandError> {
     let Reply { address, occurrence, response } = reply;
     let mut responder = Responder::new(target, address);
@@ -99,6 +107,7 @@ pub(super) fn respond(target: &Target<'_>, reply: &Reply) -> Result<FieldEdits, 
     Ok(responder.edits)
 }
 
+/// Returns the edits that decline the series and every occurrence, for each of the user's addresses.
 pub(super) fn decline_all(target: &Target<'_>, user: &User) -> FieldEdits {
     let mut responder = Responder::new(target, user.address());
     for address in &user.addresses {
@@ -173,7 +182,8 @@ pub(super) fn upload(
     Ok(responder.edits)
 }
 
-/// A meeting can invite a user at several addresses, and an app answers for one.
+/// Returns the address for which the app answered. A meeting can invite a user at several addresses, so this prefers the
+/// one whose response changed.
 fn answering_address<'a>(user: &'a User, old: &'a Meeting, new: &Meeting) -> &'a str {
     let answered = user.addresses.iter().find(|address| {
         let versions = old.find(None, address).zip(new.find(None, address));
@@ -182,7 +192,8 @@ fn answering_address<'a>(user: &'a User, old: &'a Meeting, new: &Meeting) -> &'a
     answered.map_or_else(|| old.address_among(&user.addresses), String::as_str)
 }
 
-/// Reads a mailed invitation to single occurrences. It has only those, and the first stands in for the series.
+/// Reads the responses in a mailed invitation to single occurrences of a series. Such a `copy` has only those occurrences:
+/// the one with `first_id` is its top-level event, and the others are its overrides.
 fn answer_occurrences(
     responder: &mut Responder<'_>,
     shown: &Object,
@@ -295,7 +306,8 @@ pub(super) fn occurrences_among(event: &Object, ids: &BTreeSet<&String>) -> BTre
     ids.iter().filter(takes_place).map(|id| (*id).clone()).collect()
 }
 
-/// The details that every app shows, without differences in white space.
+/// Returns the details that every app shows: the words of the title, description and locations, and whether the event is
+/// canceled. Comparing words ignores differences in white space.
 fn summary(event: &Object) -> (Vec<&str>, bool) {
     let places = event.get("locations").and_then(Value::as_object).into_iter().flatten();
     let texts = ["title", "description"].into_iter().filter_map(|name| event.get(name));

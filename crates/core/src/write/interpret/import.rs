@@ -2,6 +2,13 @@
 //!
 //! If the event has also changed here since then, the two changes are concurrent. They merge, or
 //! conflict, like the edits of two offices.
+//!
+//! - The *copy* is the system's version of the event, `ImportEdit::event`. It is `None` if the system deleted the event.
+//! - The *common version* is the last one that both sides shared, `ImportEdit::before`. It is `None` if it is unknown.
+//! - `seen` names the latest edits that the system had when its user changed the copy.
+//! - `wanted` holds the changes in the copy that count as that user's edits.
+//! - A *sequential* edit follows the current version. A *concurrent* one goes on a *branch*: an entry whose parents are
+//!   `seen`, in a separate log, because an entry in the main log descends from all earlier ones.
 
 mod answered_time;
 mod base;
@@ -121,6 +128,8 @@ impl Comparison<'_> {
         self.place_in_history(wanted, &seen, effective.is_some())
     }
 
+    /// Returns the edits from the copy of the attendee or room with this address. A copy from before the meeting moved
+    /// gives none.
     fn invitees_edits(&self, address: &str) -> Result<FieldEdits, CommandError> {
         let Self { log, calendars, target, current, import, observed, .. } = *self;
         let event = current.event.object();
@@ -137,7 +146,8 @@ impl Comparison<'_> {
         Ok(edits)
     }
 
-    /// Whether this is the owner's copy of a meeting that Fasti has from other calendars.
+    /// Whether this is the organizer's copy of a meeting that Fasti has so far imported from other calendars. It then
+    /// replaces their fields instead of being merged with them.
     fn replaces_other_copies(&self) -> bool {
         let Self { current, import, observed, .. } = *self;
         let is_organizer = import.owner == CopyOwner::Organizer;
@@ -229,8 +239,11 @@ impl Comparison<'_> {
         }
     }
 
-    /// Returns true if the system has missed only responses, which conflict with nothing. One that came from the attendee
-    /// is newer than the organizer's record of it, which is then dropped from `wanted`.
+    /// Returns true if the system has missed edits, and all of them are responses. Those conflict with nothing, so the
+    /// import can be sequential.
+    ///
+    /// A missed response is newer than the organizer's record of it. For an organizer's copy, this therefore drops a
+    /// differing response from `wanted`.
     fn rebase_over_responses(&self, seen: &[Index], wanted: &mut FieldEdits) -> bool {
         if seen.is_empty() {
             return false;
@@ -252,8 +265,10 @@ impl Comparison<'_> {
         !latest.is_empty()
     }
 
-    /// The copy shows the adopted text, even if the system was sent it after a pending change. So its edits are merged with
-    /// that change. Returns the marks that go with them.
+    /// Merges an edit of a policy's text with a change that awaits approval. The copy shows the adopted text even if it was
+    /// delivered after that change, so its user has not seen the change.
+    ///
+    /// Returns the mark that lists a replaced change as a conflict, or no edits if none was replaced.
     fn merge_with_pending(&self, base: &Flat, wanted: &mut FieldEdits) -> FieldEdits {
         let Self { log, calendars, target, current, import, .. } = *self;
         let Some((copy, _)) = &import.before else { return FieldEdits::new() };
@@ -267,6 +282,7 @@ impl Comparison<'_> {
         seen::merge_copy(copy, current.event.object(), base, merges.then_some(level), wanted)
     }
 
+    /// Returns `wanted` as edits of the current version, together with the conflict `marks` from `merge_with_pending`.
     fn sequential(&self, wanted: &FieldEdits, marks: FieldEdits) -> Result<Resolved, CommandError> {
         let fields = self.target.fields();
         let mut edits = self.target.complete(event::carried_over(fields, wanted))?;
@@ -278,6 +294,8 @@ impl Comparison<'_> {
         Ok(Resolved::Current(edits))
     }
 
+    /// Returns the edits on a branch from `seen`, or `Resolved::Outdated` if they add nothing.
+    ///
     /// `base` is the version at `seen`. It is empty if the two sides have no common version.
     fn concurrent(
         &self,
@@ -331,7 +349,8 @@ impl Comparison<'_> {
         Ok(Resolved::Concurrent { edits, branch, after })
     }
 
-    /// A CalDAV server may keep responses when a meeting moves.
+    /// Whether the copy may still have the responses to a meeting's old time. A CalDAV server may keep them when the
+    /// meeting moves.
     fn server_keeps_responses(&self) -> bool {
         self.observed.scheduling != Scheduling::Service
             && self.import.before.is_some()
@@ -360,7 +379,8 @@ fn changes_content(fields: &Flat, edits: &FieldEdits) -> bool {
     })
 }
 
-/// A resource's response comes from its bookings. Another office may have written it to this calendar.
+/// Drops the responses of rooms and other resources from `wanted`. A resource's response follows from its bookings, and
+/// another office may have written it to this calendar.
 fn drop_resource_responses(shown: &Object, wanted: &mut FieldEdits) {
     let meeting = Meeting::of(shown);
     let is_of_resource = |slot: Slot| {
@@ -370,8 +390,13 @@ fn drop_resource_responses(shown: &Object, wanted: &mut FieldEdits) {
     wanted.retain(|path, leaf| leaf.is_none() || !Slot::parse(path).is_some_and(is_of_resource));
 }
 
-/// Drops the changes that repeat edits that were just undone, because a write of those took effect late.
-/// `heads` are from before those edits. Returns whether nothing else changed.
+/// Drops the changes that came from one of Fasti's own writes, which took effect after its edits were undone here. Returns
+/// true if the copy has no other changes.
+///
+/// For example, a title changes from A to B, and the write of B times out. The title then returns to A, which seems to need
+/// no write. If the calendar applies B after all, that is not a user's edit.
+///
+/// `heads` are the latest edits from before the undone ones. If they are empty, nothing is dropped.
 fn drop_late_write(
     log: &Replica,
     calendars: &CalendarState,
@@ -400,6 +425,7 @@ fn drop_late_write(
     changes.is_empty()
 }
 
+/// Imports an event that does not exist here. A deleted or canceled copy, or an invitee's declined one, creates nothing.
 fn create(
     log: &Replica,
     calendars: &CalendarState,
@@ -441,8 +467,8 @@ fn difference(current: &Event, import: &ImportEdit) -> Result<FieldEdits, Comman
     event::replace_members(&changed, &before, copy)
 }
 
-/// Both sides have a private event and no common version. Its text cannot have two values, so the
-/// system may only add fields.
+/// Limits `wanted` to new fields, for a private event without a common version. Private details have no history, so they
+/// cannot hold two concurrent values. Fails if this office has the details and the copy has another title or description.
 fn keep_private_details(
     calendars: &CalendarState,
     target: &Target<'_>,
@@ -462,6 +488,7 @@ fn keep_private_details(
     Ok(())
 }
 
+/// Returns the parents and the log for an edit that knows only the edits up to `seen`.
 fn branch(
     log: &Replica,
     calendars: &CalendarState,
@@ -480,7 +507,8 @@ fn branch(
     Branch { parents, log: reusable_log(log, calendars, uid, seen).unwrap_or(unused_log) }
 }
 
-/// The log of the last branch, unless it descends from an edit that the system has not seen.
+/// Returns the log of this node's last branch, if the new edit can continue it. `None` if there is none, or if it descends
+/// from an edit of this event that the system has not seen: the new edit would then count as having seen it too.
 fn reusable_log(
     log: &Replica,
     calendars: &CalendarState,

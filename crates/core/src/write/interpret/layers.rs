@@ -1,4 +1,14 @@
-//! Divides a change among the three layers of an event: shared fields, responses and personal data.
+//! Divides a change among the three layers of an event, according to the user's role in it.
+//!
+//! | Layer | Content | Stored in |
+//! |---|---|---|
+//! | Shared | The fields that are the same for all users, such as the title and time | The log |
+//! | Responses | Each attendee's answer to the invitation | The log |
+//! | Personal | One user's own values, such as reminders | This node only |
+//!
+//! A calendar app always uploads the whole event. This module compares the upload with the version that the app was given,
+//! to find which layers the user changed. For example, an attendee who accepts and sets a reminder changes a response and
+//! personal data, but no shared field.
 
 use fasti_base::error::{CollectionError, CommandError, Condition, Object, invalid};
 use fasti_base::person::User;
@@ -30,20 +40,24 @@ pub(super) struct Layers<'a> {
     pub(super) personal: Option<Personal>,
 }
 
+/// The part of a change that goes to the log.
 pub(super) enum Replicated<'a> {
     /// An edit of the shared layer, and its precondition on the shared ETag. `rules::staff` decides who may make it.
     Shared(Change<'a>, Condition),
-    /// Edits of one attendee's responses, possibly none. Their precondition holds.
+    /// Edits of one attendee's responses, whose precondition has already been checked. They are empty if the change affects
+    /// at most personal data.
     Responses(FieldEdits),
 }
 
+/// Divides one user's change, and collects their new personal data.
 struct Divider<'a> {
     log: &'a Replica,
     calendars: &'a CalendarState,
     target: &'a Target<'a>,
     user: &'a User,
-    /// Starts as the stored data.
+    /// The user's personal data about the event. It starts as the stored data, and the methods update it.
     personal: Personal,
+    /// The request's precondition, with only the shared part of each ETag.
     condition: Condition,
 }
 
@@ -51,7 +65,7 @@ struct Divider<'a> {
 struct SavedOver {
     /// The version that the app was given, without personal data.
     shown: Object,
-    /// Whether the app saves the event where it already is.
+    /// Whether the app saves the event under its present calendar and resource name. False for a move.
     is_in_place: bool,
     /// Whether an ETag proves that the app has the latest version.
     is_current: bool,
@@ -59,7 +73,10 @@ struct SavedOver {
     is_whole: bool,
 }
 
-/// Programs with the node's token write only the shared layer, including the defaults for personal data.
+/// Divides a change among the layers.
+///
+/// `user` is `None` for an actor that is no user, such as a program with the node's token. It has no personal data, so its
+/// personal values go to the shared layer, where they are the defaults for all users.
 pub(super) fn divide<'a>(
     log: &Replica,
     calendars: &CalendarState,
@@ -95,6 +112,7 @@ pub(super) fn divide<'a>(
 }
 
 impl Divider<'_> {
+    /// Moves the change's personal values into `self.personal`, and returns the rest.
     fn divide<'a>(&mut self, change: Change<'a>) -> Result<Replicated<'a>, CommandError> {
         let target = self.target;
         let current = target.current().map(|copy| copy.event.object());
@@ -233,8 +251,11 @@ impl Divider<'_> {
         }
     }
 
-    /// Each recipient's copy of a mailed invitation may name only them, and have their own joining link. So the other users
-    /// stay invited, and the details are personal, except in an update from the user to whom the event belongs.
+    /// Prepares an attendee's save of an invitation that an outside organizer mailed to several users.
+    ///
+    /// Each recipient's copy may list only that recipient, and have their own link for joining. This therefore adds the
+    /// other users back to `saved`, and stores its details as personal data. The details are shared only if the save is an
+    /// organizer's update (`is_update`) and comes from the user to whom the event belongs.
     fn split_invitation(&mut self, shown: &Object, saved: &mut Object, is_update: bool) {
         let Self { calendars, target, user, .. } = *self;
         attendee::add_missing(shown, saved, |address| meetings::is_user(calendars, address));
@@ -245,7 +266,8 @@ impl Divider<'_> {
         }
     }
 
-    /// Reads the save of a user who can only respond and keep personal data. With `joins`, it adds them as an attendee.
+    /// Returns the response edits in the save of a user who can only respond and keep personal data, and updates that data.
+    /// If `joins` is true, the meeting does not list the user yet, and the edits also add them as an attendee.
     fn responses_in(
         &mut self,
         mut saved: Object,
@@ -291,7 +313,8 @@ impl Divider<'_> {
         Ok(())
     }
 
-    /// A late response to a deleted meeting must not bring it back (RFC 5546, section 2.1.5).
+    /// Refuses the save of a deleted meeting by an attendee or an uninvited user, unless it is an outsider's invitation
+    /// that a user saved. A late response must not bring the meeting back (RFC 5546, section 2.1.5).
     fn check_restoration(&self) -> Result<(), CollectionError> {
         let Self { calendars, target, user, .. } = *self;
         let Some(copy) = target.current().filter(|copy| copy.event.policy().is_none()) else {
@@ -309,7 +332,9 @@ impl Divider<'_> {
         }
     }
 
-    /// An attendee's deletion declines (RFC 6638, section 3.2.2.4).
+    /// Divides a deletion. An organizer or a colleague removes the event for everyone. An attendee only declines it (RFC
+    /// 6638, section 3.2.2.4) and hides it from their own calendar. Both attendees and uninvited users can hide a canceled
+    /// meeting.
     fn remove<'a>(&mut self) -> Result<Replicated<'a>, CommandError> {
         let Self { log, calendars, target, user, .. } = *self;
         let effective = target.effective(log, calendars);
@@ -332,12 +357,13 @@ impl Divider<'_> {
         }
     }
 
-    /// Checks the precondition. For the user who deleted an invitation, it is absent.
+    /// Checks the precondition against the version that apps have. An invitation that this user deleted counts as absent.
     fn check_listed(&self, listed: &WorkingCopy) -> Result<(), CommandError> {
         let is_hidden = self.personal.hides(listed.event.object(), &self.user.addresses);
         check_condition(&self.condition, if is_hidden { None } else { Some(listed) })
     }
 
+    /// Whether the precondition holds for the working copy or for the effective version.
     fn holds_for_any_version(&self) -> bool {
         let effective = || self.target.effective(self.log, self.calendars);
         self.target.existing(&self.condition).is_ok()
@@ -355,7 +381,10 @@ impl Divider<'_> {
     }
 }
 
-/// Reduces the ETags that a user was given to their shared part, if their personal part is current.
+/// Returns the precondition on the shared layer.
+///
+/// A user's ETag can have a shared part and a personal part. This keeps the shared part of each ETag whose personal part is
+/// current, and drops the other ETags, so that they cannot match.
 ///
 /// An app uploads the whole event, so its ETag must have the personal part. Other clients may use a shared ETag.
 fn shared_condition(condition: &Condition, personal: &Personal, is_from_app: bool) -> Condition {

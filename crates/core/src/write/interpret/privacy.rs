@@ -5,6 +5,8 @@
 //! | Public | Everything | Nothing |
 //! | Private | A redacted event, which shows as "Busy" | The differences from that |
 //! | Secret | Nothing, or a canceled placeholder if it was shared before | Everything |
+//!
+//! The *overlay* holds an event's private details, and never leaves this node. The *shared* fields are those in the log.
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
@@ -27,7 +29,8 @@ pub(crate) enum PrivateUpdate {
     Remove,
 }
 
-/// Returns the edits for the log, and the update to the private details.
+/// Returns the edits for the log, and the update to the private details. The update is `None` if the event has no private
+/// part before or after the edits.
 pub(super) fn divide(
     log: &Replica,
     calendars: &CalendarState,
@@ -98,7 +101,7 @@ pub(super) fn divide(
     } else {
         let base = if is_secret { &Flat::new() } else { &new_shared };
         let mut fields = event::replace(base, &after);
-        // Other offices cannot make it public.
+        // The overlay always has its own privacy setting, so that another office's edit cannot make the event public.
         fields.insert(Privacy::FIELD.into(), after.get(Privacy::FIELD).cloned());
         let created = overlay.map_or(time, |overlay| overlay.created());
         PrivateUpdate::Set(Overlay::new(is_secret, fields, created, time)?)
@@ -111,10 +114,11 @@ pub(super) fn divide(
     Ok((shared_edits, Some(update)))
 }
 
-/// Extends an edit so that it publishes no private occurrence. Returns a warning if it did.
+/// Gives a public series the privacy of its private or secret occurrences, and returns a warning if it did. Fails if the
+/// edit marks an occurrence of another office's public series.
 ///
-/// JSCalendar has one privacy setting per series (RFC 8984, section 4.3.5), but calendar apps let
-/// users mark one occurrence. Ignoring the mark would publish the text that it protects.
+/// JSCalendar has one privacy setting per series (RFC 8984, section 4.3.5), but calendar apps let users mark one
+/// occurrence. Ignoring the mark would publish the text that it protects.
 pub(super) fn protect_occurrences(
     log: &Replica,
     calendars: &CalendarState,
@@ -158,6 +162,8 @@ pub(super) fn deleted_calendar() -> Flat {
     Flat::from([("@type".into(), Leaf::Text("Group".into())), (REMOVED.into(), Leaf::Bool(true))])
 }
 
+/// Refuses a private policy, a private calendar that is already shared, and a secret event with bookings. `is_new` is true
+/// if the log has no fields of the event or calendar.
 fn check_may_be_private(
     log: &Replica,
     calendars: &CalendarState,
@@ -190,7 +196,7 @@ fn check_may_be_private(
     Err(invalid(Privacy::FIELD, problem))
 }
 
-/// What other offices keep of a shared event or calendar that becomes secret.
+/// Returns the fields that stay in the log when a shared event or calendar becomes secret. Other offices see it as deleted.
 fn placeholder(uid: &str, shared: &Flat) -> Flat {
     if is_calendar(uid) {
         return deleted_calendar();

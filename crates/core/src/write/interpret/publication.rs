@@ -1,4 +1,13 @@
-//! The fields that a publication writes: corrections go to the periods that supply them, and dated fields to amendments.
+//! Turns a publication into edits of its policy's fields.
+//!
+//! A *publication* is a request that creates or changes a policy. The policy's *periods* are its original terms and each
+//! *amendment*, which sets terms from a given day. A publication can have:
+//!
+//! - A *correction*: fields without a day. Each goes to the period that supplies its present value.
+//! - *Dated* fields, which go to the amendment for their day.
+//! - A *stay* without a day, which suspends the policy from today.
+//!
+//! A *whole record* is a publication that repeats all of a policy's fields, including the unchanged ones.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +30,9 @@ use crate::state::CalendarState;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{office_names, policies};
 
-/// `periods` is the policy with only the amendments that the publication may correct. The default is those begun by today.
+/// Returns the edits for a publication.
+///
+/// `periods` is the policy with only the amendments that the publication may correct. `None` means those begun by today.
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
@@ -32,7 +43,10 @@ pub(super) fn edits(
     edits_in(log, calendars, target, publication, periods, periods.is_some())
 }
 
-/// Corrects the periods that supply each field in the `adopted` version, whichever amendments a pending change adds or removes.
+/// Returns the edits for a publisher token's publication, while the working copy differs from the `adopted` version.
+///
+/// A correction goes to the period that supplies the field in `adopted`, even if a pending change adds or removes
+/// amendments.
 pub(super) fn publisher_edits(
     log: &Replica,
     calendars: &CalendarState,
@@ -52,7 +66,8 @@ pub(super) fn publisher_edits(
     edits_in(log, calendars, target, publication, Some(&event::unflatten(&fields)), false)
 }
 
-/// `is_record` says that the publication comes from a whole record, even if it lacks the first day.
+/// `is_record` is true if the publication is known to be a whole record. Otherwise it counts as one only if it has the
+/// first day and no amendments.
 fn edits_in(
     log: &Replica,
     calendars: &CalendarState,
@@ -122,7 +137,8 @@ fn edits_in(
     Ok(edits)
 }
 
-/// The edits that write amendments, by their first day. `None` removes one.
+/// Returns the edits that write `amendments`, which are keyed by their first day. A value of `None` removes that day's
+/// amendment.
 fn amendment_edits(
     fields: &Flat,
     amendments: BTreeMap<Date, Option<Object>>,
@@ -187,7 +203,8 @@ fn check_review(
     Ok(())
 }
 
-/// A return to the approved value must end the pending change, in any spelling.
+/// Replaces each edited value that means the same as the approved one, such as 12000.0 for 12000, with the approved
+/// spelling. A return to the approved value must end the pending change, however it is spelled.
 fn keep_approved_spelling(
     log: &Replica,
     calendars: &CalendarState,

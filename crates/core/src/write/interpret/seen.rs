@@ -2,6 +2,14 @@
 //!
 //! Only what the editor changed is written. Saving an approved policy unchanged therefore never
 //! reverts a pending change, and labels and notes never become content.
+//!
+//! - The *working copy* is the stored event, including *pending* changes, which await approval.
+//! - The *effective version* is the one that calendars show. It lacks the pending changes.
+//! - *Additions* are the label that Fasti adds to that version's title, and the notes that it adds to its description.
+//! - A *save* is an edit of the event from a calendar app or the API. Its *base* is the version that its editor saw.
+//!
+//! For example, a pending change renames a policy, and a user then moves the policy in an app that still shows the old
+//! title. Only the new days are written, so the pending title stays.
 
 use std::ops::Range;
 
@@ -22,7 +30,7 @@ use serde_json::Value;
 
 use super::target::Target;
 
-/// Members that mean something only in combination.
+/// The event properties that determine its time together, so that one cannot be taken from another version than the rest.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
 
 /// The members that calendars show with labels and notes.
@@ -30,7 +38,9 @@ const TEXTS: [&str; 2] = ["title", "description"];
 
 const REPLACED: &str = "replaced a pending change, which the edited version did not show";
 
-/// The outcome of each edit of an existing event. `base` has the stored fields of the version that its editor saw.
+/// Reports for each edited field whether the edit simply applied, or replaced a pending change that its editor did not see.
+/// Unchanged and derived fields get no outcome, and neither does a new event. `base` has the stored fields of the version
+/// that the editor saw.
 pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> Vec<FieldOutcome> {
     let Some(current) = target.current() else { return Vec::new() };
     let is_policy = current.event.policy().is_some();
@@ -55,7 +65,9 @@ pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> 
 }
 
 /// Merges each edited value with a pending change that its editor did not see. `base` is the version that the editor saw.
-/// Where nothing clashes, it gets the pending value, because the edit then replaces no change.
+///
+/// If a field merges without a clash, this also sets it to the pending value in `base`, so that `outcomes` does not report
+/// the pending change as replaced. If the two clash, the editor's passage wins.
 pub(super) fn merge_with_pending(
     level: Level,
     working_copy: &Flat,
@@ -86,9 +98,11 @@ pub(super) fn merge_with_pending(
     edits.retain(|path, leaf| leaf.is_none() || working_copy.get(path) != leaf.as_ref());
 }
 
-/// Like [`merge_with_pending`], for the text in a synced calendar's `copy`. `known` has the working copy's fields as of that
-/// copy. A calendar gets no outcomes, so this returns the mark that lists a replaced change as a conflict.
-/// Without a `level`, the text replaces the pending one whole.
+/// Like [`merge_with_pending`], for the policy's text in a synced calendar's `copy`. `known` has the working copy's fields
+/// as of that copy. If `level` is `None`, nothing is merged, and the edited text replaces the whole pending one.
+///
+/// A calendar cannot be told a field's outcome. If the edit replaces a pending change, this therefore returns the mark that
+/// lists it as a conflict. Otherwise the result is empty.
 pub(super) fn merge_copy(
     copy: &Object,
     working_copy: &Object,
@@ -130,7 +144,11 @@ pub(super) fn is_derived(path: &str, edits: &FieldEdits) -> bool {
     }
 }
 
-/// `edits` turn `before`, which the editor was given, into `after`.
+/// Turns edits of the version that the editor saw into edits of the working copy. `edits` turn `before`, which the editor
+/// was given, into `after`.
+///
+/// This removes the additions from the edited texts, keeps the schedule consistent, and directs each edit of a term to the
+/// amendment that supplies it today, if any.
 pub(super) fn rebase(
     target: &Target<'_>,
     before: &Object,
@@ -166,7 +184,8 @@ pub(super) fn rebase(
     Ok(target.correct(edits))
 }
 
-/// Keeps notes out of the edits of an ordinary event's formatted descriptions.
+/// Keeps notes out of the edits of an ordinary event's *twins*, the HTML versions that apps store beside the plain
+/// description.
 fn remove_notes_from_twins(
     before: &Object,
     after: &Object,
@@ -191,7 +210,8 @@ fn remove_notes_from_twins(
     Ok(())
 }
 
-/// `saved` with its edits of labels and notes reverted, if it has any and they are its only edits of those texts.
+/// Returns `saved` with the title or description of `shown`, wherever the user edited only Fasti's additions to that text.
+/// `None` if neither text has such an edit.
 pub(super) fn with_additions(
     shown: &Object,
     saved: &Object,

@@ -1,4 +1,8 @@
-//! An event before a change, and the preconditions on it.
+//! The event that a change applies to, as it is before the change, and the checks of a request's preconditions.
+//!
+//! An event has two forms here: a JSON object, and *fields*, which map each path such as `locations/1/name` to its value.
+//! An *edit* sets the field at one path, or removes it with `None`. The *working copy* includes changes that await
+//! approval, and the *effective version* is the one that calendars show.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::EntryHash;
@@ -18,7 +22,9 @@ use crate::state::rules::effective;
 pub(crate) struct Target<'a> {
     uid: &'a str,
     fields: Flat,
+    /// The working copy. `None` if the event does not exist.
     current: Option<WorkingCopy>,
+    /// The log's size limits, which the edited event must meet.
     capacity: Capacity,
     /// The network's day. `None` below the feature level of timelines.
     today: Option<Date>,
@@ -28,13 +34,14 @@ pub(crate) struct Target<'a> {
 pub(super) enum Resolved {
     /// Edits to the current version.
     Current(FieldEdits),
-    /// Edits to an earlier version.
+    /// Edits to an earlier version. `branch` is their position in the history, and `after` is the working copy with these
+    /// edits applied, before any merge.
     Concurrent { edits: FieldEdits, branch: Branch, after: Object },
     /// No field changes, but the division into shared and private ones may.
     Reclassify,
     /// The target does not exist, and the change does not create it.
     Absent,
-    /// The change adds nothing. Its author knows the edits up to these.
+    /// An external system's copy adds nothing. The hashes are the latest edits that the system knows.
     Outdated(Vec<EntryHash>),
 }
 
@@ -50,7 +57,7 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// Another version of the event, in place of the working copy.
+    /// Returns a target that treats `event` as the working copy, in place of the stored one.
     pub(crate) fn predicted(
         log: &Replica,
         calendars: &CalendarState,
@@ -95,7 +102,8 @@ impl<'a> Target<'a> {
         effective::of(log, calendars, self.current()?).event
     }
 
-    /// The version that calendar apps have, unless it was removed from its calendar.
+    /// Returns the version that calendar apps have: `effective` if there is one, or else the working copy. `None` if the
+    /// event does not exist or was removed from its calendar.
     pub(super) fn listed<'b>(
         &'b self,
         effective: Option<&'b WorkingCopy>,
@@ -105,7 +113,8 @@ impl<'a> Target<'a> {
             .filter(|copy| Place::of(self.uid, copy.event.object()).is_some())
     }
 
-    /// The event, if it exists and meets the condition. Calendars have requests of their own.
+    /// Returns the event, or fails if it does not exist or meet the condition. A calendar counts as an unknown event,
+    /// because calendars have requests of their own.
     pub(crate) fn existing(&self, condition: &Condition) -> Result<&WorkingCopy, CommandError> {
         let current = if is_calendar(self.uid) { None } else { self.current() };
         let current = current.ok_or_else(|| CommandError::UnknownEvent(self.uid.to_owned()))?;
@@ -134,7 +143,9 @@ impl<'a> Target<'a> {
         Ok(event::replace(&self.fields, &event::flatten(&event)?))
     }
 
-    /// Adds the edits that keep a policy's days and its calendar schedule the same, and likewise its text and the copy.
+    /// Adds the edits that keep a policy's duplicated values consistent: its first and last day with the event's schedule,
+    /// and its text with the copy in the payload. It also opens sign-off requests. Edits of other events are returned
+    /// unchanged.
     pub(super) fn complete(&self, mut edits: FieldEdits) -> Result<FieldEdits, CommandError> {
         let Some(current) = self.current().filter(|copy| copy.event.policy().is_some()) else {
             return Ok(edits);
@@ -168,7 +179,9 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// Turns edits of today's terms into edits of the periods that supply them.
+    /// Directs each edit of a term to the *period* that supplies its value today: the original terms, or an amendment.
+    ///
+    /// For example, if an amendment raised a limit last month, an edit of the limit changes that amendment.
     pub(super) fn correct(&self, edits: FieldEdits) -> FieldEdits {
         let Some((copy, today)) = self.current().zip(self.today) else { return edits };
         let before = copy.event.object();
@@ -190,6 +203,7 @@ impl<'a> Target<'a> {
     }
 }
 
+/// Refuses a malformed UID, and one that is reserved for a calendar's properties.
 pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
     if event::is_uid(uid) && !is_calendar(uid) {
         return Ok(());
@@ -201,7 +215,8 @@ pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
     Err(invalid("uid", problem))
 }
 
-/// A policy's meeting and deadlines change only with the policy.
+/// Refuses a direct edit of a *part*: an event that is derived from a policy, such as its meeting or a deadline. Parts
+/// change only with the policy.
 pub(crate) fn check_not_part(calendars: &CalendarState, uid: &str) -> Result<(), CommandError> {
     if !parts::is_part(uid) {
         return Ok(());

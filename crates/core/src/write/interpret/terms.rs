@@ -1,4 +1,13 @@
 //! Validates edits to a policy's terms and amendments, and resolves the names in them.
+//!
+//! - A *term* is a field of a policy, such as its audience. An *amendment* sets terms from a given day, and a *stay* is an
+//!   amendment that suspends the policy.
+//! - A value's *stored form* is the validated and normalized one that goes into the log. For example, the office name
+//!   "Denver" is stored with that office's first key.
+//! - The *sides* of a conflict are a field's concurrent values. They are *offered* to the user, who chooses one.
+//!
+//! The `keep_*` functions stop an edit from taking effect without an approval. They add the field `marks::REVIEW_PATH` to
+//! it, which makes the edit a proposal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +37,8 @@ const NAME_BYTES_MAX: usize = 100;
 const TERMS: Feature =
     Feature { name: "meetings, deadlines and audiences of policies", level: Level(2) };
 
-/// Returns the edits in their stored form. `fields` is the event before them.
+/// Validates the edits and returns them in their stored form, without those that only repeat a stored value. `fields` is
+/// the event before them.
 pub(super) fn resolve(
     log: &Replica,
     calendars: &CalendarState,
@@ -70,7 +80,7 @@ fn level_of(path: &str) -> Level {
     Term::at(path).map_or(Level::BASE, |term| term.level)
 }
 
-/// Compares stored forms. A list of offices may repeat the old one under other names.
+/// Whether two stored forms mean the same. Two lists of offices can name the same offices differently, as after a renaming.
 fn is_unchanged(log: &Replica, path: &str, old: Option<&Leaf>, new: Option<&Leaf>) -> bool {
     let names_offices =
         Term::at(path).is_some_and(|term| matches!(term.kind, Kind::Offices | Kind::Stay));
@@ -99,7 +109,9 @@ fn check_counts(before: &Flat, after: &Flat) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// The edits that settle a conflict in an amendment. `patch` sets the path to the chosen value.
+/// Returns the edits that resolve a conflict in an amendment. `choice` is the user's value, and `patch` sets `path` to it.
+///
+/// If the conflict is between an edit of the amendment and its removal, `choice` is "keep" or "remove" instead.
 pub(super) fn choose(
     log: &Replica,
     calendars: &CalendarState,
@@ -140,7 +152,8 @@ pub(super) fn choose(
     }
 }
 
-/// The edits that settle a conflict between a plain value and an object. They replace every stored path of both.
+/// Returns the edits that resolve a conflict between a plain value and an object, such as `5000` and `{"amount": 100}`. The
+/// two are stored under different paths, so the edits remove all of those and then write the chosen value.
 pub(super) fn choose_whole(
     log: &Replica,
     calendars: &CalendarState,
@@ -159,7 +172,10 @@ pub(super) fn choose_whole(
     Ok(edits)
 }
 
-/// Makes the choice of an offered value await approval if the field does. It would otherwise publish a proposal.
+/// Makes a conflict's resolution await approval if the conflict involves an edit that does, and the chosen side differs
+/// from the adopted value. Choosing that side would otherwise publish a proposal without an approval.
+///
+/// This applies only to a policy that was published and never approved.
 pub(super) fn keep_choice_pending(
     log: &Replica,
     calendars: &CalendarState,
@@ -205,10 +221,11 @@ pub(super) fn check_stay(
     }
 }
 
-/// Makes an edit on a branch await approval where an edit of the current version would.
+/// Makes an edit on a branch await approval where an edit of the current version would. A *branch* holds an edit of an
+/// earlier version, such as the one that a synced calendar had.
 ///
-/// Adoption reads only an edit's ancestors. A branch can precede the requirement or the revocation, and without a common
-/// version it does not even descend from the draft or the first proposal.
+/// Adoption reads only an edit's ancestors, and a branch's ancestors may not include the setting that requires approval, or
+/// the policy's revocation. Without a common version, they do not even include the draft or the first proposal.
 pub(super) fn keep_branch_pending(
     log: &Replica,
     calendars: &CalendarState,
@@ -240,7 +257,10 @@ pub(super) fn keep_revoked_past(
     }
 }
 
-/// Makes edits await approval if the working copy's days do. A last day that follows from them would otherwise apply at once.
+/// Makes edits await approval if a change to the first or last day of a never-approved policy is already pending.
+///
+/// The caller uses this when it derives a last day that the user did not set. That day follows from the pending days, and
+/// would otherwise take effect at once.
 pub(super) fn keep_days_pending(
     log: &Replica,
     calendars: &CalendarState,
@@ -255,11 +275,13 @@ pub(super) fn keep_days_pending(
     }
 }
 
+/// Whether the policy was adopted without an approval, and an approver has since revoked or rejected it.
 fn is_revoked_publication(record: &PolicyRecord<'_>) -> bool {
     record.lifecycle.was_only_published() && record.lifecycle.is_refused()
 }
 
-/// The stored form of a stay.
+/// Returns the stored form of a stay: `true` for all offices, a list for some, or `false` for none. Null and an empty list
+/// become `false`.
 pub(super) fn stay(log: &Replica, path: &str, value: &Value) -> Result<Leaf, CommandError> {
     match value {
         Value::Bool(_) | Value::Null => Ok(Leaf::Bool(value == true)),
@@ -271,7 +293,7 @@ pub(super) fn stay(log: &Replica, path: &str, value: &Value) -> Result<Leaf, Com
     }
 }
 
-/// The stored form of a value from a payload. `None` if it is invalid.
+/// Returns the stored form of a value from a payload, or null if the value removes the field. `None` if it is invalid.
 pub(crate) fn stored_form(
     log: &Replica,
     calendars: &CalendarState,
@@ -337,7 +359,8 @@ fn validate(
     Ok(stored.or_else(|| is_amended.then(amendments::null)))
 }
 
-/// Each office is stored with its first key, which outlasts new keys and names.
+/// Returns the stored form of a list of offices, or `None` for an empty list. Each office is stored with its first key,
+/// which still identifies it after a key rotation or a renaming.
 fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, CommandError> {
     let expected = || invalid(path, "expected a list of office names, such as [\"Denver\"]");
     let mut offices = BTreeMap::new();
@@ -353,6 +376,8 @@ fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, Comm
     Ok((!list.is_empty()).then(|| Leaf::Json(event::canonical(&Value::Array(list)))))
 }
 
+/// Returns the stored form of a policy's meeting, with its room's ID and name. The value is a list of one meeting, and an
+/// empty list gives `None`.
 fn meeting(
     calendars: &CalendarState,
     path: &str,
@@ -375,6 +400,7 @@ fn meeting(
     Ok(Some(Leaf::Json(event::canonical(&json!([meeting])))))
 }
 
+/// Validates one deadline. The last key of `path` is its name, and `value` is its day.
 fn deadline(path: &str, value: &Value) -> Result<Leaf, CommandError> {
     match event::keys(path).collect::<Vec<_>>().as_slice() {
         [_, _, name] if name.len() <= NAME_BYTES_MAX => day(path, value),
@@ -387,6 +413,8 @@ fn deadline(path: &str, value: &Value) -> Result<Leaf, CommandError> {
     }
 }
 
+/// Validates the move of one occurrence of a policy's meeting. `path` ends in its regular day, and `value` is its new local
+/// start.
 fn moved_meeting(path: &str, value: &Value) -> Result<Leaf, CommandError> {
     let start = value.as_str().and_then(|text| {
         ["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:00"]

@@ -2,6 +2,9 @@
 //!
 //! The copy can be behind this office, or ahead of it: the organizer's server may move it before the organizer's
 //! office has reported the move.
+//!
+//! A *stamp* is stored with a response and names the time that it was given for. If the meeting has another time, the
+//! response counts as unanswered.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;
@@ -20,8 +23,10 @@ use crate::model::{CopyOwner, ImportEdit};
 use crate::state::CalendarState;
 use crate::state::rules::history;
 
-/// The changes to stamps that go with an import. A stamp states only what the copy shows, because it also overrides a
-/// concurrent response. `stored` has the stamps, and `after` is the visible result.
+/// Returns the edits of stamps that go with an import. A stamp states only what the copy shows, because it also overrides a
+/// concurrent response.
+///
+/// `stored` is the event before the import, with its stamps. `after` is the result of the import, without stamps.
 pub(crate) fn stamps(
     import: &ImportEdit,
     stored: &Flat,
@@ -100,8 +105,9 @@ pub(super) fn answers_earlier_time(
         || later.any(|version| is_same_time(&version, copy, None))
 }
 
-/// Whether an invitee's copy does not show that its owner answered the meeting's time. Another time in the copy is
-/// either its owner's private edit or a move that is still on its way here, and the response must count in both cases.
+/// Whether an invitee's copy leaves it unclear which time its owner answered, as when it has another time than the meeting.
+/// That time is either the owner's private edit or a move that has not reached this office, and the response must count in
+/// both cases.
 fn answers_uncertain_time(meeting: &Flat, import: &ImportEdit) -> bool {
     if import.owner.invitee().is_none() {
         return false;
@@ -114,7 +120,9 @@ fn answers_uncertain_time(meeting: &Flat, import: &ImportEdit) -> bool {
     })
 }
 
-/// `None` for a deleted copy that another system may have updated first.
+/// Returns the version that the copy's owner responded to: the copy, or its last synced version if they deleted it.
+///
+/// `None` if that is unknown. If another system sends the invitations, it may have updated the copy before the deletion.
 fn answered_version<'a>(meeting: &Object, import: &'a ImportEdit) -> Option<&'a Object> {
     match &import.event {
         Some(copy) => Some(copy),

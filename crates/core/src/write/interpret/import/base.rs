@@ -16,7 +16,7 @@ use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 
-/// The latest of those edits, sorted by hash.
+/// Returns the latest edits that the item had, sorted by hash. The result is empty if there is no common version.
 pub(super) fn heads(
     log: &Replica,
     calendars: &CalendarState,
@@ -52,7 +52,8 @@ pub(super) fn heads(
     heads
 }
 
-/// Other offices' imports whose values the item has, along with those of all earlier `edits`.
+/// Returns those of `edits` that another office imported and that `item` already has. An import counts only if the item
+/// matches the combined result of `edits` up to it. `edits` must have ancestors first.
 fn imported_elsewhere(log: &Replica, edits: &[Index], item: &Flat) -> Vec<Index> {
     let mut imports = Vec::new();
     // The fields in which the item differs from the edits so far.

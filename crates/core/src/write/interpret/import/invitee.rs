@@ -30,7 +30,7 @@ const PERSONAL: [&str; 5] = ["alerts", "color", "freeBusyStatus", "useDefaultAle
 /// Members that Exchange replaces or removes in a room's copy.
 const HIDDEN_FROM_ROOMS: [&str; 3] = ["title", "description", Privacy::FIELD];
 
-/// The external meeting for a copy that Fasti does not know, unless its owner declined.
+/// Returns the external meeting to create from an invitee's copy of an unknown event. `None` if the invitee declined it.
 pub(super) fn external_meeting(mut copy: Object, address: &str) -> Option<Object> {
     if Responses::of(Some(&copy), address).series == Response::Declined {
         return None;
@@ -40,6 +40,8 @@ pub(super) fn external_meeting(mut copy: Object, address: &str) -> Option<Object
     Some(copy)
 }
 
+/// Returns the edits from the copy of the invitee with this `address`: their responses, and the shared fields of an
+/// external meeting.
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
@@ -194,6 +196,7 @@ fn other_copies(current: &Object, own: &str) -> Vec<Responses> {
         .collect()
 }
 
+/// The key of an invitee's copy in the meeting's `COPIES` field.
 fn copy_id(address: &str) -> String {
     ical::participant_id(&format!("mailto:{address}"))
 }

@@ -15,7 +15,8 @@ use crate::model::{CopyOwner, ImportEdit};
 use crate::state::CalendarState;
 use crate::write::interpret::target::Target;
 
-/// Replaces everything that other calendars wrote, except invitees' responses.
+/// Returns the edits that replace everything that other calendars wrote, except invitees' responses. `copy` is `None` if
+/// the organizer deleted it, which cancels the meeting.
 pub(super) fn replace_external(
     calendars: &CalendarState,
     target: &Target<'_>,

@@ -16,12 +16,13 @@ const FIELD: &str = "participationStatus";
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Responses {
     pub(crate) series: Response,
-    /// Those that differ from it, by recurrence ID.
+    /// The responses to occurrences that differ from `series`, by recurrence ID.
     occurrences: BTreeMap<String, Response>,
 }
 
 impl Responses {
-    /// A missing copy or occurrence counts as declined.
+    /// Reads the responses of the participant with this address. A deleted (`None`) or canceled copy counts as declined,
+    /// and so does an occurrence that is excluded or does not list the participant.
     pub(crate) fn of(copy: Option<&Object>, address: &str) -> Self {
         let Some(copy) = copy.filter(|copy| !Status::has_cancellation(copy)) else {
             return Self { series: Response::Declined, occurrences: BTreeMap::new() };
@@ -115,7 +116,8 @@ pub(super) fn find<'a>(all: &'a [Participant], address: &str) -> Option<&'a Part
     })
 }
 
-/// Keys of a PatchObject must not overlap, so the status goes inside a key that contains it.
+/// Returns the patch that sets a participant's response in the `stored` override. The keys of a JSCalendar `PatchObject`
+/// must not overlap, so if the override already has a key that contains the response, the patch uses that key.
 fn override_patch(stored: &Value, id: &str, status: Value) -> Value {
     let participant = format!("participants/{}", id.replace('~', "~0").replace('/', "~1"));
     if stored.get("participants").is_some() {
