@@ -1,4 +1,11 @@
 //! Finds the effects of a command on policies, whichever handler writes its entries.
+//!
+//! The transaction calls a `before_*` method ahead of each entry, and the first call for a policy takes a snapshot of it.
+//! `Watch::compare` later takes a second snapshot. The *effects* are the terms, standings and duties in which the two
+//! differ.
+//!
+//! A request *names* the days and values that it explicitly changes. An effect beyond those can be *surprising*, and then
+//! gets a warning. A request has a *base* if its author has seen the values that it replaces, as an ETag shows.
 
 mod overwrites;
 
@@ -31,27 +38,32 @@ const WARNINGS_MAX: usize = 20;
 #[derive(Default)]
 pub(crate) struct Watch {
     touched: BTreeMap<String, Touched>,
-    /// Those of the policies that [`Self::compare`] has compared.
+    /// The effects that [`Self::compare`] has found so far.
     pub(crate) effects: Effects,
     pub(crate) outcomes: Vec<FieldOutcome>,
-    /// The handler's own, if its answer has no place for them.
+    /// The handler's own warnings, if its response has no field for them.
     pub(crate) warnings: Vec<String>,
     pub(crate) reason: Option<ReasonOutcome>,
 }
 
+/// A policy that the command may have changed.
 struct Touched {
+    /// The policy before the command. `None` if the event did not exist, was no policy, or was private.
     before: Option<Snapshot>,
-    /// The working copy after the last edit, unless only merging can tell.
+    /// The working copy after the last edit. `None` if it must be read again, as when only a merge can tell the result.
     after: Option<Event>,
-    /// The command's first edit or decision sets it. A publisher's approval names no more than its publication.
+    /// The days and values that the request named. Only the command's first edit or decision sets this, so that a
+    /// publisher's approval names no more than its publication.
     named: Option<Named>,
-    /// Present if that request has no base.
+    /// The request's author, if the request has no base and so may overwrite another user's change to an existing policy.
     writer: Option<Writer>,
+    /// Whether a statement affects this policy indirectly, through a policy that supersedes it. Its effects are listed
+    /// last.
     is_predecessor: bool,
 }
 
 impl Watch {
-    /// Spares reading the event again, because the edit has it.
+    /// Records the policy before an edit. The edit already has the earlier version, so the event is not read again.
     pub(super) fn before_edit(
         &mut self,
         log: &Replica,
@@ -68,7 +80,8 @@ impl Watch {
         }
     }
 
-    /// For a publisher's approval, which has no edit if the working copy already has the published values.
+    /// Records the policy before a publisher's approval. That approval comes without an edit if the working copy already
+    /// has the published values.
     pub(super) fn before_adoption(
         &mut self,
         log: &Replica,
@@ -90,6 +103,7 @@ impl Watch {
         }
     }
 
+    /// Records the policies that an approval statement or an erasure is about, and the policies that those supersede.
     pub(super) fn before_statement(
         &mut self,
         log: &Replica,
@@ -166,7 +180,8 @@ impl Watch {
         warnings
     }
 
-    /// `None` if the event cannot be a policy.
+    /// Returns the record for a policy, and calls `before` for its snapshot on the first use. `None` if no policy can have
+    /// this UID.
     fn touch(
         &mut self,
         uid: &str,
@@ -185,6 +200,7 @@ impl Watch {
 }
 
 impl Touched {
+    /// Records the days and values that the request named, and its author. Only the first call has an effect.
     fn name(&mut self, named: &Named, writer: impl FnOnce() -> Writer) {
         if self.named.is_none() {
             self.writer = (self.before.is_some() && !named.has_base()).then(writer);
@@ -193,8 +209,10 @@ impl Touched {
     }
 }
 
-/// `known` is the working copy, if already loaded. A private event has no effects, because the actor may not be allowed to
-/// read it.
+/// Takes a snapshot of a policy. `known` is the working copy, if it is already loaded.
+///
+/// `None` if the event does not exist, is no policy, or is private. A private event has no effects, because the actor may
+/// not be allowed to read it.
 fn snapshot(
     log: &Replica,
     calendars: &CalendarState,

@@ -1,4 +1,8 @@
 //! Warns if a write without a base replaces, reinstates or discards a change that another user wrote.
+//!
+//! A write has no *base* if nothing shows which version its author saw: it has neither `If-Match` nor `fasti:base`. For
+//! example, Ann raises a policy's limit, and a program then publishes its whole record with the old limit. The write
+//! succeeds, but its response warns that it overwrote another user's change.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +25,7 @@ use crate::state::rules::adoption::{Scope, matching};
 use crate::state::rules::history;
 use crate::state::snapshot::Snapshot;
 
-/// The limit on the edits in which the removal of a field is sought. Most new fields were never removed.
+/// How many of the latest edits are searched for the removal of a field. Most new fields were never removed.
 const REMOVALS_MAX: usize = 1024;
 /// The number of fields that a warning names.
 const LABELS_MAX: usize = 10;
@@ -29,7 +33,7 @@ const LABELS_MAX: usize = 10;
 /// The author of a request without a base.
 pub(super) struct Writer {
     actor: Actor,
-    /// The first entry of the request.
+    /// The index of the request's first entry. All lower indexes are from before the request.
     first_new: Index,
     /// The stored values of the edited fields, if the actor wrote them. They need no search of the history.
     own: Flat,
@@ -38,17 +42,18 @@ pub(super) struct Writer {
 /// The overwritten changes of one policy.
 #[derive(Default)]
 pub(super) struct Overwrites {
-    /// They omit values and users' names, because a retry gets the stored warnings even after an erasure.
+    /// The warnings omit values and users' names, because a retry gets the stored warnings even after an erasure.
     pub(super) warnings: Vec<String>,
-    /// With the keys of [`selection`].
+    /// The parts of the policy that the warnings name, with the keys of [`selection`].
     pub(super) parts: BTreeSet<String>,
 }
 
 /// What becomes of a replaced value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Loss {
+    /// The write replaces the adopted value at once.
     Immediate,
-    /// It awaited approval.
+    /// The replaced value was itself awaiting approval.
     Pending,
     /// It stays in force until the write is approved.
     IfApproved,
@@ -72,6 +77,7 @@ impl Writer {
         Self { own, ..writer }
     }
 
+    /// Finds the other users' changes that the request overwrote. `sides` has the policy before and after the request.
     pub(super) fn overwrites(
         &self,
         scope: Scope<'_>,
@@ -121,7 +127,8 @@ impl Writer {
         Overwrites { warnings: found.into_iter().map(warning).collect(), parts }
     }
 
-    /// The values that the request replaced in the working copy or in the adopted version, by path.
+    /// Returns the values that the request replaced in the working copy or in the adopted version. Each is a path, its old
+    /// value (`None` if the field was absent), and the kind of loss.
     fn replaced(
         &self,
         scope: Scope<'_>,
@@ -164,7 +171,10 @@ impl Writer {
         all
     }
 
-    /// The edit by which another user wrote a value, or removed the field if it has none.
+    /// Returns the edit by which another user wrote `value` at `path`, or removed the field if `value` is `None`.
+    ///
+    /// `None` if no other user's change is lost: the actor wrote that value too, or no edit is found that changed the
+    /// field.
     fn other_author(
         &self,
         scope: Scope<'_>,
@@ -194,6 +204,7 @@ impl Writer {
             all.filter(|(at, _)| is_authored(scope, uid, *at))
         };
         let writes = || writes_among(footprints.matching(is_relevant));
+
         let is_value =
             |leaf: Option<&Leaf>| leaf.zip(value).map_or(leaf == value, |(a, b)| a.means(b));
         // A policy's first status is no change, and neither is the absence of a field that it never had.
@@ -204,6 +215,7 @@ impl Writer {
         if !is_change(value) && !writes().any(|(_, leaf)| is_change(leaf)) {
             return None;
         }
+
         let under_own_name =
             footprints.matching(|edit| is_relevant(edit) && self.is_named(edit.person.as_deref()));
         if writes_among(under_own_name)
@@ -215,19 +227,21 @@ impl Writer {
         if let Some((at, _)) = writes().find(|(_, leaf)| is_value(*leaf)) {
             return Some(at).filter(|at| !self.wrote(scope, *at));
         }
-        // No edit has the result of a merge.
+        // No edit wrote this value, so it is the result of a merge. Look for another user among the merged edits.
         let (last, _) = writes().next().filter(|_| value.is_some())?;
         let mut sides =
             writes().map(|(at, _)| at).filter(|at| !scope.precedes(*at, last) || *at == last);
         sides.find(|at| !self.wrote(scope, *at))
     }
 
-    /// Unlike for the four-eyes rule, each token and the command line are sources of their own.
+    /// Whether the actor wrote an entry at this office. Each token and the command line count as separate authors here,
+    /// unlike in the four-eyes rule for approvals.
     fn wrote(&self, scope: Scope<'_>, at: Index) -> bool {
         scope.log.origin_of(at) == scope.log.origin()
             && self.is_named(scope.log.person_of(at).as_deref())
     }
 
+    /// Whether `author`, the name recorded in an entry, is the actor's.
     fn is_named(&self, author: Option<&str>) -> bool {
         let author = author.unwrap_or_default().to_owned();
         let name = self.actor.name().unwrap_or_default();
@@ -237,7 +251,8 @@ impl Writer {
     }
 }
 
-/// Whether an edit has its author's own values, unlike those by which a rejection restores earlier ones.
+/// Whether an edit has values that its author chose. False for the edits by which a rejection restores earlier values, or
+/// by which a withdrawn change is taken out of later amendments.
 fn is_authored(scope: Scope<'_>, uid: &str, edit: Index) -> bool {
     let statements = scope.statements(uid);
     let mut rejections = matching(&statements, |what| matches!(what, What::Rejected { .. }));

@@ -1,6 +1,10 @@
 //! Commands for CalDAV's PUT, DELETE, COPY and MOVE, which name events by calendar and resource name.
 //!
 //! Their preconditions (RFC 4791, section 5.3.2.1) are checked here, in the transaction of the write.
+//!
+//! A *place* is such a calendar and resource name. The *client UID* is the UID in the app's iCalendar data. It is also the
+//! event's UID in Fasti, unless an event in another calendar already has that UID. A *schedule tag* is like an ETag, but
+//! does not change when an attendee responds (RFC 6638, section 3.2.10).
 
 mod inherited;
 mod scheduling;
@@ -48,7 +52,8 @@ pub(crate) fn delete(
     remove(tx, request).inspect_err(|error| list_again(tx, &place, error))
 }
 
-/// An app has already changed its own copy. After a refusal, its next sync must fetch the true version.
+/// Lists the event in the app's next sync after a refused write, unless only a precondition failed. The app has already
+/// changed its own copy, and must fetch the stored version again.
 fn list_again(tx: &mut Transaction<'_>, place: &Place, error: &CommandError) {
     if !matches!(error, CommandError::Precondition { .. })
         && let Some(view) = find(tx, place)
@@ -161,7 +166,10 @@ fn warn_of_comment(tx: &mut Transaction<'_>, uid: &str, copy: &Object) {
     }
 }
 
-/// Replaces the copy that the actor has just made with the original, which keeps its UID, history and bookings.
+/// Treats the deletion of `uid` as the end of a move, if the actor has just uploaded a copy of it to another calendar. The
+/// original then replaces that copy, and so keeps its UID, history and bookings.
+///
+/// Returns `None` if this is an ordinary deletion.
 fn complete_move(tx: &mut Transaction<'_>, uid: &str) -> Result<Option<Written>, CommandError> {
     let copy = tx.recent_upload(&Half::CopyOf(uid.to_owned())).and_then(|uid| tx.event(&uid).ok());
     let Some(place) = copy.and_then(|copy| Place::of(&copy.uid, copy.event.object())) else {
@@ -268,6 +276,7 @@ fn is_mailed_copy(tx: &Transaction<'_>, upload: &Object, occupant: Option<&Event
                 && meetings::role(tx.calendars(), uid, event, &user) == Role::Attendee)
 }
 
+/// Returns the event after a round trip through iCalendar, as if an app had uploaded it.
 fn as_uploaded(event: &Object) -> Result<Object, CommandError> {
     let object = CalendarObject::parse(ical::write(std::slice::from_ref(event)).as_bytes());
     Ok(object.map_err(|error| invalid("", error.to_string()))?.into_parts().1)
@@ -342,7 +351,8 @@ fn client_uid(event: &Object) -> &str {
     event.get("uid").and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The iCalendar UID itself, unless an event in another calendar has it.
+/// Returns the UID under which a new event is stored: the client UID, or one derived from it if an event in another
+/// calendar has it.
 fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str) -> String {
     let mut uid = client_uid.to_owned();
     let is_listed = |uid: &str| {

@@ -2,6 +2,10 @@
 //!
 //! [`home`] finds where the event has its original, and [`table`] says which kinds of changes this calendar may make to it.
 //! The others are dropped, and Fasti writes the copy again.
+//!
+//! The event in the external system is called the *item* or the *copy*. `ImportEdit::event` is its new version, and
+//! `ImportEdit::before` is the last version that both sides shared. To *restore* a copy is to overwrite it with Fasti's
+//! version, usually with a *note* that tells its user why their change was undone.
 
 mod changes;
 mod echoes;
@@ -74,6 +78,7 @@ impl From<Vec<EntryHash>> for Imported {
     }
 }
 
+/// Imports one changed item: applies the permitted changes, and has the copy restored if a visible change was dropped.
 pub(crate) fn import(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
@@ -173,7 +178,8 @@ fn is_held(tx: &Transaction<'_>, edit: &ImportEdit, home: Home, cx: Context<'_>)
         && changes::is_visible(tx, edit)
 }
 
-/// Applies an edit of a policy's meeting, or a new event that continues or copies it.
+/// Applies an edit of a policy's meeting, or a new event that continues or copies it. Returns `None` if the item is
+/// neither, or this calendar may not change the meeting. The ordinary import then continues.
 fn change_meeting(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
@@ -216,7 +222,8 @@ fn change_meeting(
     Ok(Some(CopyOutcome::Absorbed))
 }
 
-/// Has the copy written again. Rooms' and attendees' calendars get no note.
+/// Has the copy overwritten with Fasti's version, with a note that gives `reason`. Rooms' and attendees' calendars get no
+/// note.
 pub(crate) fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: Role) {
     tx.resend(uid);
     if role != Role::Calendar {
@@ -229,7 +236,8 @@ pub(crate) fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: R
     tx.set_note(uid, note.as_ref());
 }
 
-/// Applies the permitted part of an edit, and records what it shows about the event's origin.
+/// Applies the permitted part of an edit, and records what it shows about the event's origin. Returns the latest edits that
+/// the system knows afterward.
 fn write(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
@@ -307,8 +315,10 @@ pub(crate) fn overrules_invitees(
             .is_ok_and(|copy| !observed.may_write(&edit.owner, copy.event.object()))
 }
 
-/// The event continues in another calendar. A meeting follows its invitees' copies until the new
-/// organizer's copy is imported, unless that has already happened.
+/// Handles an item whose event continues in another calendar. Returns the edits that the system already knew.
+///
+/// If the item was the organizer's, the meeting is marked as external, so it follows its invitees' copies until the new
+/// organizer's copy is imported. If that import has already happened, nothing changes.
 fn moved_away(tx: &mut Transaction<'_>, edit: &ImportEdit) -> Result<Vec<EntryHash>, CommandError> {
     let Some((before, heads)) = &edit.before else { return Ok(Vec::new()) };
     let lost_organizer = tx.event(&edit.uid).is_ok_and(|copy| {
@@ -326,6 +336,7 @@ fn moved_away(tx: &mut Transaction<'_>, edit: &ImportEdit) -> Result<Vec<EntryHa
     Ok(heads.clone())
 }
 
+/// Interprets the copy and writes the resulting edit, if any. Returns the latest edits that the system knows afterward.
 fn apply_copy(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
@@ -369,7 +380,8 @@ fn apply_copy(
     Ok(history::heads(tx.log(), tx.calendars(), uid))
 }
 
-/// Handles a change to the stand-in for a private event. Removing it from a room's calendar still releases the room.
+/// Drops a change to the *stand-in* for a user's private event, which a calendar gets in place of the event itself.
+/// Removing the stand-in from a room's calendar still releases the room.
 pub(crate) fn ignore(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
@@ -517,6 +529,7 @@ fn release_declined(
     })
 }
 
+/// Releases the room's bookings for the occurrences that have not ended and that `is_declined` selects by recurrence ID.
 fn release_occurrences(
     tx: &mut Transaction<'_>,
     room: ResourceId,

@@ -1,4 +1,4 @@
-//! The responses in a meeting that an app saves as a new event.
+//! Stops a user from forging colleagues' responses in a meeting that their app saves as a new event.
 //!
 //! Apps copy responses when they move, split or duplicate a meeting. A colleague's response counts only if that colleague
 //! gave it to the same organizer for the same time.
@@ -19,7 +19,7 @@ use crate::write::transaction::Transaction;
 /// How many events are tried as the source of the responses.
 const CANDIDATES_MAX: usize = 2_000;
 
-/// Removes the responses of the colleagues who did not give them.
+/// Removes all responses of each colleague for whom `event` has a response that no matching meeting confirms.
 pub(super) fn keep_given(
     tx: &Transaction<'_>,
     client_uid: &str,

@@ -1,4 +1,4 @@
-//! What an uploaded event with attendees means (RFC 6638, section 3).
+//! Prepares an uploaded event with attendees for storage, and sets each invitation's delivery status (RFC 6638, section 3).
 //!
 //! A meeting is one event without copies, so invitees already have it. `interpret` decides what each user may change.
 
@@ -67,7 +67,9 @@ impl Upload<'_> {
         for component in &mut calendar.components {
             let is_organizer =
                 organizer(component).is_some_and(|address| user.has_address(&address));
-            // Such a meeting counts as an outsider's, but the user may have meant to organize it.
+            // The organizer's address is unknown, and the user is not invited. Such a meeting counts as an outsider's, but
+            // the user may have meant to organize it, so the status of its outside attendees shows that they were not
+            // invited.
             let is_unassigned = self.mails_invitations
                 && !is_organizer
                 && self.existing.is_none_or(|event| Meeting::of(event).organizer().is_none())
@@ -147,6 +149,7 @@ impl Upload<'_> {
         !address::is_of_network(address) && !self.calendars.directory().knows(address)
     }
 
+    /// Returns the `SCHEDULE-STATUS` for an attendee's address. `users` has the addresses of this office's users.
     fn delivery_status(
         &self,
         attendee: &str,

@@ -23,11 +23,12 @@ use crate::write::transaction::Transaction;
 pub(super) struct Permitted {
     /// `None` if nothing is written.
     pub(super) edit: Option<ImportEdit>,
-    /// The reason for dropping a change that users can see.
+    /// The reason for dropping a change that users can see. `None` if no such change was dropped.
     pub(super) dropped: Option<&'static str>,
 }
 
-/// Gives both versions the event's default reminders and color, so that the calendar's own are no edit.
+/// Gives the item's old and new version the event's default reminders and color. A change to those in the calendar then
+/// does not count as an edit, and stays in that calendar.
 pub(super) fn keep_local(tx: &Transaction<'_>, edit: &mut ImportEdit) {
     let current = tx.event(&edit.uid).ok().map(|copy| copy.event);
     let is_official = current.as_ref().is_some_and(|event| event.policy().is_some());
@@ -46,8 +47,9 @@ pub(super) fn keep_local(tx: &Transaction<'_>, edit: &mut ImportEdit) {
     }
 }
 
-/// Gives a policy's copy the label of its last version. Another label is from an earlier state, or from another office that
-/// shares the calendar, and is no edit.
+/// Replaces the label that Fasti put before the title of a policy's copy with the label of the item's last version. A
+/// different label is from an earlier state, or from another office that shares the calendar, so it must not count as an
+/// edit.
 pub(super) fn keep_label(edit: &mut ImportEdit) {
     let last = edit.before.as_ref().and_then(|(before, _)| before.get("title")?.as_str());
     let label = last.and_then(|last| last.strip_suffix(readable::without_label(last, last)));
@@ -112,8 +114,8 @@ pub(super) fn is_visible(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
     edit.before.as_ref().is_some_and(|(before, _)| is_lost(tx, before, edit))
 }
 
-/// Whether the item has a visible change that neither `kept` nor the event has. Other differences may be the server's own,
-/// and writing over those would never end.
+/// Whether importing `kept` in place of the item loses a visible change: one that neither `kept` nor the event has. Other
+/// differences may be the server's own, and restoring the item for those would repeat forever.
 fn is_lost(tx: &Transaction<'_>, kept: &Object, edit: &ImportEdit) -> bool {
     let current = effective::scheduled(tx.log(), tx.calendars(), &edit.uid).map(Event::into_object);
     let is_canceled = current.as_ref().is_none_or(Status::has_cancellation);
@@ -147,7 +149,7 @@ fn conceals(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
         && !home::began_here(tx, &edit.uid)
 }
 
-/// The edited version with all occurrences of the earlier one.
+/// Returns `after` without the changes that delete occurrences of `before` or end its series earlier.
 fn without_removals(before: &Object, after: &Object) -> Result<Object, CommandError> {
     let dropped = &overrides::dropped(after) - &overrides::dropped(before);
     let keeps_schedule = timing::is_shortened(before, after) || loses_added_dates(before, after);

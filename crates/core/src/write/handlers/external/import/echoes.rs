@@ -1,4 +1,7 @@
 //! Removes Fasti's own writes from the changes in a synced item. The log brings the edits behind them.
+//!
+//! Several offices (*members*) can sync the same calendar, so one office's write looks like a change to the others. A
+//! *seal* on the item identifies the values that Fasti wrote, which tells them apart from a user's edit.
 
 use fasti_base::error::Object;
 use fasti_events::overrides::OVERRIDES;
@@ -9,7 +12,8 @@ use super::home::{other_writer, writer};
 use crate::model::{ImportEdit, Observation};
 use crate::write::transaction::Transaction;
 
-/// Adds a member's write to the item's earlier version, so that it is no edit. Returns whether nothing else has changed.
+/// Copies the sealed values into the item's earlier version, so that they do not count as an edit. Returns true if the item
+/// has no other changes.
 pub(crate) fn skip_members_write(
     tx: &Transaction<'_>,
     edit: &mut ImportEdit,

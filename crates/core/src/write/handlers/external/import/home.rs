@@ -25,7 +25,8 @@ use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
-/// The home, and whether the item may still be the original, whose changes another office imports.
+/// Returns the event's home, and whether it is unknown if the item is the original. If that is true, another office may
+/// import the item's changes, so the caller must not overwrite it.
 pub(super) fn of(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) -> (Home, bool) {
     let uid = &edit.uid;
     if parts::is_part(uid) {
@@ -159,7 +160,8 @@ fn has_details(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) 
         && other_writer(tx, observed.writer.as_deref()).is_none()
 }
 
-/// The home by where the event began.
+/// Returns the home according to where the event was created. `first` is its first edit, or `None` if the log has no edits
+/// of it.
 fn beginning(tx: &Transaction<'_>, uid: &str, first: Option<Index>, item: &Observation) -> Home {
     let log = tx.log();
     let is_copy = item.provenance == Some(Provenance::Copy);
@@ -210,6 +212,7 @@ fn is_creators_calendar(
         || item.address.as_deref().is_some_and(is_author)
 }
 
+/// The home that this office recorded when an import created the event, if any.
 pub(super) fn recorded(tx: &Transaction<'_>, uid: &str) -> Option<RecordedHome> {
     copies::home(tx.calendars().people().pages(), uid)
 }
@@ -219,6 +222,7 @@ fn names_organizer(tx: &Transaction<'_>, at: Index) -> bool {
         .is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == "replyTo/imip"))
 }
 
+/// The network's feature level when an entry was written.
 fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
     tx.log().levels().at(tx.log().graph(), &[at])
 }
@@ -235,7 +239,8 @@ pub(super) fn other_writer(tx: &Transaction<'_>, prefix: Option<&str>) -> Option
     writer(tx, prefix).filter(|office| log.roster().has_member(office) && !log.is_own_key(office))
 }
 
-/// Whether this office wrote a newly found item, and has lost its receipt, as in a restore.
+/// Whether a newly found item has this office's own mark. The office then wrote it and lost its record of that, as after a
+/// restore from a backup.
 pub(crate) fn is_forgotten_copy(tx: &Transaction<'_>, observed: &Observation) -> bool {
     writer(tx, observed.writer.as_deref()).is_some_and(|office| tx.log().is_own_key(&office))
 }

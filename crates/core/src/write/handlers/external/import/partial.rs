@@ -1,4 +1,6 @@
 //! Keeps the fields that a copy has only in part from replacing their full values.
+//!
+//! For example, a calendar may hold only the start of a long description. Importing that as an edit would delete the rest.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical;
@@ -13,8 +15,8 @@ use crate::write::transaction::Transaction;
 
 const PERIOD: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", RULES];
 
-/// Gives both versions the event's own values of the item's partial fields, so that those are no edit.
-/// Returns the reason for undoing a user's edit of one.
+/// Gives the item's old and new version the event's full values of the partial fields, so that those do not count as an
+/// edit. If a user did edit such a field, returns the reason for undoing that.
 pub(crate) fn keep_whole(
     tx: &Transaction<'_>,
     edit: &mut ImportEdit,
@@ -46,7 +48,10 @@ pub(crate) fn keep_whole(
     observed.is_partial_edited.then_some(reason)
 }
 
-/// `is_first` also adds the changed occurrences that the version lacks, because it is compared with `whole` itself.
+/// Replaces one partial field in `version` and its occurrences with the values from `whole`, the event in Fasti.
+///
+/// `is_first` means that the item has no earlier version, so it is compared with `whole` itself. It then also gets the
+/// changed occurrences that it lacks.
 fn complete(version: &mut Object, whole: &Object, field: CopyField, is_first: bool) {
     replace(version, Some(whole), &|member| covers(field, member, member));
 

@@ -1,6 +1,7 @@
-//! Edits from a source that is only read, of an event that may have been redacted.
+//! Keeps a read-only source, such as a feed or a mailbox, from bringing back text that was erased in Fasti.
 //!
-//! Other systems get the redacted event as a new common version. This source still has everything that was erased.
+//! Other systems receive the redacted event, which becomes their new common version. Fasti cannot write to a read-only
+//! source, so that source still has everything that was erased.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,8 @@ use crate::model::ImportEdit;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
-/// Bases an edit on the event's remaining history, without its changes to the text and participants that were edited in Fasti.
+/// Removes the source's changes to text and participants that may have been erased in Fasti. If an erasure removed the
+/// edits that the source knew, this also bases the edit on the remaining history.
 pub(crate) fn keep_redactions(
     tx: &mut Transaction<'_>,
     edit: &mut ImportEdit,

@@ -9,6 +9,7 @@ pub(super) enum Home {
     User,
     /// A user or a program created it in Fasti at another office.
     OtherOffice,
+    /// It was imported from another synced calendar, so this item is a copy.
     OtherCalendar,
     /// This item or one in another of this office's calendars. Its history does not tell.
     Uncertain,
@@ -16,8 +17,11 @@ pub(super) enum Home {
     Organizer,
     /// A user's private event, of which the calendar has only the stand-in.
     Private,
+    /// A policy that was never approved.
     Policy,
+    /// A policy that has been approved.
     ApprovedPolicy,
+    /// The meeting that a policy's terms set.
     PolicyMeeting,
     /// A policy's deadline, or the marker of an amendment or a stay.
     PolicyDate,
@@ -35,6 +39,7 @@ pub(crate) enum Role {
     Source,
 }
 
+/// The kinds of changes to an item.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// A reminder or a color.
@@ -51,15 +56,18 @@ pub(super) enum Kind {
     Deletion,
 }
 
+/// What happens to a change.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// It becomes this office's edit, which awaits approval if the network requires that.
     Apply,
     /// It becomes a pending change.
     Propose,
+    /// It stays in that calendar, and is neither imported nor undone.
     KeepLocal,
     /// It is dropped, and the copy is written again with a note that gives this reason.
     Restore(&'static str),
+    /// It waits for an operator's decision.
     Hold,
 }
 
