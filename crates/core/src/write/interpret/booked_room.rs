@@ -1,4 +1,7 @@
-//! Removes the booked room from an input. Outputs show it as the location of an event that has none, so it is no edit.
+//! Removes the booked room from an input's location.
+//!
+//! If an event has no location, outputs show its booked room there. A client that saves the event sends that location back,
+//! and it must not become an edit.
 
 use std::cell::RefCell;
 

@@ -1,4 +1,4 @@
-//! Replaces the calendar name in an edit with its ID, so that no input creates a twin of a calendar.
+//! Replaces the calendar name in an edit with its ID, so that no input creates a duplicate of a calendar.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
@@ -14,7 +14,7 @@ use crate::state::rules::names;
 /// How a change names a calendar.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Naming {
-    /// Its writer reads warnings and errors.
+    /// A user or a program gave the name through the API, and gets warnings and errors.
     Typed,
     /// It settles a conflict, so it writes even the current value.
     Chosen,

@@ -390,11 +390,11 @@ fn drop_resource_responses(shown: &Object, wanted: &mut FieldEdits) {
     wanted.retain(|path, leaf| leaf.is_none() || !Slot::parse(path).is_some_and(is_of_resource));
 }
 
-/// Drops the changes that came from one of Fasti's own writes, which took effect after its edits were undone here. Returns
-/// true if the copy has no other changes.
+/// Drops the changes that came from one of Fasti's own writes, which took effect after its edits were undone. Returns true
+/// if it finds that the copy has no other changes.
 ///
-/// For example, a title changes from A to B, and the write of B times out. The title then returns to A, which seems to need
-/// no write. If the calendar applies B after all, that is not a user's edit.
+/// For example, a title changes from A to B and back to A, so this office has nothing to write. Another office that shares
+/// the calendar has meanwhile tried to write B. If the calendar applies that late, B is not a user's edit.
 ///
 /// `heads` are the latest edits from before the undone ones. If they are empty, nothing is dropped.
 fn drop_late_write(

@@ -1,4 +1,4 @@
-//! A user writes only their own responses. Those of other users survive a save, and an attempt to set one is reported.
+//! Keeps a user from setting other users' responses. Those survive a save, and an attempt to set one is reported.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,8 @@ pub(crate) fn remove_responses(
     keep(&Object::new(), event, &|address, _| is_selected(address))
 }
 
-/// Gives the selected attendees their stored responses, which a copy may lack. One who is new has none.
+/// Gives the attendees that `is_kept` selects their `stored` responses in `copy`, which may lack them. A newly invited one
+/// gets no response.
 pub(super) fn keep(
     stored: &Object,
     copy: &mut Object,
@@ -89,7 +90,8 @@ pub(super) fn keep(
     Ok(())
 }
 
-/// Takes other users' responses out of a user's edits. Returns the event as it was requested, if that changed them.
+/// Removes the changes to other users' responses from a user's edits. Returns the event as it was requested, or `None` if
+/// the edits had no such change.
 pub(super) fn keep_in_edits(
     calendars: &CalendarState,
     user: &User,
@@ -121,7 +123,7 @@ pub(super) fn report(requested: &Object, effect: &mut Effect) -> Result<(), Comm
     Ok(())
 }
 
-/// Names the attendees who do not have the requested response.
+/// Returns a warning that names the attendees who do not have the requested response. `None` if all have it.
 pub(super) fn warning(requested: &Object, result: &Object) -> Option<String> {
     let result = Meeting::of(result);
     let requested = Meeting::of(requested);
@@ -158,7 +160,8 @@ pub(super) fn check_upload(
     }
 }
 
-/// The attendees of `new` whose response is another in `old`, each with the recurrence ID.
+/// Returns the attendees whose response differs between `old` and `new`. Each comes with its occurrence's recurrence ID, or
+/// `None` for the series.
 fn differences<'a>(
     old: &'a Meeting,
     new: &'a Meeting,

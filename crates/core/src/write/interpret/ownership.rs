@@ -1,4 +1,4 @@
-//! The rules that depend on whose event it is: who may hide it, and whether Fasti invites to it.
+//! The rules that depend on an event's owner: who may make it private, and whether Fasti mails its invitations.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
-//! Takes a user's personal data out of what they submit.
+//! Separates a user's personal data, such as their reminders, from the shared fields of an event that they submit.
+//!
+//! An *aspect* is one kind of personal value. The shared event's value is its *default*, and a user's own value is stored
+//! only if it differs from that.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +18,7 @@ use serde_json::Value;
 
 /// A whole event without its personal data.
 pub(super) struct Split {
-    /// It has the defaults in place of the user's values.
+    /// The event, with the defaults in place of the user's values.
     pub(super) shared: Object,
     /// Whether the user changed a personal value. An app's bookkeeping does not count.
     pub(super) has_news: bool,
@@ -112,9 +115,11 @@ pub(super) fn split_settings(
     Ok(patch.len() < members)
 }
 
-/// Whether an app only wrote the shared fields in its own way, so that saving them would be no edit.
+/// Whether `saved` differs from `shown` only in how the app writes the same values, such as CRLF for LF in the description.
+/// Saving it is then no edit of the shared fields.
 ///
-/// That matters if the user changed something personal, and for a policy or an approved event, which is *official*.
+/// This is checked only if the user changed a personal value (`has_personal_news`), or the event is a policy or an approved
+/// event (`is_official`). Otherwise the result is false.
 pub(crate) fn is_only_rewritten(
     shown: &Object,
     saved: &Object,

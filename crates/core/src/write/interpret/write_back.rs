@@ -1,4 +1,7 @@
-//! The fields that a write-back writes, and the marks that keep the values it overwrites as conflicts.
+//! Turns a write-back into edits of its policy's fields.
+//!
+//! A *write-back* is a publication in which a subscribed system changes a version that was delivered to it. If it
+//! overwrites a value that the system has not seen, its edits include a *mark*, which keeps that value as a conflict.
 
 use fasti_base::error::CommandError;
 use fasti_events::event::{FieldEdits, Flat, LeafExt as _};
