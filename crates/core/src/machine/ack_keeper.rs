@@ -1,6 +1,10 @@
 //! Keeps each office's first acknowledgment of a policy version, where no receipt can be expected.
 //!
 //! That applies to versions written before level 2, and to offices that have not upgraded.
+//!
+//! An *acknowledgment* is an office's signed list of the entries that it holds. It is a gossip notice, so the office's next
+//! one replaces it. A *receipt* is a log entry, which lasts. Without a receipt, the kept acknowledgment is the evidence
+//! that the office received the version.
 
 use std::collections::BTreeSet;
 
@@ -33,7 +37,9 @@ pub(super) struct AckKeeper {
 /// For each branch of the log, its length up to the last policy version.
 #[derive(Serialize, Deserialize)]
 struct LastVersions {
+    /// Counts only the versions written before level 2, which introduced receipts.
     before_receipts: Clock,
+    /// Counts all versions.
     all: Clock,
 }
 
@@ -52,6 +58,7 @@ impl AckKeeper {
         }
     }
 
+    /// Records that the entry `at` is a policy version.
     pub(super) fn note_version(&mut self, log: &Replica, at: Index) {
         let node = log.graph().node(at);
         let raise = |clock: &mut Clock| {

@@ -154,7 +154,9 @@ impl Announcer {
     }
 }
 
-/// This office's newest edit among these changes whose acknowledgments would otherwise wait for a round.
+/// Returns this office's newest edit among these changes whose acknowledgments would otherwise wait for a round.
+///
+/// In a large network, offices send acknowledgments only in rare *rounds*. A *poll* collects them sooner for one edit.
 pub(super) fn edit_to_poll(
     log: &Replica,
     calendars: &CalendarState,

@@ -1,5 +1,6 @@
-//! What a node takes along when it goes on from another disk: from a backup, from a copy of its folder, or under a new
-//! key. It takes all that the network knows, and leaves behind what only one node can go on with.
+//! Decides which rows a node keeps when it continues from a backup, from a copy of its data directory, or under a new key.
+//!
+//! It keeps the replicated data, and drops the state that only one node can continue, such as the log that it appends to.
 
 use fasti_base::disk::{Disk, DiskError, Table, Write};
 use fasti_base::ids::OfficeId;
@@ -10,8 +11,8 @@ use crate::model::systems::{Backlog, PROGRESS_ROWS, Subscription};
 use crate::state::calendars::documents::footprints;
 use crate::state::calendars::rows::NUMBERING;
 
-/// In [`Table::Meta`]: the log that the node writes, which may have gone on elsewhere since, so that its next entry would
-/// fork it; and what its numbers stand for.
+/// The rows in [`Table::Meta`] that a backup or a copy must not keep: the log that the node writes, and the identity of its
+/// change numbers. The original node may have extended that log since, so another entry in it would fork it.
 const OF_ONE_NODE: [&str; 2] = [INCARNATION, NUMBERING];
 
 /// In [`Table::Meta`]: present from a restore until the node has caught up.
@@ -44,7 +45,8 @@ pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, Di
     })
 }
 
-/// Makes the node of this disk begin a new log with its next write, and new numbers: for a copy, and for a new key.
+/// Returns the writes that make a node start a new log with its next entry, and a new numbering of its changes. They are
+/// for a copied data directory, and for a new key.
 pub fn begin_anew() -> Vec<Write> {
     let forget = |name: &str| Write { table: Table::Meta, key: name.into(), value: None };
     OF_ONE_NODE.into_iter().map(forget).collect()
@@ -55,10 +57,7 @@ pub fn remember_key(old: OfficeId) -> Write {
     Write { table: Table::Meta, key: [EARLIER_KEYS, &old.0[..]].concat(), value: Some(vec![1]) }
 }
 
-/// Whether the node of this disk goes on with a log of its own.
-///
-/// # Errors
-/// [`DiskError`]
+/// Whether the node of this disk has a log of its own to continue.
 pub fn has_own_log(disk: &dyn Disk) -> Result<bool, DiskError> {
     Ok(disk.get(Table::Meta, INCARNATION.as_bytes())?.is_some())
 }

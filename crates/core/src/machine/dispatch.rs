@@ -109,7 +109,8 @@ impl Dispatcher<'_> {
         }
     }
 
-    /// A newcomer lacks part of the log, so the level that it sees may be too low.
+    /// Gives a newcomer the reason why it cannot write yet, in place of an error about an inactive feature. It lacks part
+    /// of the log, so the feature level that it sees may be too low.
     fn check_admission(&self) -> Result<(), CommandError> {
         if self.log.is_newcomer() { self.check_writable() } else { Ok(()) }
     }
@@ -194,7 +195,8 @@ pub(super) fn write_blocker(
     }
 }
 
-/// A removal or a demotion based on part of the log would reject the rest of its target's entries.
+/// The error for a write while the node is still fetching the log after a recovery or a repair. A removal or a demotion
+/// based on part of the log would reject the rest of its target's entries.
 fn rebuilding() -> CommandError {
     let problem = "it was recovered or repaired and is still fetching the log; try again later";
     CommandError::Unavailable(problem.into())

@@ -12,27 +12,31 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::DisputeView;
 
-/// They take 64 KiB of an introduction.
+/// The limit on the revocations in an introduction. That many take 64 KiB.
 const REVOCATIONS_MAX: usize = 1024;
 
-/// A running peer repeats its introduction far more often.
+/// How long a dispute is reported after the peer's last introduction. A running peer repeats its introduction far more
+/// often.
 const LIFETIME_MS: u64 = 3_600_000;
 
 /// A key that another office has revoked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Revocation {
     key: OfficeId,
-    /// The permanent ID, because a thief may rotate to keys that the other side does not know.
+    /// The revoking office's permanent ID. Its current key would not do, because a thief may rotate to keys that the other
+    /// side does not know.
     by: OfficeId,
 }
 
-/// At most one for each known key.
+/// The disputes, by the peer's key.
 #[derive(Clone, Default)]
 pub(super) struct Disputes(BTreeMap<OfficeId, Dispute>);
 
 #[derive(Clone)]
 struct Dispute {
+    /// The admin key that this node's log has revoked.
     revoked_key: OfficeId,
+    /// The key that revoked it. The peer says that this key's office was revoked instead.
     rejected_key: OfficeId,
     time: i64,
 }
@@ -72,7 +76,7 @@ impl Disputes {
         found.is_some()
     }
 
-    /// A link to the peer ends a dispute, because the logs then merge.
+    /// Returns the open disputes. A link to the peer ends a dispute, because the logs then merge.
     pub(super) fn view(&self, log: &Replica, gossip: &Gossip, wall: i64) -> Vec<DisputeView> {
         let open = self.0.iter().filter(|(peer, dispute)| {
             dispute.time.abs_diff(wall) < LIFETIME_MS && !gossip.is_connected(peer)

@@ -1,4 +1,6 @@
 //! Delays the rebooking of edited events until their edits stop.
+//!
+//! Bookings *follow* their event: when it moves, its resources are booked again for the new time.
 
 use std::collections::BTreeMap;
 
@@ -18,6 +20,7 @@ pub(super) struct Following {
 }
 
 impl Following {
+    /// Records an edit of an event, which postpones its rebooking.
     pub(super) fn note(&mut self, now: Instant, uid: String) {
         let (first, due) = self.waiting.entry(uid).or_insert((now, now));
         *due = now.after(QUIET).min(first.after(DELAY_MAX));

@@ -50,6 +50,7 @@ impl IdempotencyKey {
 pub(crate) enum Created {
     Event(Written),
     Resource(ResourceId),
+    /// The event's UID and the resource of the first booking. `None` if the response listed no booking.
     Bookings(Option<(String, ResourceId)>),
     Subscription(SubscriptionId),
     Erasure(EntryHash),
@@ -114,7 +115,7 @@ impl Created {
 
 /// Earlier uses of a key.
 pub(crate) struct Lookup {
-    /// The result of the request with the same body, and the outcomes of its fields.
+    /// The result of the request with the same body, and the outcomes of its fields. `None` if there was no such request.
     pub(crate) result: Option<(Created, Vec<FieldOutcome>)>,
     /// Whether the key was used with a different body.
     pub(crate) reused: bool,
@@ -169,6 +170,7 @@ pub(crate) fn claim(
     Ok(is_new)
 }
 
+/// Deletes a key's record, so that the key counts as unused for this body again.
 pub(crate) fn release(pages: &mut Pages, key: &IdempotencyKey) {
     if let Some(record) = read(pages, key) {
         pages.remove(Table::Meta, &by_key(key));

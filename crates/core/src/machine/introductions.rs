@@ -48,7 +48,8 @@ struct Guest {
 #[derive(Serialize, Deserialize)]
 struct Message {
     key: OfficeId,
-    /// By `key`. The connection does not authenticate a requester, and public keys are no secret.
+    /// The signature by `key` that proves who sent the message. The connection does not authenticate a requester, and
+    /// public keys are no secret.
     proof: Signature,
     /// Each run starts with an entry that admits the previous run's author, or `key`.
     chain: Vec<Run>,
@@ -160,7 +161,7 @@ impl Introductions {
         })
     }
 
-    /// `None` if this node knows nothing about the key.
+    /// Whether a key is a current member's. `None` if this node knows nothing about the key.
     fn is_member(&self, log: &Replica, key: &OfficeId) -> Option<bool> {
         let roster = log.roster();
         if roster.is_named(key) || roster.known(key).is_some() {
@@ -169,7 +170,11 @@ impl Introductions {
         (log.is_newcomer() && self.bootstrap.contains(key)).then_some(true)
     }
 
-    /// The signers from the sender's key up to the first known key, if that is a member's.
+    /// Follows the sender's chain of admissions up to the first key that this node knows, and returns the signers up to
+    /// that key.
+    ///
+    /// The list is empty if the sender itself is a known member. `None` if the first known key is not a member's, or the
+    /// chain reaches no known key.
     fn verify(&self, log: &Replica, received: &Message) -> Option<Vec<OfficeId>> {
         let mut key = received.key;
         let mut signers = Vec::new();

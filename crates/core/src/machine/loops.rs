@@ -51,6 +51,7 @@ impl Loops {
     }
 }
 
+/// Whether at least `REPEATS` of the publications within `WINDOW` repeat another one's content.
 fn is_loop(publications: &VecDeque<(Instant, [u8; 32])>, now: Instant) -> bool {
     let mut seen = BTreeSet::new();
     let recent = publications.iter().filter(|(time, _)| now < time.after(WINDOW));

@@ -133,7 +133,8 @@ impl Publisher<'_> {
         Ok(Applied { written, needs_correction })
     }
 
-    /// Counts a write-back without effect, whatever its content: a system may answer every correction with another one.
+    /// Counts a write-back that had no effect, and returns whether it is part of a loop. Its payload is ignored, because a
+    /// system may answer every correction with a different one.
     fn note_futile(&mut self, sender: SubscriptionId, request: &PolicyEvent, now: Now) -> bool {
         let data = Object::from_iter([("sender".to_owned(), sender.0.into())]);
         self.loops.note(&PolicyEvent { data, ..request.clone() }, now.monotonic)

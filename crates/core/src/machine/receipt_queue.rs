@@ -36,7 +36,8 @@ const QUEUED_MAX: usize = 64;
 pub(super) struct ReceiptQueue {
     /// `None` if the queue is empty.
     due: Option<Instant>,
-    /// It is not stored, because its sender repeats it until the entries are joined.
+    /// The pending request to join concurrent entries. It is not stored, because its sender repeats it until they are
+    /// joined.
     join: Option<JoinEntries>,
     rng: Rng,
 }
@@ -44,14 +45,18 @@ pub(super) struct ReceiptQueue {
 /// The receipt for some rows of the queue.
 pub(super) struct Batch {
     pub(super) receipt: Receipt,
+    /// The keys of the rows that the receipt covers.
     keys: Vec<Vec<u8>>,
+    /// Whether the queue has no further rows.
     is_last: bool,
 }
 
 /// The queued entries of one policy.
 #[derive(Default, Serialize, Deserialize)]
 struct Row {
+    /// The entries that this node has stored.
     stored: Vec<Index>,
+    /// The entries that this office's systems have confirmed.
     confirmed: Vec<Index>,
 }
 
@@ -209,7 +214,8 @@ impl ReceiptQueue {
     }
 }
 
-/// An office's own entry needs no receipt. A restored node may find its earlier receipts in the log.
+/// Whether this office still owes a receipt for an entry. It needs none for storing its own entry, or if it has already
+/// written one, which a restored node may find in the log.
 fn is_needed(log: &Replica, calendars: &CalendarState, claim: Claim, at: Index) -> bool {
     let is_own = |entry: Index| log.graph().author(entry) == log.office();
     log.is_accepted(at)

@@ -1,7 +1,11 @@
 //! Logs this office's revocations, and finds those that a restore has lost.
 //!
-//! Each item has a counter of its losses of rights, on the disk and in the log. If the disk is ahead, an entry is due.
-//! If the log is ahead, the disk is from a backup, and the item must be suspended.
+//! An *item* is a user's right, a credential or a subscription. Each has a counter of its losses of rights, on the disk and
+//! in the log. If the disk is ahead, an entry is due. If the log is ahead, the disk is from a backup, and the item must be
+//! suspended.
+//!
+//! For example, an operator removes a subscription on Tuesday, and then restores Monday's backup, which still has it. The
+//! log from the peers has the higher counter, so the node pauses the subscription.
 //!
 //! ```text
 //! Table::Meta   "access/losses/" ID (16)    -> the counter, which is 0 without a row
@@ -219,14 +223,16 @@ impl RevocationLog {
         }
     }
 
-    /// Stores the log's counter, so that enabling the item again lasts. Returns whether the log was ahead.
+    /// If the log's counter for an item is ahead, stores it on the disk and returns true. The item is then not suspended a
+    /// second time after it is enabled again.
     fn adopt(&mut self, pages: &mut Pages, id: AccessId) -> bool {
         let Some(logged) = self.lost.remove(&id) else { return false };
         pages.put_as(Table::Meta, &key(LOSSES, id), &logged);
         true
     }
 
-    /// While the node catches up, a new counter could equal a lost one and hide it.
+    /// Increments an item's counter. While the node catches up, this is deferred: the new counter could equal one that the
+    /// restore lost, and so hide that revocation.
     fn count_loss(&mut self, pages: &mut Pages, id: AccessId) {
         if Recovery::open(pages).is_catching_up() {
             return pages.put_as(Table::Meta, &key(DEFERRED, id), &true);
@@ -246,6 +252,7 @@ fn id_of(subscription: SubscriptionId) -> AccessId {
     AccessId::new("subscription", &subscription.to_string())
 }
 
+/// Adds suspensions to the stored list of recent ones, which the status shows.
 fn report(pages: &mut Pages, new: Vec<Suspension>, now: Now) {
     if !new.is_empty() {
         let new = new.into_iter().map(|suspension| (now.wall, suspension));

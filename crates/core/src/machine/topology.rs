@@ -1,4 +1,7 @@
 //! Decides which peers the transport admits, and which it connects to.
+//!
+//! The *overlay* determines which members link with each other, and this node's links in it are its *neighbors*. A
+//! *presence notice* announces an office's addresses. *Sponsors* are the peers that a node dials until its key is admitted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -219,7 +222,8 @@ pub(super) fn former_addresses(log: &Replica, gossip: &Gossip, pages: &Pages) ->
     former.into_iter().take(FORMER_MAX).map(|(key, _)| (*key, addresses(key))).collect()
 }
 
-/// Gossip forgets the notices of a revoked key, but their rows remain.
+/// Returns the addresses in a key's presence notice. Gossip forgets the notices of a revoked key, so this falls back on the
+/// stored row.
 fn advertised(gossip: &Gossip, pages: &Pages, key: &OfficeId) -> Vec<String> {
     let stored = || {
         let row = pages.read(Table::Notices, &presence_row(key))?;

@@ -31,7 +31,9 @@ pub(super) struct Upkeep {
     /// The length of the log when no request last awaited a grant.
     granted: Index,
     following: Following,
+    /// When all series were last checked against the booking horizon. `None` before the first check.
     followed_all: Option<Instant>,
+    /// Erases the events whose retention period has ended.
     sweep: Sweep,
     /// Whether settled erasures may be left for the next step.
     is_destroying: bool,

@@ -30,7 +30,8 @@ impl WriteGate {
         self.started.unwrap_or_default().after(TIMEOUT)
     }
 
-    /// Call this only with something to write, because it may abandon the current log.
+    /// Returns whether the node may write now. If the wait for a peer has timed out, this abandons the current log, so call
+    /// it only with something to write.
     pub(super) fn try_open(&mut self, log: &mut Replica, gossip: &Gossip, now: Now) -> bool {
         self.is_open = self.is_open
             || log.writer().own.is_none()
