@@ -267,6 +267,50 @@ fn clashes_and_approvals_have_their_usual_outcomes() {
 }
 
 #[test]
+fn a_stale_draft_leaves_both_values_of_any_term_in_the_document() {
+    for (name, published, drafted) in [
+        ("start_date", json!("2091-06-01"), json!("2091-05-01")),
+        ("end_date", json!("2095-06-01"), json!("2095-05-01")),
+        ("limit", json!(150), json!(200)),
+    ] {
+        let node = TestNode::start();
+        let office = office(&node);
+        let mut draft = Draft::new(&office.add("kim", "editor"));
+        office.publish("A", json!({ name: published }));
+        let outcomes = draft.set(json!({ format!("A/terms/{name}"): drafted })).submit();
+        assert_eq!(outcomes, json!({ format!("terms/{name}"): "conflict" }));
+
+        let copy = Draft::new(&office);
+        let values = copy.copy.get_all(copy.object("A/terms"), name).unwrap();
+        assert_eq!(values.len(), 2, "{name}");
+    }
+}
+
+#[test]
+fn an_approval_credits_only_the_edits_that_it_adopts() {
+    let node = TestNode::start();
+    let office = office(&node);
+    for (user, path) in [("kim", "A/terms/limit"), ("lee", "A/terms/meals")] {
+        let mut draft = Draft::new(&office.add(user, "editor"));
+        draft.set(json!({ path: 200, "A/terms/fasti:review": "proposal" }));
+        draft.copy.empty_change(CommitOptions::default().with_message(format!("Act of {user}")));
+        draft.submit();
+    }
+
+    for (key, author) in [("meals", "lee"), ("limit", "kim")] {
+        office.ok("POST /v1/policies/A/approve", json!({ "only": [key] }));
+        let mut document = download(&node);
+        let last = document.get_changes(&[]).pop().unwrap();
+        let message: Value = serde_json::from_str(last.message().unwrap()).unwrap();
+
+        assert_eq!(message["approved"], true);
+        let [edit] = &message["edits"].as_array().unwrap()[..] else { panic!("{message}") };
+        assert_eq!(edit["person"], author);
+        assert_eq!(edit["reason"], format!("Act of {author}"));
+    }
+}
+
+#[test]
 fn each_period_is_edited_by_itself() {
     let node = TestNode::start();
     let office = office(&node);

@@ -414,6 +414,7 @@ impl Log for NodeLog<'_> {
             person: None,
             reason: None,
             is_approval: false,
+            adopted_edits: Vec::new(),
         }
     }
 

@@ -39,6 +39,7 @@ impl Log for SnapshotLog<'_> {
             person: author.person,
             reason: author.reason,
             is_approval: author.is_approval,
+            adopted_edits: if author.is_approval { self.0.adopted_edits(at) } else { Vec::new() },
         }
     }
 

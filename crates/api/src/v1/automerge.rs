@@ -237,6 +237,6 @@ async fn access_ended(app: &AppState, secret: &str) -> &'static str {
 }
 
 pub(super) fn unknown_url() -> Problem {
-    let detail = "Automerge URL not found; create one with fasti feed automerge";
+    let detail = "Automerge URL not found; create one with fasti feed automerge, and add --network for the network's document";
     Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail)
 }

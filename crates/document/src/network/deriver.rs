@@ -20,6 +20,9 @@ use crate::error::Error;
 use crate::paths::POLICIES;
 use crate::update::PROTOTYPE;
 
+/// The limit on the edits that an approval's message credits.
+const CREDITS_MAX: usize = 64;
+
 /// The state between two [`Deriver`]s. Store it atomically with their rows.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Progress {
@@ -276,6 +279,10 @@ impl<'a> Deriver<'a> {
         source: &Source,
     ) -> Result<(), Error> {
         let author = self.log.authorship(source.at);
+        let first_credited = author.adopted_edits.len().saturating_sub(CREDITS_MAX);
+        let credited = author.adopted_edits[first_credited..].iter();
+        let adopted = Vec::from_iter(credited.map(|edit| self.log.authorship(*edit)));
+
         let entry = EntryRef { at: source.at, hash: author.hash };
         let actor = digest_prefix(&[b"fasti/actor/1\0", &author.chain]);
         let dependencies = self.nearest_changes(&source.clock)?;
@@ -290,7 +297,7 @@ impl<'a> Deriver<'a> {
                 sequence: *sequence,
                 dependencies: hashes(&dependencies),
                 time: author.time.div_euclid(1000),
-                message: edit_message(&author),
+                message: edit_message(&author, &adopted),
             };
             self.commit(plan, header, source.at)
         });
@@ -459,18 +466,27 @@ fn reference(change: &Change, source: Position) -> ChangeRef {
     }
 }
 
-fn edit_message(author: &Authorship) -> String {
-    let mut message = json!({ "entry": hex::encode(author.hash), "office": author.office });
-    if let Some(person) = &author.person {
-        message["person"] = json!(person);
-    }
-    if let Some(reason) = &author.reason {
-        message["reason"] = json!(reason);
-    }
+/// A pending edit yields no change of its own, so the change of its approval credits its author.
+fn edit_message(author: &Authorship, adopted: &[Authorship]) -> String {
+    let mut message = credit(author);
     if author.is_approval {
         message["approved"] = json!(true);
     }
+    if !adopted.is_empty() {
+        message["edits"] = adopted.iter().map(credit).collect();
+    }
     message.to_string()
+}
+
+fn credit(author: &Authorship) -> serde_json::Value {
+    let mut credit = json!({ "entry": hex::encode(author.hash), "office": author.office });
+    if let Some(person) = &author.person {
+        credit["person"] = json!(person);
+    }
+    if let Some(reason) = &author.reason {
+        credit["reason"] = json!(reason);
+    }
+    credit
 }
 
 /// Sorted, and without repetitions.

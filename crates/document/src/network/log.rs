@@ -54,6 +54,8 @@ pub struct Authorship {
     pub reason: Option<String>,
     /// Whether the entry is an approval.
     pub is_approval: bool,
+    /// The edits that this approval adopts, oldest first.
+    pub adopted_edits: Vec<Position>,
 }
 
 /// A policy as the document shows it.

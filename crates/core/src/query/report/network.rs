@@ -23,6 +23,7 @@ use crate::model::network_document::NetworkPlan;
 use crate::state::CalendarState;
 use crate::state::approvals::Approval;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::record::{PolicyRecord, approval};
 
 /// One snapshot of the log.
 #[derive(Clone, Copy)]
@@ -119,6 +120,26 @@ impl NetworkLog<'_> {
             reason: self.reason(at),
             is_approval,
         }
+    }
+
+    /// The edits that an approval of a planned policy adopts, by time and then by hash.
+    pub fn adopted_edits(self, approval: Index) -> Vec<Index> {
+        let Some(policy_id) = self.policy_of(approval) else { return Vec::new() };
+        let uid = policy::uid(&policy_id);
+
+        let graph = self.log.graph();
+        let clock = self.clock(approval);
+        let is_up_to = |at| graph.is_in(at, &clock);
+        let is_before = |at| at != approval && is_up_to(at);
+
+        let scope = Scope::now(self.log, self.calendars);
+        let today = self.calendars.today();
+        let before = PolicyRecord::at(Scope { includes: &is_before, ..scope }, &uid, today);
+        let after = PolicyRecord::at(Scope { includes: &is_up_to, ..scope }, &uid, today);
+
+        let mut edits = approval::adopted_edits(&before, &after);
+        edits.sort_by_cached_key(|at| scope.time_order(*at));
+        edits
     }
 
     /// A planned policy's adopted content among these entries and their ancestors. `None` if nothing is adopted there.

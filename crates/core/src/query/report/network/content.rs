@@ -85,7 +85,10 @@ impl<'a> Published<'a> {
 
     /// Visits the fields that result if one conflict is decided for one of its sides.
     fn each_alternative(&self, mut visit: impl FnMut(Flat)) {
-        let paths = self.contested.iter().filter(|path| !time_fields::is_of_series(path));
+        // The rest of a policy's schedule follows from its days.
+        let is_term =
+            |path: &str| !time_fields::is_of_series(path) || [FIRST_DAY, LAST_DAY].contains(&path);
+        let paths = self.contested.iter().filter(|path| is_term(path));
         for path in paths.filter(|path| self.fields.contains_key(*path)).take(CONFLICTS_MAX) {
             let values = sides::within(self.scope, self.uid, path).into_iter();
             for value in values.filter_map(|(_, value)| value) {

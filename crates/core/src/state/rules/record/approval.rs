@@ -184,6 +184,26 @@ pub(crate) fn discarded(record: &PolicyRecord<'_>) -> Vec<ApprovalView> {
 
 /// The authors of the unreviewed edits.
 fn pending_authors(record: &PolicyRecord<'_>) -> Vec<SignatureView> {
+    authors(record.scope.log, pending_edits(record).into_iter())
+}
+
+/// The edits that an approval adopted, given the records just before it and with it.
+pub(crate) fn adopted_edits(before: &PolicyRecord<'_>, after: &PolicyRecord<'_>) -> Vec<Index> {
+    let remaining = after.pending();
+    let stays_pending = |key: &str| remaining.changes.iter().any(|change| change.key == key);
+    // One edit can write two changes, of which the approval selects one.
+    let is_adopted_in_part = |edit: &Index| {
+        let mut changes = before.pending().changes.iter();
+        changes.any(|change| change.edits.contains(edit) && !stays_pending(&change.key))
+    };
+
+    let mut edits = pending_edits(before);
+    edits.retain(|edit| !remaining.left_over.contains(edit) || is_adopted_in_part(edit));
+    edits
+}
+
+/// The unreviewed edits.
+fn pending_edits(record: &PolicyRecord<'_>) -> Vec<Index> {
     let scope = record.scope;
     let pending = record.pending();
     let decisions = pending.last_decisions(record);
@@ -198,7 +218,7 @@ fn pending_authors(record: &PolicyRecord<'_>) -> Vec<SignatureView> {
     }
 
     edits.extend(&pending.left_over);
-    authors(scope.log, edits.into_iter())
+    edits
 }
 
 /// The changes that a rejection refused.
