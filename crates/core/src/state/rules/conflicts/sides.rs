@@ -1,4 +1,17 @@
-//! The competing values of one field.
+//! Lists the values that a user can choose from when one field of an event has a conflict.
+//!
+//! Each value is a *side*. A `Side` is a pair: the log index of the edit that the value is attributed to, and the value,
+//! which is `None` if that edit removed the field. A `path` names the field, such as `title`. Sides have three sources:
+//!
+//! - Concurrent edits. Denver and Boston each change the title before receiving the other's edit. Both values are *live*:
+//!   no later edit has replaced them.
+//! - An *overwrite mark*. An external system sends back its copy of the event (a *write-back*), and replaces a value that
+//!   it had not seen. The mark on that edit keeps the replaced value on the list.
+//! - An *undecided mark*. An edit of a conflicting text changes only another passage, so it decides nothing. The mark names
+//!   the two edits that began the conflict, its *origins*, and the edit stores the other text as its *rival*.
+//!
+//! `documents::edits` finds the first two kinds, and `documents::undecided` the third. `docs/protocol.md` specifies both
+//! marks.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +25,9 @@ pub(crate) use crate::state::calendars::documents::edits::Side;
 use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
 
-/// A field's current values, starting with the one that shows. Reads the event's history.
+/// A field's current sides, starting with the one that the event shows. Reads the event's history.
 pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
+    // A plain value that conflicts with an object is stored under other paths than the object, so it has its own rules.
     if let Some(found) = nested::listed(scope, uid, path) {
         return found.sides(scope, uid);
     }
@@ -21,10 +35,13 @@ pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
     let calendars = scope.calendars;
     let graph = scope.log.graph();
     let documents = calendars.documents();
+    // A *variant* is a live value plus those changes from the other live values that do not clash with it. The document
+    // lists the winner last.
     let live = documents.variants(graph, uid, path).into_iter().rev();
     let live = live.filter_map(|value| Some((graph.index_by_prefix(&value.by)?, Some(value.leaf))));
     let mut sides = with_replaced(scope, &documents.edits(graph, uid), path, live.collect());
 
+    // If the merged event lacks the field, it shows the removal, so removals move to the front.
     let has_removal = sides.iter().any(|(_, leaf)| leaf.is_none());
     if has_removal && !calendars.shared_fields(graph, uid).contains_key(path) {
         sides.sort_by_key(|(_, leaf)| leaf.is_some());
@@ -32,7 +49,8 @@ pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
     sides
 }
 
-/// The values that an edit with these parents replaces.
+/// The sides that an edit with these parents replaces: those among the parents and their ancestors. Ignores
+/// `scope.includes`.
 pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) -> Vec<Side> {
     let graph = scope.log.graph();
     let known = scope
@@ -43,13 +61,14 @@ pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) 
     with_replaced(scope, &known, path, known.variants(path))
 }
 
-/// A field's values among the entries in a scope.
+/// A field's sides, counting only the entries that `scope.includes` accepts.
 pub(crate) fn within(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
     let edits = scope.calendars.documents().edits(scope.log.graph(), uid).only(scope.includes);
     with_replaced(scope, &edits, path, edits.variants(path))
 }
 
-/// The sides that no later one of the same author follows.
+/// Drops each side whose edit is an ancestor of another side's edit by the same author. An author is an office and a user
+/// name.
 pub(super) fn latest_by_author(
     Scope { log, calendars, .. }: Scope<'_>,
     uid: &str,
@@ -58,6 +77,7 @@ pub(super) fn latest_by_author(
 ) -> Vec<Side> {
     let edits = calendars.documents().edits(log.graph(), uid);
     let author = |at: Index| {
+        // An edit with an undecided mark counts for the author who first wrote the shown value.
         let origin = undecided::origins::<2>(&edits, at, path).map_or(at, |[shown, _]| shown);
         (log.origin_of(origin), log.person_of(origin))
     };
@@ -68,7 +88,7 @@ pub(super) fn latest_by_author(
     sides.iter().filter(|(at, _)| is_latest(*at)).cloned().collect()
 }
 
-/// The edits whose values of a field no later edit has replaced.
+/// The edits that wrote a field's live values. Unlike the sides, these include no removal and no replaced value.
 pub(crate) fn writers(
     Scope { log, calendars, .. }: Scope<'_>,
     uid: &str,
@@ -78,20 +98,23 @@ pub(crate) fn writers(
     values.iter().filter_map(|value| log.graph().index_by_prefix(&value.by)).collect()
 }
 
-/// Adds the removals and the replaced values that await a decision.
+/// Takes the live values as `sides`, and appends the removals, overwritten values and rivals that await a decision.
 fn with_replaced(
     scope: Scope<'_>,
     edits: &Edits<'_>,
     path: &str,
     mut sides: Vec<Side>,
 ) -> Vec<Side> {
+    // Newest first. This list can repeat live values, such as that of the write-back itself.
     let mut others = edits.overwritten().remove(path).unwrap_or_default();
     if others.len() > 2 {
         drop_intermediate(scope, edits, path, &mut others);
     }
     others.retain(|(other, _)| sides.iter().all(|(at, _)| at != other));
 
-    // A write-back that merged states what the value that it replaced has become.
+    // A write-back that was merged with the value that it replaced stores the merge's other result as its rival, in which
+    // the replaced value wins the passages that clash. Users are offered that result instead of the newest replaced value
+    // and those concurrent with it. The rival of an edit with an undecided mark is left to `undecided::complete`.
     let stated = |(at, _): &Side| {
         let rival = Annotation::read(edits.rules.graph, *at).fields.remove(path)?.rival;
         rival.filter(|_| undecided::origins::<2>(edits, *at, path).is_none())
@@ -109,12 +132,17 @@ fn with_replaced(
     undecided::complete(edits, path, sides)
 }
 
-/// Leaves each user's last marked value. Someone who types into a conflicting title writes one with every few keys, which
-/// would otherwise push the other side off the list.
+/// Removes from `listed` each value with an overwrite mark that its user has since replaced with a later one.
+///
+/// A user who types into a conflicting title writes such a value with every few keys: "B", "Bud", "Budget".
+/// `Edits::overwritten` returns only a limited number of the newest values, so these would push the other side off the
+/// list. This function therefore reads all open writes, and adds back those that the limit cut off.
 fn drop_intermediate(scope: Scope<'_>, edits: &Edits<'_>, path: &str, listed: &mut Vec<Side>) {
     let mut writes = edits.open_writes().remove(path).unwrap_or_default();
     writes.sort_by_cached_key(|(at, _)| scope.rank(*at));
 
+    // The loop runs from newest to oldest, so the first edit that it finds for a user is their last. Each edit by a system
+    // or a token counts as its own last edit, and so is never dropped.
     let mut last_by_user = BTreeMap::new();
     let mut remaining = listed.clone();
     for (at, leaf) in writes.into_iter().rev() {
@@ -131,6 +159,7 @@ fn drop_intermediate(scope: Scope<'_>, edits: &Edits<'_>, path: &str, listed: &m
         }
     }
 
+    // Keep the original list unless at least two different values remain to choose from.
     if remaining.windows(2).any(|pair| pair[0].1 != pair[1].1) {
         *listed = remaining;
     }
