@@ -1,8 +1,18 @@
-//! Erases a person at every office.
+//! Handles `POST /v1/erasures/people`, which erases a person's data at every office.
 //!
-//! This node finds the events that name the person, and erases them from those in batches. It cannot search other offices'
-//! private events, so it then sends a *request* that each office carries out itself. The *plan* lists the events that were
-//! changed, and those that were kept, as under a legal hold.
+//! The operator gives a name, an address or a user's ID. The handler then:
+//!
+//! 1. Finds the person's names and addresses, and the events that mention them.
+//! 2. Removes the person from those events and erases the events' history, in batches.
+//! 3. Writes a *request* to the log. This node cannot search other offices' private events, so each office carries out the
+//! request itself.
+//! 4. Deletes the person's account, if they are a removed user of this office and no event had to be kept.
+//!
+//! The *plan* reports the events that were changed, and those that were *kept* with the person's data, for example under a
+//! legal hold. A real erasure returns one too. A *dry run* returns the plan and changes nothing. A *replay* is a retry of a
+//! finished erasure with the same `Idempotency-Key`, and erases nothing more.
+//!
+//! `docs/reference/erasure.md` describes what is erased and what remains.
 
 use std::collections::BTreeSet;
 
@@ -96,6 +106,7 @@ pub(crate) const ADD: Doc = Doc::new("erasePerson", "Erase a person at every off
     )
     .outcomes(&[(200, "A dry run's summary. `POST /v1/erasures/people/plan` lists every event."), (202, "The result at this office.")]).errors(&[422]);
 
+/// Returns the record for the audit log, which a failed request gets too, and the response.
 pub(crate) async fn add(
     app: AppState,
     header: KeyHeader,
@@ -105,7 +116,7 @@ pub(crate) async fn add(
     match erase(app, header, request).await {
         Ok((did, response)) => (did, Ok(response)),
         Err(problem) => {
-            // The details of these errors can name the person.
+            // The details of a 422 error can name the person, so they must stay out of the audit log.
             let is_invalid = problem.status() == StatusCode::UNPROCESSABLE_ENTITY;
             let reason =
                 if is_invalid { "the request is invalid or ambiguous" } else { problem.detail() };
@@ -114,6 +125,7 @@ pub(crate) async fn add(
     }
 }
 
+/// Runs the steps in the module comment. Returns the record for the audit log, and the response.
 async fn erase(
     app: AppState,
     header: KeyHeader,
@@ -121,8 +133,11 @@ async fn erase(
 ) -> Result<(Extension<Did>, EraseResponse), Problem> {
     let ErasePersonBody { person, void_approvals, dry_run } = request;
 
-    // An erasure takes several transactions. `start_key` is recorded before the first, which rejects its
-    // reuse in time, and `done_key` with the last, so that a retry finishes an interrupted erasure.
+    // An erasure takes several transactions, so it derives two keys from the `Idempotency-Key` header. Both are `None` in a
+    // dry run, or without the header.
+    // - `start_key` is recorded before the first transaction. Reusing the header with another body then fails before
+    //   anything is erased.
+    // - `done_key` is recorded with the last. A retry that does not find it finishes the interrupted erasure.
     let start_key =
         if dry_run { None } else { header.salted_key(&json!([person, void_approvals])) };
     let done_key = start_key.map(|key| key.item(0));
@@ -134,7 +149,8 @@ async fn erase(
     warnings.extend(unsearched_names(&app, &names).await?);
     warnings.extend(subscription_warnings(&app).await?);
 
-    // The empty batch checks the names and the office's role, even if nothing matches.
+    // A batch without events is sent first. It checks the names and the office's role, even if no event matches. It is also
+    // the template for the real batches, so a replay runs all of them as dry runs.
     let empty_batch = EraseUser {
         account: subject.account.clone(),
         erasure: ErasePerson {
@@ -148,6 +164,7 @@ async fn erase(
     if let Some(key) = start_key {
         app.handle.ask(ClaimKey { key }).await?;
     }
+    // Comparing with this list later identifies the erasures of history that the batches started.
     let earlier_erasures: BTreeSet<EntryHash> =
         list_erasures(&app).await?.iter().map(|erasure| erasure.by.entry).collect();
 
@@ -172,6 +189,9 @@ async fn erase(
     let coverage = coverage_warnings(&selector, &outcome, active);
     outcome.warnings.extend(coverage);
 
+    // The request to the other offices needs a feature level that the network may not have reached. The erasure then ends
+    // without it, and `done_key` is recorded separately. Otherwise `Once` records that key with the request, so that a
+    // replay sends no second one.
     if active < PERSON_ERASURE.level {
         let refusal = CommandError::FeatureInactive { feature: PERSON_ERASURE, active };
         outcome.not_requested = Some(refusal.to_string());
@@ -192,7 +212,8 @@ async fn erase(
         let mut erasures = list_erasures(&app).await?.into_iter();
         outcome.erasure = erasures.rfind(|erasure| !earlier_erasures.contains(&erasure.by.entry));
 
-        // An incomplete erasure is repeated later, and needs the account's addresses again.
+        // If events were kept, the erasure must be repeated later, and needs the account's addresses again. So a removed
+        // user's account is deleted only after a complete erasure.
         let is_complete = outcome.plan.plan.kept.is_empty();
         if is_complete && let Some(user) = user.filter(|user| user.removed.is_some()) {
             app.people.forget(user.account).await?;
@@ -201,6 +222,7 @@ async fn erase(
     Ok((done, EraseResponse::Started(Accepted(Json(outcome)))))
 }
 
+/// Whether this node has recorded the idempotency key. `false` without a key.
 async fn is_recorded(app: &AppState, key: Option<IdempotencyKey>) -> Result<bool, Problem> {
     let Some(key) = key else { return Ok(false) };
     app.handle.read(move |reader| Ok(key.is_recorded(reader.disk())?)).await
@@ -211,6 +233,8 @@ async fn list_erasures(app: &AppState) -> Result<Vec<ErasureView>, Problem> {
 }
 
 /// Sends `empty_batch` with each batch of `uids`, and adds the plans, effects and warnings to `result`.
+///
+/// `dry_run` is the operator's flag. The flag inside `empty_batch` is also set in a replay.
 async fn erase_from_events(
     app: &AppState,
     empty_batch: &EraseUser,
@@ -225,8 +249,9 @@ async fn erase_from_events(
         result.plan.merge(std::mem::take(&mut outcome.answer));
 
         if dry_run {
-            // A plan writes nothing, so the effects come from a dry run of the real erasure. If that would be refused, the
-            // plan is still returned.
+            // There are two kinds of dry run. The command's own flag only computes the plan, so it has no effects to
+            // report. `Mode` runs the real erasure on a copy of the state, which yields them. If that erasure would be
+            // refused, the plan is still returned.
             request.erasure.dry_run = false;
             outcome = Mode { dry_run }.write(app, request).await.unwrap_or(outcome);
         }
@@ -244,6 +269,7 @@ struct Selector<'a> {
     person: &'a str,
     /// Whether `person` is neither an address nor an ID.
     is_name: bool,
+    /// The addresses that identify the person's account at any office. Empty if the search found none.
     account_addresses: Vec<String>,
 }
 
@@ -253,13 +279,17 @@ impl<'a> Selector<'a> {
         Self { person, is_name: !is_id && !person.contains('@'), account_addresses }
     }
 
-    /// The addresses whose accounts other offices erase. This office cannot know everyone who has a name, so a name selects
-    /// none.
+    /// The addresses whose accounts other offices erase. Empty if the operator gave a name: this office cannot know
+    /// everyone who has that name, so it could select another person's account.
     fn selected_addresses(&self) -> &[String] {
         if self.is_name { &[] } else { &self.account_addresses }
     }
 
-    /// The account in the request. A name selects no account, but lets an office count the appointments of a user who has none.
+    /// The terms by which the request identifies the person's account: the selected addresses, and `person` itself unless
+    /// it contains `@` (an address) or `:` (a system or a token).
+    ///
+    /// A name erases no account. It only lets an office count that user's appointments, and report them as still naming the
+    /// person.
     fn for_other_offices(&self) -> Vec<String> {
         let mut selected = self.selected_addresses().to_vec();
         if !self.person.contains(['@', ':']) {
@@ -269,7 +299,8 @@ impl<'a> Selector<'a> {
     }
 }
 
-/// Warns of the data that the erasure misses, and of the data that it destroys beyond its plan.
+/// Warns of the data that the erasure misses, and of the data that it destroys beyond its plan. `active` is the network's
+/// feature level.
 fn coverage_warnings(
     selector: &Selector<'_>,
     outcome: &PersonOutcome,
@@ -306,7 +337,8 @@ fn coverage_warnings(
     warnings
 }
 
-/// The request's action for the audit log.
+/// Describes the request for the audit log, which must not keep an erased name. `whom` is " (user ID ...)" for a user of
+/// this office, and otherwise empty.
 fn audit_action(outcome: &PersonOutcome, whom: &str, dry_run: bool) -> String {
     let mut action = if dry_run {
         format!("previewed the erasure of a person{whom}")
@@ -327,7 +359,9 @@ fn audit_action(outcome: &PersonOutcome, whom: &str, dry_run: bool) -> String {
     action
 }
 
-/// Identifies the person and finds their events. The retry of a finished erasure accepts an ambiguous name.
+/// Returns who `person` is, and where this node's data mentions them.
+///
+/// A name that can mean several users at other offices is an error, unless `is_retry` says that this is a replay.
 pub(super) async fn search(
     app: &AppState,
     person: &str,
@@ -347,7 +381,9 @@ pub(super) async fn search(
     Ok((found, search.await?))
 }
 
-/// Warns of the person's other display names, which may also be a namesake's.
+/// A warning that lists the other display names which events use with the person's addresses. `None` if there are none.
+///
+/// The erasure does not search for those names, because another person may have the same name.
 async fn unsearched_names(
     app: &AppState,
     searched: &BTreeSet<String>,
