@@ -2,6 +2,11 @@
 //!
 //! [`transitions`] works out the stage from the entries, and [`released`] turns it into the enums and fields that outputs
 //! have. [`Stage`] is private, so all other code asks [`Lifecycle`] a question instead of combining flags.
+//!
+//! Publishing or approving a version *adopts* it. A *first proposal* puts the whole policy up for approval, not just a
+//! change to it. A *refusal* is an approver's rejection of the whole policy, or a revocation. An edit is *held back* if it
+//! is a draft or a proposal, continues one before anything is published, or was written while the network required
+//! approval.
 
 pub(crate) mod released;
 mod transitions;
@@ -59,6 +64,7 @@ enum Basis {
 
 #[derive(Clone, Copy)]
 enum Revocation {
+    /// The policy is revoked, and awaits no new decision.
     Unchallenged,
     /// A proposal asks approvers to bring the policy back.
     ProposedAgain,

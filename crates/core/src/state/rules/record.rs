@@ -6,6 +6,10 @@
 //! The *working copy* has all edits. The *adopted version* is the last one that was published or approved, so a draft or a
 //! first proposal has none. The difference between the two is the *pending change*. An output gets its version from
 //! [`PolicyRecord::version`].
+//!
+//! A `Scope` selects the log entries that count, such as those known on an earlier day. *Statements* are the entries that
+//! propose, approve, reject, revoke, retract or supersede. In the code, a revocation is also called a *withdrawal*. A
+//! *refusal* is a rejection or a revocation. An edit is *held back* if it cannot take effect without an approval.
 
 pub(crate) mod adopted;
 pub(crate) mod approval;
@@ -236,6 +240,8 @@ impl<'a> PolicyRecord<'a> {
     }
 
     /// The adopted version, if only an approval can replace it with the working copy. A rejection or a discard restores it.
+    ///
+    /// `None` if the policy was never adopted or is revoked, or if every edit took effect at once.
     pub(crate) fn protected(&self) -> Option<&Object> {
         if self.stage().is_adopted() { self.lifecycle.separate_content() } else { None }
     }
@@ -280,7 +286,8 @@ impl<'a> PolicyRecord<'a> {
         self.cache.view.take().unwrap_or_else(|| approval::describe(&self))
     }
 
-    /// Like [`Self::view`], but `None` if the policy was simply published.
+    /// Like [`Self::view`], but `None` if the policy was simply published: it has no statement and no edit that is held
+    /// back.
     pub(crate) fn reviewed(&self) -> Option<&PolicyView> {
         let is_simply_published =
             self.statements.said.is_empty() && self.lifecycle.held_back().is_empty();
@@ -315,6 +322,7 @@ impl<'a> PolicyRecord<'a> {
         has_open_work && !Status::has_cancellation(self.working().event.object())
     }
 
+    /// Whether a proposal is open, or an edit exists that no current decision or rejection has seen.
     fn has_work_since_refusal(&self) -> bool {
         let Policy { proposals, decisions, rejections, .. } = &*self.statements;
         let refusals = Vec::from_iter(decisions | rejections);
@@ -367,7 +375,7 @@ impl<'a> PolicyRecord<'a> {
         self.cache.proposed_timeline.get_or_init(|| timelines::proposed(self))
     }
 
-    /// Oldest first, including those that a removal cut off.
+    /// Oldest first, including those that no longer count because their office was removed from the network.
     pub(crate) fn all_sign_offs(&self) -> &[Signed] {
         self.cache.sign_offs.get_or_init(|| sign_offs::all(self.scope, &self.uid))
     }
@@ -401,7 +409,7 @@ impl<'a> PolicyRecord<'a> {
         audience::added(self, versions, office)
     }
 
-    /// An office's mark for a sign-off request on a day.
+    /// Where an office stands with a sign-off request on a day: its due date, its state, and the day of its sign-off.
     pub(crate) fn duty(&self, office: OfficeIdentity, request: &Request, day: Date) -> DutyView {
         let signed = self
             .sign_offs(office, day)

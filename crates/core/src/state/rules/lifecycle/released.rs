@@ -1,4 +1,6 @@
-//! The public enums and fields that follow from the stage. Each match is exhaustive, so a new stage must get a value in all.
+//! Converts the private stage into the public enums and fields that released versions of the API and reports have.
+//!
+//! Each match is exhaustive, so a new stage must get a value in all.
 
 use super::{Basis, Lifecycle, Refusal, Stage, Visibility};
 use crate::model::report_rules::ReportRules;
@@ -97,7 +99,8 @@ pub(crate) fn has_draft_standing(lifecycle: &Lifecycle, rules: ReportRules) -> b
 pub(crate) fn is_canceled_by_approver(lifecycle: &Lifecycle, rules: ReportRules) -> bool {
     match lifecycle.stage {
         Stage::Draft { .. } => false,
-        // In a bundle of release 0.6 or earlier, a refusal outlasts a new proposal.
+        // In a report bundle of release 0.6 or earlier, a refusal outlasts a new proposal. Verifying such a bundle must
+        // reproduce that release's report.
         Stage::Proposed { follows_refusal, .. } => follows_refusal && !rules.has_stages,
         Stage::Refused { .. } => true,
         Stage::Adopted { revocation, .. } => revocation.is_some(),

@@ -263,13 +263,14 @@ impl Entries<'_> {
     }
 }
 
-/// What a policy's edits make of it, apart from any proposal or decision.
+/// The result of a policy's edits alone, before any proposal or decision is considered.
 #[derive(Default)]
 struct Edits {
     origin: Origin,
     held_back: BTreeSet<Index>,
 }
 
+/// How the policy began. `Proposal` and `Draft` mean that every edit is held back.
 #[derive(Clone, Copy, Default)]
 enum Origin {
     /// At least one edit took effect at once.

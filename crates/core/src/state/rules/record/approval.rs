@@ -1,4 +1,8 @@
 //! A policy's approval state: its approved and proposed versions, and the authors of its pending change.
+//!
+//! A version is identified by the *digest* of its content. Its *substance* is that content without the differences that
+//! make no new version, such as a guest's response. Flags in `scope.rules` are off when a report bundle from an older
+//! release is verified, because its report must come out as that release computed it.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +60,7 @@ struct Comparison {
     /// Canonical JSON.
     content: Vec<u8>,
     version: String,
+    /// Whether a change awaits approval.
     changed: bool,
 }
 
@@ -105,6 +110,7 @@ struct Successor {
     succession: Succession,
 }
 
+/// The policy that was approved in this one's place. `None` if there is none.
 fn successor(record: &PolicyRecord<'_>) -> Option<Successor> {
     let statements = &*record.statements;
     let has_approval = statements.approvals().next().is_some();

@@ -1,4 +1,7 @@
 //! When an office was added to a policy, which starts its 30 days for signing off.
+//!
+//! A policy's *audience* is the offices to which it applies. An office is added when it joins the network (its
+//! *admission*), or when it enters the audience, whichever is later.
 
 use std::cell::OnceCell;
 
@@ -120,7 +123,11 @@ fn follows_all_admissions(scope: Scope<'_>, entry: Index) -> bool {
     members.flat_map(|member| member.admissions()).all(|admission| scope.precedes(admission, entry))
 }
 
-/// The day on which an office enters a version's audience. `Date::MIN` if it is there from the policy's first day.
+/// The day on which an office enters a version's audience. `Date::MIN` if it is there from the policy's first day, and
+/// `None` if it never is.
+///
+/// `joined` is the day of the office's admission, or `None` if that preceded the first adopted version. Periods that ended
+/// before that day do not count.
 fn first_covered(
     timeline: &Timeline,
     origin: &OfficeIdentity,

@@ -1,6 +1,10 @@
-//! Finds a policy's discarded edits and proposals. They await no decision, and make no one an author until they return.
+//! Finds a policy's discarded edits and proposals. They await no decision. Their users do not count as authors of a pending
+//! change, unless a discarded value *returns* to the working copy.
 //!
 //! A discard is an ordinary edit, so it is recognized by its result: the working copy equals the adopted content again.
+//!
+//! Authors matter because of the *four-eyes rule*, which keeps them from approving their own change. *Rank* orders entries
+//! with ancestors first, in the same way on every node.
 
 use std::collections::BTreeSet;
 
@@ -163,7 +167,7 @@ fn restores(scope: Scope<'_>, uid: &str, adopted: &Object, last: Index, later: &
         return false;
     }
 
-    // So may the other side of an open conflict.
+    // The losing value of an open conflict may also still have the discarded change.
     let contested = history::contested_at(scope.log, scope.calendars, uid, includes);
     contested.iter().all(|path| !amendments::is_substantive(path) || marks::is_bookkeeping(path))
 }
@@ -179,6 +183,7 @@ impl<'a> Values<'a> {
         Self { text: text::of(version), fields: event::flatten(version).unwrap_or_default() }
     }
 
+    /// Whether the version has this value at the path. A `leaf` of `None` asks whether it lacks the field.
     fn has(&self, path: &str, leaf: Option<&Leaf>) -> bool {
         // A policy's text can be stored under two paths.
         let is_text =

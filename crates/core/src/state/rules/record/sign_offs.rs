@@ -11,10 +11,11 @@ use super::PolicyRecord;
 use crate::state::calendars::documents::sign_off_entries::Act;
 use crate::state::rules::adoption::Scope;
 
+/// One sign-off: an office's record that it has implemented a version of the policy.
 #[derive(Clone)]
 pub(crate) struct Signed {
     pub(crate) at: Index,
-    /// `None` if a removal cut it off.
+    /// The signing office. `None` if the entry no longer counts because that office was removed from the network.
     pub(super) office: Option<OfficeIdentity>,
     /// The entries of the signed version. Sorted.
     pub(crate) source: Vec<Index>,

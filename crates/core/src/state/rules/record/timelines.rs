@@ -1,4 +1,7 @@
 //! Builds the input of [`fasti_policy::timeline`] from the log: adopted content, cancellations and successors.
+//!
+//! A *timeline* gives a policy's standing at each office on each day. Its `cancellations` map a day to `true` if the policy
+//! is canceled from that day, and to `false` if it is reinstated. `Date::MIN` means from the beginning.
 
 use std::collections::BTreeMap;
 
@@ -20,6 +23,7 @@ use crate::state::rules::succession;
 /// An entry that cancels the policy or reinstates it.
 struct StatusChange {
     entry: Index,
+    /// `false` if the entry leaves the policy uncanceled.
     cancels: bool,
 }
 

@@ -2,6 +2,10 @@
 //!
 //! Each approval is a version. Until the first approval, so is the result of each edit that does not await one. Consecutive ones with equal content
 //! count as one, whatever their publication types, unless the policy was withdrawn or superseded in between.
+//!
+//! The list is built in three steps. A *source* is the approval or the edits that produced some content. A *candidate* is a
+//! source with that content. A *run* of consecutive, equal candidates becomes one version. For example, approving the same
+//! text twice gives two sources and one version.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -36,11 +40,11 @@ pub(crate) type Source = Vec<Index>;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Listing {
     All,
-    /// Only the latest, if it is known without a merge to differ from the previous one.
+    /// For the overview: only the latest, if it is known without a merge to differ from the previous one. Otherwise all.
     Brief,
-    /// Only the latest. It may lack the sign-offs of an earlier version with the same content.
+    /// For the schedule: only the latest. It may lack the sign-offs of an earlier version with the same content.
     Latest,
-    /// Only the latest, if it is known to have all its sign-offs.
+    /// For signing off: only the latest, if it is known to have all its sign-offs. Otherwise all.
     Signable,
 }
 
@@ -86,7 +90,7 @@ pub(crate) struct PolicyVersion {
     pub(crate) is_approved: bool,
     /// An office that has any of these has the version. Never empty; oldest first.
     pub(crate) sources: Vec<Source>,
-    /// Includes those that a removal cut off.
+    /// The sign-offs that were not retracted, including those that no longer count because their office was removed.
     pub(crate) sign_offs: Vec<Index>,
     /// Includes the retracted ones too.
     all_sign_offs: Vec<Index>,
@@ -148,7 +152,8 @@ impl PolicyVersions {
         self.listed.iter().rposition(|version| version.all_sign_offs.contains(&signed.at))
     }
 
-    /// A sign-off that stores no requests answers that of its version, until a later version renews it.
+    /// Whether a sign-off from below feature level 3, which names no requests, answers this one. It does if the signed
+    /// version had the request, and no later version renewed it.
     pub(super) fn implies(&self, signed: &Signed, request: &Request) -> bool {
         let Some(position) = self.signed(signed) else { return false };
         let since = &self.listed[position..];
