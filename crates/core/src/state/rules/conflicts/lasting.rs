@@ -57,7 +57,9 @@ impl<'a> TextEdit<'a> {
         Some(Self { scope, uid, path, text, is_from_copy: false, is_keystroke: false })
     }
 
-    /// The conflict between two values of the field, if it lasts. An edit on a branch has `parents`.
+    /// The conflict between two values of the field. `None` if there is none, or if this edit does not keep it open.
+    ///
+    /// `parents` are those of an edit that builds on an earlier state. With `None`, the edit replaces the current values.
     pub(crate) fn between_values(self, parents: Option<&[Index]>) -> Option<Lasting> {
         let Self { scope, uid, path, .. } = self;
         if !self.may_have_rival() {

@@ -26,7 +26,8 @@ pub(crate) fn open<'a>(
     open_from(log, calendars, Position::default(), now)
 }
 
-/// The open conflicts from a position on, until their total [`cost`] reaches `budget`, and the position of the rest.
+/// The open conflicts from a position on, until their total [`cost`] reaches `budget`. Also returns the position at which
+/// to continue, or `None` at the end of the list.
 pub(crate) fn slice(
     log: &Replica,
     calendars: &CalendarState,

@@ -105,7 +105,10 @@ pub(super) fn replace(mut known: Vec<Mark>, found: Vec<Mark>) -> Vec<(Mark, bool
     cleared.chain(set).collect()
 }
 
-/// Whether any of the last moves is neither the owner's nor a new one by the event's creator.
+/// Whether the office's booking does not follow one of the last moves automatically.
+///
+/// It follows a move by the resource's owner, and one by the event's creator that passes `is_new`. That test excludes moves
+/// from before the upgrade from release 0.5, which wait for a user.
 fn has_unfollowed_move(
     log: &Replica,
     calendars: &CalendarState,

@@ -85,7 +85,8 @@ impl Outdated {
         self.kind
     }
 
-    /// Whether the amendment's entry has the other value.
+    /// Whether the conflict's other value is stored in the amendment's log entry, instead of following from an earlier
+    /// period.
     pub(crate) fn is_stored(&self) -> bool {
         matches!(self.kind, Kind::Withdrawn | Kind::Erased)
     }

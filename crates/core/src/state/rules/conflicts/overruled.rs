@@ -159,7 +159,8 @@ impl Step<'_> {
         losers
     }
 
-    /// The pending values of which the edit left nothing, without a conflict. Editing a part of one continues it.
+    /// The pending values that the edit replaced entirely, without a conflict. A value does not lose if the edit keeps a
+    /// part of its change.
     fn of_pending_values(&self) -> Vec<Loser> {
         let record = PolicyRecord::at(self.before, self.uid, self.before.calendars.today());
         let Some(adopted) = record.protected() else { return Vec::new() };

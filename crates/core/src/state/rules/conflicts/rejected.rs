@@ -35,7 +35,8 @@ impl Rejected {
     }
 }
 
-/// Needs no marks, and merges the history only if an edit is concurrent with a rejection.
+/// A policy's conflicts of this kind. Uses no stored conflict marks, and merges the history only if an edit is concurrent
+/// with a rejection.
 pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Rejected> {
     let reverts = concurrent_reverts(scope, uid);
     if reverts.is_empty() {

@@ -141,7 +141,9 @@ impl Days {
     }
 }
 
-/// The edit that dropped an occurrence, a concurrent one that changed it, and the override that it wrote.
+/// The conflict about an occurrence that was dropped and edited concurrently, or `None` if there is none.
+///
+/// Returns the dropping edit and the other edit, in that order, and the override's fields on the other edit's side.
 pub(crate) fn dropped(
     log: &Replica,
     calendars: &CalendarState,

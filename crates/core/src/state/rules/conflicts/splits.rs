@@ -41,6 +41,7 @@ pub(crate) struct Outcome {
 
 /// A split, and the edits that its continuation lacks.
 struct Missed {
+    /// The path of the field that links the series to its continuation.
     link: String,
     splitter: Index,
     /// The end of the first part, as a recurrence ID.

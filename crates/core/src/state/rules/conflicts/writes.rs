@@ -1,4 +1,4 @@
-//! An event as one side of a conflict has it.
+//! Rebuilds an event's fields from only some of its edits, to get the version that one side of a conflict has.
 
 use fasti_events::event::Flat;
 use fasti_replication::log::graph::Index;
