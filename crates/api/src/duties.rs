@@ -145,6 +145,15 @@ impl Duties {
         Ok(page.finish())
     }
 
+    /// Drops the cached policies that have changed, so that an erased text does not wait there for the next request.
+    pub(crate) async fn drop_outdated(&self, handle: &Handle) -> Result<(), CommandError> {
+        let mut index = self.policies.lock().await;
+        if index.policies.is_empty() {
+            return Ok(());
+        }
+        index.mark_stale(&Client::new(handle, Viewer::Office)).await
+    }
+
     /// The current index. Concurrent requests share one update.
     pub(crate) async fn index(
         &self,

@@ -48,6 +48,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often the times of last use are stored. A crash loses the later ones.
 const SAVE_USES_EVERY: Duration = Duration::from_secs(3600);
+/// The longest time for which an erased policy stays in the cached duties.
+const DROP_DUTIES_EVERY: Duration = Duration::from_secs(5);
 
 /// The pause after a failure to accept a connection. The usual cause, too many open files, is temporary.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -100,6 +102,7 @@ pub async fn serve(
     background.spawn(departures::disable_expired(app.clone()));
     background.spawn(crate::v1::automerge::editors::answer_edits(app.clone()));
     background.spawn(save_uses_regularly(app.clone()));
+    background.spawn(drop_outdated_duties(app.clone()));
 
     let acceptor =
         Acceptor { router: router(app.clone()), tls: guard.tls.map(TlsAcceptor::from), stopping };
@@ -207,6 +210,15 @@ async fn save_uses_regularly(app: ServerState) {
     loop {
         tokio::time::sleep(SAVE_USES_EVERY).await;
         app.save_uses().await;
+    }
+}
+
+async fn drop_outdated_duties(app: ServerState) {
+    loop {
+        tokio::time::sleep(DROP_DUTIES_EVERY).await;
+        if let Err(error) = app.duties.drop_outdated(&app.node).await {
+            tracing::debug!(%error, "cannot check the cached duties; retrying");
+        }
     }
 }
 

@@ -74,10 +74,7 @@ impl PolicyIndex {
         while !self.stale.is_empty() {
             let batch = Vec::from_iter(self.stale.iter().take(PLANNED_POLICIES_MAX).cloned());
             for (id, outline) in client.policy_outlines(batch.clone()).await? {
-                let Some(outline) = outline else {
-                    self.policies.remove(&id);
-                    continue;
-                };
+                let Some(outline) = outline else { continue };
                 let duty = |view| sign_off(&id, &outline.title, view, &self.day);
                 let sign_offs = outline.duties.iter().filter_map(duty).collect();
                 let indexed = Indexed { outline, sign_offs, notices: OnceCell::new() };
@@ -90,8 +87,8 @@ impl PolicyIndex {
         Ok(())
     }
 
-    /// Notes the policies that have changed since the last call. On a new day, that is all of them.
-    async fn mark_stale(&mut self, client: &Client) -> Result<(), CommandError> {
+    /// Removes the policies that have changed since the last call, and notes them as stale. On a new day, that is all of them.
+    pub(super) async fn mark_stale(&mut self, client: &Client) -> Result<(), CommandError> {
         let day = client.ask(PolicySettings {}).await?.today;
         let known = (day == self.day).then_some(self.change);
         let reading = client.read(move |reader| {
@@ -110,6 +107,9 @@ impl PolicyIndex {
 
         if is_all {
             self.policies.clear();
+        }
+        for id in &ids {
+            self.policies.remove(id);
         }
         self.stale.extend(ids);
         self.day = day;

@@ -92,6 +92,10 @@ impl Notifier {
     async fn notify_all(&mut self) -> Result<(), CommandError> {
         let recipients = self.recipients()?;
         if recipients.is_empty() {
+            // Nothing would update these again, not even after an erasure.
+            self.duties = Duties::default();
+            self.office_items.clear();
+            self.sent.values_mut().for_each(|sent| sent.cached = None);
             return Ok(());
         }
         let office_items = self.items(&Assignee::office()).await?;
