@@ -269,7 +269,7 @@ fn clashes_and_approvals_have_their_usual_outcomes() {
 #[test]
 fn a_stale_draft_leaves_both_values_of_any_term_in_the_document() {
     for (name, published, drafted) in [
-        ("start_date", json!("2091-06-01"), json!("2091-05-01")),
+        ("start_date", json!("2020-06-01"), json!("2020-05-01")),
         ("end_date", json!("2095-06-01"), json!("2095-05-01")),
         ("limit", json!(150), json!(200)),
     ] {
@@ -290,15 +290,17 @@ fn a_stale_draft_leaves_both_values_of_any_term_in_the_document() {
 fn an_approval_credits_only_the_edits_that_it_adopts() {
     let node = TestNode::start();
     let office = office(&node);
+    let pat = office.add("pat", "approver");
+    pat.ok("POST /v1/policies/A/approve", json!({}));
     for (user, path) in [("kim", "A/terms/limit"), ("lee", "A/terms/meals")] {
         let mut draft = Draft::new(&office.add(user, "editor"));
-        draft.set(json!({ path: 200, "A/terms/fasti:review": "proposal" }));
+        draft.set(json!({ path: 200 }));
         draft.copy.empty_change(CommitOptions::default().with_message(format!("Act of {user}")));
         draft.submit();
     }
 
     for (key, author) in [("meals", "lee"), ("limit", "kim")] {
-        office.ok("POST /v1/policies/A/approve", json!({ "only": [key] }));
+        pat.ok("POST /v1/policies/A/approve", json!({ "only": [key] }));
         let mut document = download(&node);
         let last = document.get_changes(&[]).pop().unwrap();
         let message: Value = serde_json::from_str(last.message().unwrap()).unwrap();
