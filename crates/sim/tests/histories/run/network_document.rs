@@ -6,6 +6,7 @@ use serde_json::json;
 
 use super::{RECEIPT_SECONDS, Run};
 use crate::histories::node::Storage;
+use crate::histories::oracles::network_document::Roaming;
 use crate::histories::step::{Office, POLICIES, Step};
 use crate::histories::world::items;
 
@@ -63,8 +64,9 @@ impl Run {
         self.world.restart(boston, Arc::new(copy));
         self.publish_limit(1002);
 
+        // No office knows of the fork yet, so both sides have one actor, and no client can merge their files.
         for office in Office::ALL {
-            self.roaming.visit(&mut self.world, office, &mut self.findings);
+            Roaming::default().visit(&mut self.world, office, &mut self.findings);
         }
         self.world.reconnect();
         self.world.wait(15);
