@@ -50,7 +50,7 @@ pub(crate) fn measure(
     restart(node)?;
     figures["restarted_mb"] = json!(idle_megabytes(node)?);
 
-    let url = node.api().send("POST", "/v1/automerge/urls?network=true&edit=true", &Value::Null)?;
+    let url = editing_url(node)?;
     figures["first_sync"] = cost(node, || Follower::connect(node.api(), &url).map(drop))?;
     figures["loaded_mb"] = json!(memory(node)?.0 / 1_000_000);
 
@@ -70,7 +70,9 @@ pub(crate) fn measure(
         json!(((cpu_seconds(node)? - before) * 1000.0 / DRAFTS as f64).round());
     drop(client);
 
+    // The node comes back on another port.
     restart(node)?;
+    let url = editing_url(node)?;
     figures["cold_submit"] = cost(node, || submit(node, &url, 0, &drafts[0]))?;
     Ok(figures)
 }
@@ -135,6 +137,10 @@ fn draft(document: &mut AutoCommit, number: u64) -> anyhow::Result<Vec<u8>> {
         draft.commit();
     }
     Ok(draft.save_after(&base))
+}
+
+fn editing_url(node: &Node) -> anyhow::Result<Value> {
+    node.api().send("POST", "/v1/automerge/urls?network=true&edit=true", &Value::Null)
 }
 
 fn submit(node: &Node, url: &Value, number: usize, changes: &[u8]) -> anyhow::Result<()> {
