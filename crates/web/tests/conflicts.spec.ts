@@ -332,19 +332,6 @@ test('a save drops a rejected sentence, and Revise shows a clash and keeps the t
   expect(await textOf('TYPED')).toBe(`${rates(58, 70)}\n\nPrefer rail.`);
 });
 
-// This removes Denver, so it must be the last test.
-test('a closed office still counts in a version’s totals @slow', async () => {
-  await publish('CLOSED');
-  await core.logIn();
-  await core.go('report/now/CLOSED');
-  await apart(() => denver.post('/v1/policies/CLOSED/sign-off', {}));
-  const totals = core.page.locator('.evidence tfoot td');
-  await expect(totals).toHaveText(['2 of 2', '0', '1 of 2']);
-  await core.api.delete(`/v1/members/${denver.node.office}`);
-  await expect(core.page.locator('.evidence')).toContainText(/former member/i);
-  await expect(totals).toHaveText(['2 of 2', '0', '1 of 2']);
-});
-
 test('saving an event says that its conflict stays open', async () => {
   await core.post('/v1/events', { '@type': 'Event', uid: 'picnic', title: 'Picnic', start: '2080-01-20T09:00:00', duration: 'PT1H' });
   await apart(async () => {
@@ -358,4 +345,17 @@ test('saving an event says that its conflict stays open', async () => {
   await expect(core.page.getByText('The conflict in "Title" stays open')).toBeVisible();
   await core.go('today');
   await expect(results(core.conflict('Barbecue'))).toHaveCount(3);
+});
+
+// This removes Denver, so it must be the last test.
+test('a closed office still counts in a version’s totals @slow', async () => {
+  await publish('CLOSED');
+  await core.logIn();
+  await core.go('report/now/CLOSED');
+  await apart(() => denver.post('/v1/policies/CLOSED/sign-off', {}));
+  const totals = core.page.locator('.evidence tfoot td');
+  await expect(totals).toHaveText(['2 of 2', '0', '1 of 2']);
+  await core.api.delete(`/v1/members/${denver.node.office}`);
+  await expect(core.page.locator('.evidence')).toContainText(/former member/i);
+  await expect(totals).toHaveText(['2 of 2', '0', '1 of 2']);
 });
