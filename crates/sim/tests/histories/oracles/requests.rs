@@ -112,11 +112,15 @@ impl Requests {
             }
             let is_listed = match request.place(world, approver.0) {
                 Place::Adopted | Place::Nowhere => true,
-                // Four eyes may bar the one user, but never the office.
-                Place::WorkingCopy => duties(world, approver.0.operator()).iter().any(|duty| {
-                    let is_request = duty["kind"] == "approve" && duty["subject"] == request.policy;
-                    is_request || duty["conflict"]["uid"] == view["uid"]
-                }),
+                // Four eyes bars the user after her own edit, and the office after one by its synced calendar.
+                Place::WorkingCopy => {
+                    let lists = [approver, approver.0.operator()].map(|by| duties(world, by));
+                    lists.iter().flatten().any(|duty| {
+                        let is_request =
+                            duty["kind"] == "approve" && duty["subject"] == request.policy;
+                        is_request || duty["conflict"]["uid"] == view["uid"]
+                    })
+                }
                 Place::Conflict(id) => duties(world, approver).iter().any(|duty| duty["id"] == id),
             };
             if !is_listed {
