@@ -119,7 +119,10 @@ impl Oracles {
             | CommandError::Ticket(_)
             | CommandError::NotYetMember(_) => Ok(()),
             // The schedules on offer may have changed since the conflict was listed.
-            CommandError::Invalid { path, problem } if path == "keep" && problem.contains("/P") => {
+            // An event's are named like `2024-04-21T09:00:00/PT1H`, and a policy's like `2024-04-21..2024-06-01`.
+            CommandError::Invalid { path, problem }
+                if path == "keep" && (problem.contains("/P") || problem.contains("..")) =>
+            {
                 Ok(())
             }
             CommandError::CatchingUp if world.scenario.faults.restore > 0.0 => Ok(()),
