@@ -189,7 +189,7 @@ impl Held {
         }
     }
 
-    /// Changes a claim's state, and keeps the time indexes and its author's count in step.
+    /// Changes a claim's state, and updates the time indexes and its author's count.
     fn set(&mut self, rows: &mut Rows, key: Key, claimed: Claimed) {
         let booked = rows.edit(self.resource, key.book);
         let author = booked.author;

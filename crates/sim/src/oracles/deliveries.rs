@@ -271,7 +271,7 @@ impl Oracles {
         }
     }
 
-    /// Checks that each change in the feed is owed, by the same transaction, to the systems that want it.
+    /// Checks that each change in the feed is queued, by the same transaction, for the systems that want it.
     /// An event that was only `relabeled` needs no webhook delivery.
     fn check_owed(
         &self,
@@ -383,7 +383,7 @@ impl Oracles {
         }
     }
 
-    /// Checks a new attempt: its version is owed, no other attempt is in flight, and it agrees with the previous one.
+    /// Checks a new attempt: its version is queued, no other attempt is in flight, and it agrees with the previous one.
     pub(crate) fn check_attempt(
         &mut self,
         world: &World,
