@@ -185,7 +185,8 @@ pub(crate) fn interpret(
     // Dividing consumes the change.
     let named = change.named(condition, calendars.today());
     let cause = change.cause();
-    let is_from_copy = change.is_from_copy(condition);
+    let is_from_copy =
+        change.is_from_copy(condition) && !settles_conflicts(request, &target, &change);
 
     let Layers { replicated, personal } =
         layers::divide(log, calendars, &target, request.user, change, condition)?;
@@ -208,6 +209,12 @@ pub(crate) fn interpret(
         }
         other => other,
     })
+}
+
+/// Whether a change is an organizer's copy that may end conflicts without having shown them.
+fn settles_conflicts(request: Request<'_>, target: &Target<'_>, change: &Change<'_>) -> bool {
+    let Change::Import { edit, observed, .. } = change else { return false };
+    import::settles_conflicts(request.log, request.calendars, target, edit, observed)
 }
 
 impl Edit {

@@ -15,7 +15,7 @@ use fasti_core::{Command, OfficeId};
 use serde_json::{Value, json};
 
 use crate::common::World;
-use crate::common::records::{heal, isolate};
+use crate::common::records::{activate, heal, isolate};
 
 const UID: &str = "m";
 const MEETING: &str = "BEGIN:VCALENDAR
@@ -224,7 +224,19 @@ fn a_declined_invitation_creates_nothing() {
 
 #[test]
 fn the_organizer_overrules_a_copy_imported_across_a_partition() {
+    overrules_a_copy_imported_across_a_partition(Offices::new());
+}
+
+/// At this level, other copies leave conflicts open.
+#[test]
+fn the_organizer_overrules_a_copy_at_level_5() {
     let mut offices = Offices::new();
+    activate(&mut offices.world, offices.denver);
+    offices.world.settle();
+    overrules_a_copy_imported_across_a_partition(offices);
+}
+
+fn overrules_a_copy_imported_across_a_partition(mut offices: Offices) {
     isolate(&mut offices.world, offices.boston);
     offices.has("ann", &[]);
     offices.has("room", &[("Budget", "Ann Example"), ("T16", "T18")]);

@@ -29,7 +29,7 @@ mod wanted;
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::{EntryHash, Incarnation};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
-use fasti_events::origin::{INVITE, UNVERIFIED, is_external_meeting};
+use fasti_events::origin::{INVITE, UNVERIFIED};
 use fasti_events::place::{CALENDAR, says_when};
 use fasti_events::responses::{follow_series, is_response, reset};
 use fasti_events::series_edit;
@@ -43,6 +43,7 @@ use serde_json::json;
 
 use self::answered_time::answers_earlier_time;
 pub(super) use self::answered_time::stamps;
+pub(super) use self::organizer::settles_conflicts;
 pub(crate) use self::responses::Responses;
 use self::wanted::{difference, drop_late_write, drop_resource_responses, keep_private_details};
 use super::target::{Resolved, Target, check_uid};
@@ -106,7 +107,7 @@ impl Comparison<'_> {
         if let Some(address) = import.owner.invitee() {
             return self.invitees_edits(address).map(Resolved::Current);
         }
-        if self.replaces_other_copies() {
+        if organizer::replaces_other_copies(current, import, observed) {
             let copy = import.event.as_ref();
             let edits =
                 organizer::replace_external(calendars, target, current.event.object(), copy)?;
@@ -151,21 +152,6 @@ impl Comparison<'_> {
             edits.extend(answered_time::repeated_response(&meeting, import));
         }
         Ok(edits)
-    }
-
-    /// Whether this is the organizer's copy of a meeting that Fasti has so far imported from other calendars. It then
-    /// replaces their fields instead of being merged with them.
-    fn replaces_other_copies(&self) -> bool {
-        let Self { current, import, observed, .. } = *self;
-        let is_organizer = import.owner == CopyOwner::Organizer;
-        // A guest who becomes the owner may be the only participant left.
-        if !is_organizer && !organizer::lost_all_participants(import) {
-            return false;
-        }
-
-        let has_returned = observed.became_organizer && current.event.policy().is_none();
-        let overrules = is_organizer && observed.outranks(&import.owner, current.event.object());
-        has_returned || overrules || is_external_meeting(current.event.object())
     }
 
     /// The changes in the copy that count as its user's edits.

@@ -13,17 +13,61 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::person::SYSTEM_PREFIX;
 use fasti_calendar::ical;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
-use fasti_events::origin::{COPIES, EXTERNAL, INVITE, ORGANIZER_CONNECTED, UNVERIFIED};
+use fasti_events::origin::{
+    COPIES, EXTERNAL, INVITE, ORGANIZER_CONNECTED, UNVERIFIED, is_external_meeting,
+};
 use fasti_events::privacy::Privacy;
 use fasti_events::responses::is_response;
 use fasti_events::status::Status;
+use fasti_replication::replica::Replica;
 
 use super::responses::participant_of;
-use crate::model::{CopyOwner, ImportEdit};
+use crate::model::{CopyOwner, ImportEdit, Observation};
 use crate::state::CalendarState;
+use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::rules::history;
 use crate::write::interpret::target::Target;
+
+/// Whether this is the organizer's copy of a meeting that Fasti has so far imported from other calendars. It then
+/// replaces their fields instead of being merged with them.
+pub(super) fn replaces_other_copies(
+    current: &WorkingCopy,
+    import: &ImportEdit,
+    observed: &Observation,
+) -> bool {
+    let is_organizer = import.owner == CopyOwner::Organizer;
+    // A guest who becomes the owner may be the only participant left.
+    if !is_organizer && !lost_all_participants(import) {
+        return false;
+    }
+
+    let has_returned = observed.became_organizer && current.event.policy().is_none();
+    let overrules = is_organizer && observed.outranks(&import.owner, current.event.object());
+    has_returned || overrules || is_external_meeting(current.event.object())
+}
+
+/// Whether the copy ends the meeting's conflicts, because all their sides came from the calendars that it overrules.
+///
+/// For example, a guest renames an invitation that Boston imports, while Denver imports the organizer's copy. The guest's title is
+/// no choice for anyone to make. But once a user has edited the meeting in Fasti, its conflicts stay open, as after any other copy.
+pub(in crate::write::interpret) fn settles_conflicts(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    import: &ImportEdit,
+    observed: &Observation,
+) -> bool {
+    let Some(current) = target.current() else { return false };
+    if import.owner.invitee().is_some() || !replaces_other_copies(current, import, observed) {
+        return false;
+    }
+
+    let is_import = |at| log.person_of(at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
+    history::edits(log, calendars, target.uid()).into_iter().all(is_import)
+}
 
 /// Returns the edits that replace everything that other calendars wrote, except invitees' responses. `copy` is `None` if
 /// the organizer deleted it, which cancels the meeting.
@@ -123,7 +167,7 @@ pub(super) fn complete(
     }
 }
 
-pub(super) fn lost_all_participants(import: &ImportEdit) -> bool {
+fn lost_all_participants(import: &ImportEdit) -> bool {
     let has_people = |copy: &Object| copy.contains_key("participants");
     import.before.as_ref().is_some_and(|(before, _)| has_people(before))
         && import.event.as_ref().is_some_and(|copy| !has_people(copy))
