@@ -98,6 +98,26 @@ fn an_erasures_plan_says_what_happens_to_each_event() {
     }
 }
 
+/// A request has room for 64 terms, and other offices need one of them to find the person's account.
+#[test]
+fn an_erasure_is_refused_if_the_persons_addresses_leave_no_room_for_the_account() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let erase = |person: &str, aliases: usize| {
+        let guest = |nth| json!({ "email": format!("{nth}.{person}"), "sendTo": { "imip": format!("mailto:{person}") } });
+        let guests = Value::from_iter((0..aliases).map(|nth| (nth.to_string(), guest(nth))));
+        let event = json!({ "start": "2030-04-01T09:00:00", "participants": guests });
+        put(&node, &format!("with-{aliases}"), &event);
+        operator.send("POST /v1/erasures/people", json!({ "person": person }))
+    };
+
+    assert_eq!(erase("mia@example.org", 60).status, 202);
+
+    let refused = erase("kim@example.org", 63);
+    assert!(refused.status == 422 && refused.text.contains("up to 64"), "{}", refused.text);
+    assert!(operator.get("/v1/events/with-63").to_string().contains("kim@example.org"));
+}
+
 #[test]
 fn a_bookable_person_is_found_and_listed_until_the_resource_is_renamed() {
     let node = TestNode::start();

@@ -149,6 +149,10 @@ async fn erase(
     warnings.extend(unsearched_names(&app, &names).await?);
     warnings.extend(subscription_warnings(&app).await?);
 
+    let selector = Selector::new(&person, subject.account.as_ref(), account_addresses);
+    let request = RequestPersonErasure::with_account(names.clone(), &selector.for_other_offices());
+    request.check_size()?;
+
     // A batch without events is sent first. It checks the names and the office's role, even if no event matches. It is also
     // the template for the real batches, so a replay runs all of them as dry runs.
     let empty_batch = EraseUser {
@@ -185,7 +189,6 @@ async fn erase(
 
     outcome.other_offices = other_offices(&app).await?;
     let active = app.handle.ask(DescribeNode).await?.level.active;
-    let selector = Selector::new(&person, subject.account.as_ref(), account_addresses);
     let coverage = coverage_warnings(&selector, &outcome, active);
     outcome.warnings.extend(coverage);
 
@@ -199,7 +202,6 @@ async fn erase(
             app.handle.ask(ClaimKey { key }).await?;
         }
     } else if !dry_run {
-        let request = RequestPersonErasure::with_account(names, &selector.for_other_offices());
         outcome.request = Some(app.handle.ask(Once { key: done_key, request }).await?);
     }
 

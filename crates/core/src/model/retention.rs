@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::Object;
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::names::{NAMES_MAX, account_term};
 use fasti_base::person::Tag;
@@ -103,9 +103,23 @@ requests! {
 impl RequestPersonErasure {
     /// A request that also destroys the private appointments of the user with one of these addresses, at any office.
     pub fn with_account(mut names: BTreeSet<String>, addresses: &[String]) -> Self {
-        let room = NAMES_MAX.saturating_sub(names.len());
-        names.extend(addresses.iter().take(room).map(|address| account_term(Tag::of(address))));
+        names.extend(addresses.iter().map(|address| account_term(Tag::of(address))));
         Self { names }
+    }
+
+    /// Checks that one log entry can hold the request, so that a caller can find out before it erases anything.
+    ///
+    /// # Errors
+    /// If it has too many names and accounts.
+    pub fn check_size(&self) -> Result<(), CommandError> {
+        let count = self.names.len();
+        if count <= NAMES_MAX {
+            return Ok(());
+        }
+        let problem = format!(
+            "has {count} names, addresses and accounts; an erasure takes up to {NAMES_MAX}"
+        );
+        Err(invalid("person", problem))
     }
 }
 
