@@ -3,11 +3,14 @@
 //!
 //! Each text is stored with its [`Basis`], the inputs from which it was made. This file does not interpret that: the core
 //! compares it to decide which texts are current, and drops the whole cache at an erasure.
+//!
+//! Texts repeat each other's field names and many values, so the first one is the dictionary for compressing all of them.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use fasti_core::internal::{Basis, CachedText, TextCache};
+use lz4_flex::block;
 
 /// Enough for about 15,000 policies of 2 kB.
 const LIST_BYTES_MAX: usize = 40 << 20;
@@ -19,6 +22,8 @@ const TEXT_BYTES_MAX: usize = 512 << 10;
 const OVERHEAD_BYTES: usize = 256;
 /// Room after a text, so that a reader can append the user's actions without copying it.
 const SPARE_BYTES: usize = 128;
+/// Compressing a text takes time in proportion to the dictionary too.
+const DICTIONARY_BYTES_MAX: usize = 4 << 10;
 
 pub(crate) fn for_list() -> Box<dyn TextCache> {
     Box::new(Compressed::new(LIST_BYTES_MAX))
@@ -28,8 +33,12 @@ pub(crate) fn for_schedule() -> Box<dyn TextCache> {
     Box::new(Compressed::new(SCHEDULE_BYTES_MAX))
 }
 
-/// Each lock covers one access to the map, and no work on a text.
-struct Compressed(Mutex<Budgeted<Arc<Stored>>>);
+struct Compressed {
+    /// Each lock covers one access to the map, and no work on a text.
+    texts: Mutex<Budgeted<Arc<Stored>>>,
+    /// The start of the first text that is not empty. It stays when that text is replaced.
+    dictionary: OnceLock<Box<[u8]>>,
+}
 
 struct Stored {
     basis: Arc<Basis>,
@@ -41,47 +50,60 @@ struct Stored {
 
 impl Compressed {
     fn new(bytes_max: usize) -> Self {
-        Self(Mutex::new(Budgeted { values: BTreeMap::new(), free_bytes: bytes_max }))
+        let texts = Budgeted { values: BTreeMap::new(), free_bytes: bytes_max };
+        Self { texts: Mutex::new(texts), dictionary: OnceLock::new() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Budgeted<Arc<Stored>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.texts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn dictionary(&self) -> &[u8] {
+        self.dictionary.get().map_or(&[], |bytes| bytes)
+    }
+
+    /// `None` if the text is too long.
+    fn compress(&self, CachedText { basis, text }: &CachedText) -> Option<Stored> {
+        if text.len() > TEXT_BYTES_MAX {
+            return None;
+        }
+
+        // An empty text refers to no dictionary, so it can precede the one that provides it.
+        let text = text.as_bytes();
+        if !text.is_empty() {
+            self.dictionary.get_or_init(|| text[..text.len().min(DICTIONARY_BYTES_MAX)].into());
+        }
+
+        // The copy has no spare capacity.
+        let compressed = block::compress_with_dict(text, self.dictionary()).as_slice().into();
+        Some(Stored { basis: Arc::clone(basis), compressed, length: text.len() })
+    }
+
+    fn decompress(&self, Stored { compressed, length, .. }: &Stored) -> Option<String> {
+        let bytes =
+            block::decompress_with_dict(compressed, length + SPARE_BYTES, self.dictionary());
+        String::from_utf8(bytes.ok()?).ok()
     }
 }
 
 impl TextCache for Compressed {
     fn get(&self, uid: &str) -> Option<CachedText> {
         let stored = Arc::clone(self.lock().get(uid)?);
-        Some(CachedText { text: stored.text()?, basis: Arc::clone(&stored.basis) })
+        Some(CachedText { text: self.decompress(&stored)?, basis: Arc::clone(&stored.basis) })
     }
 
     fn insert(&self, uid: &str, cached: &CachedText) {
         self.lock().remove(uid);
-        if let Some(stored) = Stored::new(cached) {
+        if let Some(stored) = self.compress(cached) {
             let bytes = stored.compressed.len() + OVERHEAD_BYTES;
             self.lock().insert(uid, Arc::new(stored), bytes);
         }
     }
 
     fn texts(&self) -> Vec<String> {
-        self.lock().values.values().filter_map(|(stored, _)| stored.text()).collect()
-    }
-}
-
-impl Stored {
-    fn new(CachedText { basis, text }: &CachedText) -> Option<Self> {
-        if text.len() > TEXT_BYTES_MAX {
-            return None;
-        }
-        // The copy has no spare capacity.
-        let compressed = lz4_flex::block::compress(text.as_bytes()).as_slice().into();
-        Some(Self { basis: Arc::clone(basis), compressed, length: text.len() })
-    }
-
-    fn text(&self) -> Option<String> {
-        let bytes =
-            lz4_flex::block::decompress(&self.compressed, self.length + SPARE_BYTES).ok()?;
-        String::from_utf8(bytes).ok()
+        let mut texts = vec![String::from_utf8_lossy(self.dictionary()).into_owned()];
+        texts.extend(self.lock().values.values().filter_map(|(stored, _)| self.decompress(stored)));
+        texts
     }
 }
 

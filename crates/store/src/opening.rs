@@ -22,9 +22,9 @@ use crate::journal::Location;
 use crate::pages::PageFile;
 use crate::tables::{FORMAT, MetaRows};
 
-/// The default size of redb's page cache, of which up to half buffers writes. It fits the upper B-tree pages for a
-/// million events, and the changes of one core step.
-pub const CACHE_BYTES: usize = 16 * 1024 * 1024;
+/// The default size of redb's page cache, of which up to half buffers writes. Any long read fills it, and a page that is missing
+/// costs only a copy from the operating system's cache.
+pub const CACHE_BYTES: usize = 4 * 1024 * 1024;
 
 /// Whether to verify all pages when a file is opened. After an unclean shutdown, redb always does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
