@@ -72,6 +72,7 @@ use crate::model::command::call::{Call, Response};
 use crate::model::command::{Request as _, compat};
 use crate::model::systems::Tried;
 use crate::outbox::Outbox;
+use crate::outbox::recent::RecentPolicies;
 use crate::state::CalendarState;
 use crate::state::derive::{self, preview};
 use crate::write::transaction::Notes;
@@ -118,6 +119,8 @@ pub struct Core {
     gossip: Gossip,
     /// The pending deliveries to external systems.
     outbox: Outbox,
+    /// A cache of the policies that changed last.
+    recent: RecentPolicies,
     /// The node's own rows: notices, idempotency keys, and facts for readers.
     pages: Pages,
     rng: Rng,
@@ -211,8 +214,9 @@ impl Core {
         self.calendars.set_time(self.log.graph(), now.wall);
 
         // Sign the new entries, update what readers see, and send the entries to peers.
-        let finished = derive::finish_step(&mut self.log, &mut self.calendars);
-        derive::sign_offs::update(&self.log, &mut self.calendars, now.wall);
+        let records = &mut self.recent.records;
+        let finished = derive::finish_step(&mut self.log, &mut self.calendars, records);
+        derive::sign_offs::update(&self.log, &mut self.calendars, records, now.wall);
         self.collect_alarms();
         self.notes.alarms.extend(finished.alarms);
         self.gossip.publish(finished.runs);
@@ -224,6 +228,7 @@ impl Core {
         let mut effects = Vec::new();
         self.deliver(now, finished.appended, &finished.redisplayed, &mut effects);
         self.collect_evidence(now);
+        self.recent.drop_outdated(&self.log, &self.calendars);
         self.update_connections(now, &mut effects);
         effects.extend(self.notes.alarms.drain(..).map(Effect::Alarm));
 

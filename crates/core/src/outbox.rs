@@ -40,6 +40,7 @@ mod queue;
 pub(crate) mod reach;
 pub(crate) mod readiness;
 mod receipts;
+pub(crate) mod recent;
 mod refresh_tokens;
 mod replay;
 mod restored;
@@ -75,6 +76,7 @@ pub use self::delivered::confirmed_deliveries;
 pub use self::failed_tests::has_failed_test;
 pub use self::progress::{receipts_since, sync_token};
 use self::queue::{Queue, Slot};
+use self::recent::RecentPolicies;
 pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
 use self::row::{Row, key};
@@ -216,11 +218,16 @@ impl Outbox {
     pub(crate) fn advance(
         &mut self,
         cx: StepContext<'_>,
+        recent: &mut RecentPolicies,
         appended: &[Appended],
         redisplayed: &BTreeSet<String>,
         is_paused: bool,
     ) -> Vec<Attempt> {
-        let StepContext { log, now, .. } = cx;
+        let StepContext { log, calendars, now, .. } = cx;
+        for uid in appended.iter().flat_map(|change| &change.uids) {
+            recent.note_change(uid);
+        }
+
         self.track_catch_up(cx, is_paused);
         let first_new = std::mem::replace(&mut self.entries, log.graph().len());
         if self.queues.is_empty() {
@@ -233,7 +240,7 @@ impl Outbox {
         // The status names the entries that it covers, so any new entry outdates it.
         self.status_changed |= !appended.is_empty();
 
-        let mut cache = StepCache::default();
+        let mut cache = StepCache::new(log, calendars, recent);
         self.take_changes(cx, appended, redisplayed, first_new, &mut cache);
         self.follow_rooms(cx, appended);
         for id in std::mem::take(&mut self.redirected) {
@@ -244,6 +251,19 @@ impl Outbox {
         }
         self.take_backlogs(cx);
 
+        let attempts = self.start_attempts(cx, is_paused, &mut cache);
+        cache.finish();
+        attempts
+    }
+
+    /// Gives up the expired deliveries, and starts those that are due.
+    fn start_attempts<'a>(
+        &mut self,
+        cx: StepContext<'a>,
+        is_paused: bool,
+        cache: &mut StepCache<'a>,
+    ) -> Vec<Attempt> {
+        let now = cx.now;
         if is_paused {
             // Time spent waiting must not expire deliveries before their first attempt.
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
@@ -253,7 +273,7 @@ impl Outbox {
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             self.sweep(now);
         }
-        self.launch(cx, &mut cache)
+        self.launch(cx, cache)
     }
 
     /// Records the first entry whose changes each new subscription needs. Other subscriptions keep their values.

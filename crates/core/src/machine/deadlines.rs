@@ -33,7 +33,7 @@ impl Core {
             self.audit.next_due(),
             self.receipt_due().map(|due| (due.max(earliest_write), "write a receipt")),
             // These long tasks advance by one batch at a time.
-            calendars.merge_queue().is_pending().then_some((AT_ONCE, "merge events anew")),
+            calendars.merge_queue().is_pending().then_some((AT_ONCE, "merge the queued events")),
             calendars.people().backfill().map(|_| (AT_ONCE, "index older events")),
             calendars.imports().is_indexing().then_some((AT_ONCE, "index older imports")),
             self.has_unprojected().then_some((AT_ONCE, "project salvaged private events")),

@@ -61,10 +61,10 @@ impl Core {
     ) {
         // A restored node would send outdated versions until it has caught up.
         let is_paused = self.recovery.is_catching_up();
-        let Self { log, calendars, gossip, outbox, pages, receipts, .. } = self;
+        let Self { log, calendars, gossip, outbox, recent, pages, receipts, .. } = self;
 
         let cx = StepContext { log, calendars, gossip, now };
-        let attempts = outbox.advance(cx, appended, redisplayed, is_paused);
+        let attempts = outbox.advance(cx, recent, appended, redisplayed, is_paused);
         if !is_paused {
             for (entry, uid) in outbox.review(cx) {
                 let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };

@@ -67,6 +67,14 @@ impl Core {
         confirmations::carried_entries(&self.log, &self.calendars, attempt)
     }
 
+    /// The cached versions of the policies that changed last, so that a test can look for erased content.
+    ///
+    /// Internal: outside the compatibility promise.
+    #[cfg(feature = "mutations")]
+    pub fn recent_policy_texts(&self) -> Vec<String> {
+        self.recent.texts()
+    }
+
     /// The name and current key of each member office.
     pub fn member_names(&self) -> Vec<(String, OfficeId)> {
         let members = views::offices::all(&self.log).into_iter().filter(|office| office.member);

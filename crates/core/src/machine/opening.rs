@@ -26,6 +26,7 @@ use super::write_gate::WriteGate;
 use super::{Config, Core, OpenError, idempotency};
 use crate::model::PrivateVisibility;
 use crate::outbox::Outbox;
+use crate::outbox::recent::RecentPolicies;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::NUMBERING;
 use crate::write::transaction::Notes;
@@ -59,6 +60,7 @@ impl Core {
 
         let mut core = Self {
             outbox: Outbox::open(&disk, log.graph().len(), outbox_seed, now)?,
+            recent: RecentPolicies::default(),
             loops: Loops::default(),
             recovery: Recovery::open(&pages),
             revocations: RevocationLog::open(&pages),

@@ -14,7 +14,7 @@ use super::receipt_queue::DueClaim;
 impl Core {
     /// Queues the receipts that this step makes due, and keeps the acknowledgments that stand in for receipts.
     pub(super) fn collect_evidence(&mut self, now: Now) {
-        let Self { log, calendars, gossip, outbox, pages, receipts, ack_keeper, .. } = self;
+        let Self { log, calendars, gossip, outbox, recent, pages, receipts, ack_keeper, .. } = self;
         let now = now.monotonic;
 
         for (entry, uid) in calendars.receipts_mut().take_new_versions() {
@@ -22,7 +22,7 @@ impl Core {
             let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };
             receipts.push(log, calendars, pages, due, now);
         }
-        for (entry, uid) in outbox.take_confirmed(log, calendars) {
+        for (entry, uid) in outbox.take_confirmed(log, calendars, recent) {
             let due = DueClaim { claim: Claim::Confirmed, uid: &uid, entry };
             receipts.push(log, calendars, pages, due, now);
         }

@@ -131,8 +131,7 @@ impl Outbox {
             return None;
         }
 
-        let cached = cache.take(uid, self.finality(uid));
-        let mut current = cached.unwrap_or_else(|| self.current(log, calendars, uid));
+        let mut current = cache.read(uid, self.finality(uid));
         let Prepared { mut delivery, after_start, changed_row } =
             self.prepare(&self.queues[id], &mut current, &owed);
         if let Some(row) = changed_row {

@@ -4,7 +4,6 @@
 //! of the policy's *parts* (its meeting and deadlines) is outstanding. A version is confirmed once one system has it, and no
 //! system without it has a delivery of that policy outstanding.
 
-use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use fasti_base::ids::EntryHash;
@@ -15,6 +14,7 @@ use fasti_replication::replica::Replica;
 
 use super::Outbox;
 use super::current::Current;
+use super::recent::RecentPolicies;
 use super::revision;
 use super::row::{Holding, Row};
 use crate::model::systems::{Attempt, DeliveryState};
@@ -49,6 +49,7 @@ impl Outbox {
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
+        recent: &mut RecentPolicies,
     ) -> Vec<(Index, String)> {
         let affected = std::mem::take(&mut self.confirmations_to_check);
         let policies: BTreeSet<String> =
@@ -56,7 +57,7 @@ impl Outbox {
 
         let mut confirmed = Vec::new();
         for uid in &policies {
-            let copies = self.system_copies(log, calendars, uid);
+            let copies = self.system_copies(log, calendars, recent, uid);
             let accepted: BTreeSet<Index> =
                 copies.iter().flat_map(|copy| &copy.entries).copied().collect();
             for at in accepted {
@@ -85,6 +86,7 @@ impl Outbox {
         &self,
         log: &Replica,
         calendars: &CalendarState,
+        recent: &mut RecentPolicies,
         uid: &str,
     ) -> Vec<SystemCopy> {
         let holdings: Vec<Option<Holding>> =
@@ -94,7 +96,7 @@ impl Outbox {
         }
 
         let family = parts::family(uid);
-        let current = LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled));
+        let mut loaded = None;
         // Without approvals, a delivery of the last edits leaves no other entry to confirm.
         let all_entries = (!policies::has_approvals(calendars, uid))
             .then(|| calendars.documents().latest(log.graph(), uid));
@@ -110,12 +112,20 @@ impl Outbox {
 
             // A new entry needs no delivery if the system already has its content.
             let has_all = all_entries.as_ref() == Some(&entries);
-            let has_newer_entries =
-                !is_outstanding && !has_all && content == revision::content(&current, interest);
-            if has_newer_entries || is(Mutation::ConfirmUnsent) {
-                entries.extend(revision::entries(&current, interest));
+            let may_have_newer_entries = !is_outstanding && !has_all;
+            if may_have_newer_entries || is(Mutation::ConfirmUnsent) {
+                let current = loaded.get_or_insert_with(|| {
+                    recent.read(log, calendars, uid, DeliveryState::Settled)
+                });
+                if content == revision::content(current, interest) || is(Mutation::ConfirmUnsent) {
+                    entries.extend(revision::entries(current, interest));
+                }
             }
             copies.push(SystemCopy { is_outstanding, entries });
+        }
+
+        if let Some(current) = loaded {
+            recent.keep(current);
         }
         copies
     }

@@ -17,7 +17,8 @@ mod changes;
 mod content;
 mod standing;
 
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
 
 use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use fasti_events::parsed::Event;
@@ -34,7 +35,9 @@ use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{Access, Audience, Presented, Versions, present, tombstone};
+use crate::state::present::{
+    Access, Audience, Presented, VersionKind, Versions, present, tombstone,
+};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{conflicts, effective, history, meetings};
 
@@ -47,8 +50,7 @@ pub(super) struct Current<'a> {
     pub(super) source: String,
     /// The working copy, with today's terms.
     pub(super) working_copy: Event,
-    /// The version that calendars show. `None` inside if the event is not in this office's calendars.
-    effective: OnceCell<Option<Event>>,
+    pub(super) derived: Derived,
     tombstone: OnceCell<Event>,
     /// `None` unless the event is private to a user.
     restricted: Option<Restricted>,
@@ -71,19 +73,28 @@ pub(super) struct Current<'a> {
     /// The policy's versions and approvers' decisions. A part has its policy's record. `None` for an ordinary event
     /// without approvals.
     pub(super) record: Option<PolicyRecord<'a>>,
-    /// The effective version with today's terms, without labels and notes.
-    effective_terms: OnceCell<Event>,
-    /// Whether the last edit changed nothing but the publication type.
-    is_retyped: OnceCell<bool>,
     /// Whether the policy's meeting lacks its room.
     lacks_room: OnceCell<bool>,
-    /// The last approved content, or else a tombstone.
-    approved: OnceCell<Event>,
     /// Whether subscribers may have received an approval, even one that is void now.
     was_approved: bool,
-    transitions: Transitions,
     /// Whether the subscription's system must drop the event, and gets none of its content.
     pub(super) is_recalled: bool,
+}
+
+/// The parts that are computed on first use, from the event's entries and the day alone. A later step may reuse a policy's.
+#[derive(Debug, Default)]
+pub(super) struct Derived {
+    /// The version that calendars show. `None` inside if the event is not in this office's calendars.
+    effective: OnceCell<Option<Event>>,
+    /// The effective version with today's terms, without labels and notes.
+    effective_terms: OnceCell<Event>,
+    /// The last approved content, or else a tombstone.
+    approved: OnceCell<Event>,
+    /// Whether the last edit changed nothing but the publication type.
+    only_sets_type: OnceCell<bool>,
+    transitions: Transitions,
+    /// The results of `revision::content`, by version and by whether the policy has ended.
+    pub(super) content_digests: RefCell<BTreeMap<(VersionKind, bool), [u8; 32]>>,
 }
 
 /// A user's private event.
@@ -94,7 +105,7 @@ struct Restricted {
 }
 
 /// The history of each version.
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Transitions {
     working: OnceCell<Vec<Transition>>,
     effective: OnceCell<Vec<Transition>>,
@@ -109,14 +120,26 @@ impl<'a> Current<'a> {
         uid: &str,
         finality: DeliveryState,
     ) -> Self {
-        let copy = calendars.event(log, uid);
+        Self::reusing(log, calendars, uid, finality, |_| None, Derived::default())
+    }
+
+    /// Like [`Self::of`], with the results of an earlier read. `cached_record` looks up a policy's record by its UID.
+    pub(super) fn reusing(
+        log: &'a Replica,
+        calendars: &'a CalendarState,
+        uid: &str,
+        finality: DeliveryState,
+        cached_record: impl FnOnce(&str) -> Option<PolicyRecord<'a>>,
+        derived: Derived,
+    ) -> Self {
+        let source = effective::source(calendars, uid);
+        let (copy, record) = match cached_record(&source) {
+            Some(record) if source == uid => (Some(record.working().clone()), Some(record)),
+            Some(record) => (calendars.event(log, uid), Some(record)),
+            None => read_copy_and_record(log, calendars, uid, &source),
+        };
         // A confidential event has no entries. An erased one can keep its private details for a while.
         let is_private = copy.is_some() && calendars.private().contains(uid);
-
-        let source = effective::source(calendars, uid);
-        let parent = if source == uid { None } else { calendars.event(log, &source) };
-        let policy = parent.as_ref().or(copy.as_ref());
-        let record = policy.and_then(|policy| PolicyRecord::of_policy(log, calendars, policy));
 
         let restricted = restricted(calendars, uid, copy.as_ref());
         let mut event = presented(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
@@ -146,7 +169,7 @@ impl<'a> Current<'a> {
             calendars,
             uid: uid.to_owned(),
             source,
-            effective: OnceCell::new(),
+            derived,
             tombstone: OnceCell::new(),
             restricted,
             rooms: calendars.bookings().of_event(uid).collect(),
@@ -159,12 +182,8 @@ impl<'a> Current<'a> {
             last_editor,
             last_edit_time,
             record,
-            effective_terms: OnceCell::new(),
-            is_retyped: OnceCell::new(),
             lacks_room: OnceCell::new(),
-            transitions: Transitions::default(),
             is_recalled: false,
-            approved: OnceCell::new(),
             was_approved,
         }
     }
@@ -196,10 +215,11 @@ impl<'a> Current<'a> {
 
     /// Whether the last publication changed no field but the type, as a `policy_end` that repeats the known last day.
     pub(super) fn is_retyped(&self) -> bool {
-        *self.is_retyped.get_or_init(|| {
+        let only_sets_type = || {
             let last = self.calendars.documents().latest(self.log.graph(), &self.uid).pop();
-            self.rooms.is_empty() && last.is_some_and(|at| history::only_sets_type(self.log, at))
-        })
+            last.is_some_and(|at| history::only_sets_type(self.log, at))
+        };
+        self.rooms.is_empty() && *self.derived.only_sets_type.get_or_init(only_sets_type)
     }
 
     /// Whether it is a policy, or another event with approvals.
@@ -250,6 +270,20 @@ impl<'a> Current<'a> {
             || self.review().is_some_and(|view| view.disputed)
             || conflicts::has_conflicting_edits(self.log, self.calendars, &self.uid)
     }
+}
+
+/// An event's working copy, and the record of its `source`.
+fn read_copy_and_record<'a>(
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    uid: &str,
+    source: &str,
+) -> (Option<WorkingCopy>, Option<PolicyRecord<'a>>) {
+    let copy = calendars.event(log, uid);
+    let parent = if source == uid { None } else { calendars.event(log, source) };
+    let policy = parent.as_ref().or(copy.as_ref());
+    let record = policy.and_then(|policy| PolicyRecord::of_policy(log, calendars, policy));
+    (copy, record)
 }
 
 /// `None` unless the event is private to a user.

@@ -62,7 +62,7 @@ impl Outbox {
                 Some(state) => *state,
                 None => finality.of(log, calendars, uid),
             };
-            let current = Current::of(log, calendars, uid, state);
+            let current = cache.read(uid, state);
             self.mark(&current, now, |_| true);
             cache.keep(current);
         }
@@ -88,7 +88,7 @@ impl Outbox {
         let watched = self.watched.keys().cloned().collect();
         for (uid, state) in self.assess_finality(cx, &watched) {
             if state != self.finality(&uid) {
-                let current = Current::of(cx.log, cx.calendars, &uid, state);
+                let current = cache.read(&uid, state);
                 self.mark(&current, cx.now, |_| true);
                 cache.keep(current);
             }

@@ -58,9 +58,19 @@ pub(super) fn holding(
 
 /// A digest of the terms without the publication's type, and of whether the system must drop the policy.
 pub(super) fn content(current: &Current<'_>, interest: Interest<'_>) -> [u8; 32] {
-    let terms = policy::comparable(current.terms_for(interest).object());
-    let digest = Sha256::new().chain_update([u8::from(current.is_ended(interest))]);
-    digest.chain_update(approvals::content(&terms)).finalize().into()
+    let is_ended = current.is_ended(interest);
+    let digest = || {
+        let terms = policy::comparable(current.terms_for(interest).object());
+        let digest = Sha256::new().chain_update([u8::from(is_ended)]);
+        digest.chain_update(approvals::content(&terms)).finalize().into()
+    };
+
+    // A tombstone or a stand-in is not one of the event's versions.
+    if current.is_absent(interest) || current.is_masked(interest) {
+        return digest();
+    }
+    let mut known = current.derived.content_digests.borrow_mut();
+    *known.entry((interest.version(), is_ended)).or_insert_with(digest)
 }
 
 /// The last edits and the approvals whose content a delivery carries. A system confirms them by accepting it.

@@ -1,34 +1,75 @@
 //! Keeps the events that one step has read, so that its attempts need not parse and derive them again.
 //!
 //! A new publication is compared with each subscription's row, and then sent to each system, all in one step. The log and the
-//! calendars cannot change in between, because each [`Current`] borrows them.
+//! calendars cannot change in between, because each [`Current`] borrows them. The step then leaves its policies in
+//! [`RecentPolicies`].
+
+use fasti_replication::replica::Replica;
 
 use super::current::Current;
+use super::recent::RecentPolicies;
 use crate::model::systems::DeliveryState;
+use crate::state::CalendarState;
 use crate::state::caching::is_caching;
+use crate::state::calendars::policy_cache;
+use crate::state::rules::effective;
 
 /// A step can change thousands of events. Those beyond this number are read again.
 const EVENTS_MAX: usize = 16;
 
-#[derive(Default)]
 pub(super) struct StepCache<'a> {
+    log: &'a Replica,
+    calendars: &'a CalendarState,
     events: Vec<Current<'a>>,
+    recent: &'a mut RecentPolicies,
 }
 
 impl<'a> StepCache<'a> {
-    /// Keeps an event for any subscription, if there is room.
-    pub(super) fn keep(&mut self, mut current: Current<'a>) {
-        // A recall applies to one subscription only.
-        current.is_recalled = false;
-        if self.events.len() < EVENTS_MAX && is_caching() {
-            self.events.push(current);
+    pub(super) fn new(
+        log: &'a Replica,
+        calendars: &'a CalendarState,
+        recent: &'a mut RecentPolicies,
+    ) -> Self {
+        Self { log, calendars, events: Vec::new(), recent }
+    }
+
+    /// Reads an event with this finality. Give it back with [`Self::keep`].
+    pub(super) fn read(&mut self, uid: &str, finality: DeliveryState) -> Current<'a> {
+        let is_match = |current: &Current<'_>| current.uid == uid && current.finality == finality;
+        if let Some(position) = self.events.iter().position(is_match) {
+            return self.events.swap_remove(position);
+        }
+
+        self.release_record(uid);
+        self.recent.read(self.log, self.calendars, uid, finality)
+    }
+
+    /// A policy shares its record with its meeting and deadlines. If one of them has it here, this makes it available for `uid`.
+    fn release_record(&mut self, uid: &str) {
+        let policy = effective::source(self.calendars, uid);
+        if let Some(holder) = self.events.iter().position(|current| current.source == policy)
+            && policy_cache::accepts(self.calendars, &policy)
+        {
+            self.recent.keep(self.events.swap_remove(holder));
         }
     }
 
-    /// Removes and returns an event, if it was read with this finality.
-    pub(super) fn take(&mut self, uid: &str, finality: DeliveryState) -> Option<Current<'a>> {
-        let is_match = |current: &Current<'_>| current.uid == uid && current.finality == finality;
-        let position = self.events.iter().position(is_match)?;
-        Some(self.events.swap_remove(position))
+    /// Keeps an event for any subscription.
+    pub(super) fn keep(&mut self, mut current: Current<'a>) {
+        // A recall applies to one subscription only.
+        current.is_recalled = false;
+
+        if self.events.len() < EVENTS_MAX && is_caching() {
+            self.events.push(current);
+        } else {
+            self.recent.keep(current);
+        }
+    }
+
+    /// Leaves the step's policies for later steps.
+    pub(super) fn finish(self) {
+        for current in self.events {
+            self.recent.keep(current);
+        }
     }
 }

@@ -26,6 +26,7 @@ pub(crate) mod located;
 pub(crate) mod merge_queue;
 pub(crate) mod open_edits;
 pub(crate) mod people;
+pub(crate) mod policy_cache;
 pub(crate) mod private;
 pub(crate) mod projection;
 mod reader_caches;
@@ -67,7 +68,8 @@ use self::receipt_index::ReceiptIndex;
 use self::recent::RecentUploads;
 use self::required::RequiredMeetings;
 use self::sent::SentIndex;
-use crate::model::read_cache::Caches;
+use crate::model::policy_index::Extent;
+use crate::model::read_cache::{Caches, Stamp};
 use crate::state::approvals::Approvals;
 use crate::state::retention::Retention;
 use crate::state::settings::{Settings, day_in};
@@ -218,12 +220,43 @@ impl CalendarState {
 
     /// The caches to hand to a reader. `None` if this step has outdated them.
     pub(crate) fn reader_caches(&self, log: &Replica) -> Option<Caches> {
-        self.reader_caches.current(Premises::of(log, &self.approvals, &self.settings))
+        self.reader_caches.current(self.premises(log))
+    }
+
+    fn premises(&self, log: &Replica) -> Premises {
+        Premises::of(log, &self.approvals, &self.settings)
+    }
+
+    /// Identifies a policy's state for a cache. `extent_of` finds the entries about an event.
+    ///
+    /// `None` if the policy must not be cached, or if it has an entry beyond the first `length` of the log.
+    pub(crate) fn stamp(
+        &self,
+        log: &Replica,
+        uid: &str,
+        length: Index,
+        extent_of: impl Fn(&str) -> Option<Extent>,
+    ) -> Option<Stamp> {
+        let mut entries = 0;
+        for uid in self.approvals.all_successors(uid).into_iter().chain([uid]) {
+            let extent = extent_of(uid)?;
+            let is_unmerged = self.awaits_merge(log, uid) || self.projection.is_unverified(uid);
+            if extent.last >= length || is_unmerged || self.private.contains(uid) {
+                return None;
+            }
+            entries += u64::from(extent.count);
+        }
+        Some(Stamp { day: self.today(), entries })
+    }
+
+    /// A failed read looks like missing data, so nothing that follows one may be cached.
+    pub(crate) fn has_read_failed(&self, log: &Replica) -> bool {
+        log.graph().has_failed() || self.pages().iter().any(|pages| pages.failed().is_some())
     }
 
     /// Drops the readers' caches if this step has outdated them.
     pub(crate) fn renew_reader_caches(&mut self, log: &Replica) {
-        self.reader_caches.renew(log, Premises::of(log, &self.approvals, &self.settings));
+        self.reader_caches.renew(log, self.premises(log));
     }
 
     /// Tells the readers' index of policies which rows a step has written.

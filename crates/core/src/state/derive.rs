@@ -33,6 +33,7 @@ use crate::model::Appended;
 use crate::state::CalendarState;
 use crate::state::calendars::changes::Change;
 use crate::state::calendars::merge_queue::Job;
+use crate::state::rules::record::recent::RecentRecords;
 
 /// The results of a step.
 #[derive(Default)]
@@ -88,24 +89,30 @@ fn merge(log: &mut Replica, calendars: &mut CalendarState, uid: String, job: Job
 }
 
 /// Ends a step: signs local entries, numbers the changes, detects conflicts and updates the projection.
-pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> Finished {
+///
+/// It leaves the changed policies' records in `records`.
+pub(crate) fn finish_step(
+    log: &mut Replica,
+    calendars: &mut CalendarState,
+    records: &mut RecentRecords,
+) -> Finished {
     let runs = log.seal();
     let log = &*log;
 
     // These have work only after a start or an upgrade.
-    effective::add_missing(log, calendars);
+    effective::add_missing(log, calendars, records);
     let rechecked = effective::resume(log, calendars);
     people::backfill(log, calendars);
 
     // Find the events to store, and make sure that a change names each.
-    let (affected, quiet) = affected::find(log, calendars, rechecked);
+    let (affected, quiet) = affected::find(log, calendars, records, rechecked);
     let Quiet { mut redisplayed, unannounced } = quiet;
     storing::store_unannounced(log, calendars, unannounced);
     add_indirect_changes(log, calendars, &affected, &mut redisplayed);
 
     // An event is stored with its change's number, so the changes come first.
     let (appended, numbers) = store_changes(log, calendars);
-    let alarms = storing::store_affected(log, calendars, affected, &numbers);
+    let alarms = storing::store_affected(log, calendars, records, affected, &numbers);
 
     calendars.backfill_imports();
     calendars.documents_mut().close();

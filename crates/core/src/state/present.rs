@@ -42,7 +42,7 @@ pub(crate) enum Audience {
 }
 
 /// One of a policy's three versions. An event without approvals has no approved version, and the other two are equal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum VersionKind {
     /// It has all edits, adopted or not.
     Working,

@@ -23,7 +23,7 @@ impl Oracles {
                     return Some(format!("office {at} is down"));
                 };
                 if has_pending_merges {
-                    return Some(format!("office {at} has yet to merge events anew"));
+                    return Some(format!("office {at} has yet to merge the queued events"));
                 }
                 let digest = core.frontier();
                 let entries = core.entries();

@@ -87,7 +87,7 @@ impl Current<'_> {
         &'b self,
         interest: Interest<'b>,
     ) -> impl Iterator<Item = &'b Transition> {
-        let Transitions { working, effective, approved } = &self.transitions;
+        let Transitions { working, effective, approved } = &self.derived.transitions;
         let edits =
             working.get_or_init(|| transitions::of_edits(self.log, self.calendars, &self.uid));
         let all = match (&self.record, interest.version()) {

@@ -35,7 +35,7 @@ impl Current<'_> {
     /// The effective version with today's terms, without labels and notes.
     pub(in crate::outbox) fn effective_terms(&self) -> &Event {
         let Some(record) = &self.record else { return &self.working_copy };
-        self.effective_terms.get_or_init(|| {
+        self.derived.effective_terms.get_or_init(|| {
             let content = effective::unlabeled(record);
             Event::new(with_todays_terms(record, &content, record.shown_timeline()))
         })
@@ -61,7 +61,7 @@ impl Current<'_> {
             };
             Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
         };
-        self.effective.get_or_init(build).as_ref()
+        self.derived.effective.get_or_init(build).as_ref()
     }
 
     /// The last approved content, even if it was revoked, or else a tombstone.
@@ -70,7 +70,7 @@ impl Current<'_> {
             return &self.working_copy;
         }
 
-        self.approved.get_or_init(|| {
+        self.derived.approved.get_or_init(|| {
             let versions = self.own_record().and_then(|record| {
                 let content = record.version(Audience::ApprovedSubscriber)?;
                 let today = with_todays_terms(record, content, record.timeline());

@@ -171,7 +171,7 @@ impl ReadPlan {
             let mut rows = BTreeMap::new();
             let mut outdated = BTreeMap::new();
             for uid in uids {
-                let stamp = stamp(log, calendars, stored, &uid, proofs.length);
+                let stamp = calendars.stamp(log, &uid, proofs.length, |uid| stored.extent(uid));
                 if let Some(text) = stamp.and_then(|stamp| proofs.current_row(cache, &uid, stamp)) {
                     rows.insert(uid, text);
                 } else if is_policy(log, calendars, &cut, &uid) {
@@ -214,7 +214,9 @@ impl List<'_> {
     fn item(&self, uid: &str) -> Option<ListedPolicy> {
         let Scope { log, calendars, .. } = self.scope;
         let stamp = match meetings::access(log, calendars, self.actor, uid) {
-            Access::Full => stamp(log, calendars, self.stored, uid, log.graph().len()),
+            Access::Full => {
+                calendars.stamp(log, uid, log.graph().len(), |uid| self.stored.extent(uid))
+            }
             _ => None,
         };
 
@@ -320,44 +322,17 @@ fn stored_policies<'a>(
     if range.limit == PLANNED_POLICIES_MAX && index.scan.get().is_none() {
         // Other readers do not wait for this scan. If one of them finishes its own first, that one stays.
         let scan = stored::scan(log, calendars);
-        if !has_read_failed(log, calendars) {
+        if !calendars.has_read_failed(log) {
             index.scan.get_or_init(|| scan);
         }
     }
     StoredPolicies::indexed(log, calendars, index)
 }
 
-/// `None` if the policy's text must not be cached, or if it has an entry beyond the first `length` of the log.
-fn stamp(
-    log: &Replica,
-    calendars: &CalendarState,
-    stored: StoredPolicies<'_>,
-    uid: &str,
-    length: Index,
-) -> Option<Stamp> {
-    let successors = calendars.approvals().all_successors(uid);
-    let mut entries = 0;
-    for uid in successors.into_iter().chain([uid]) {
-        let extent = stored.extent(uid)?;
-        let is_unmerged =
-            calendars.awaits_merge(log, uid) || calendars.projection().is_unverified(uid);
-        if extent.last >= length || is_unmerged || calendars.private().contains(uid) {
-            return None;
-        }
-        entries += u64::from(extent.count);
-    }
-    Some(Stamp { day: calendars.today(), entries })
-}
-
-/// A failed read looks like missing data, so nothing that follows one may be cached.
-fn has_read_failed(log: &Replica, calendars: &CalendarState) -> bool {
-    log.graph().has_failed() || calendars.pages().iter().any(|pages| pages.failed().is_some())
-}
-
 /// Caches a text and returns it.
 fn keep(scope: Scope<'_>, cache: &dyn TextCache, uid: &str, basis: Basis, text: String) -> String {
     let cached = CachedText { basis: Arc::new(basis), text };
-    if !has_read_failed(scope.log, scope.calendars) {
+    if !scope.calendars.has_read_failed(scope.log) {
         cache.insert(uid, &cached);
     }
     cached.text

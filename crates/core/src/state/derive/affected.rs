@@ -19,6 +19,7 @@ use super::{last_entry, rivals};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, meeting_rooms};
 
 /// The events that a step stores or checks, by UID.
@@ -55,6 +56,7 @@ pub(super) struct Quiet {
 pub(super) fn find(
     log: &Replica,
     calendars: &mut CalendarState,
+    records: &mut RecentRecords,
     rechecked: Option<BTreeSet<String>>,
 ) -> (Affected, Quiet) {
     let mut edits = save_documents(log, calendars);
@@ -67,12 +69,13 @@ pub(super) fn find(
     let outdated_rooms = room_news::find(log, calendars, &with_rivals, &edits);
 
     let edited = Vec::from_iter(edits.into_iter().map(|(uid, changed)| {
-        let versions = effective::versions(log, calendars, calendars.build_event(log, &uid));
+        let versions = effective::edited_versions(log, calendars, records, &uid);
         Edited { uid, changed, versions }
     }));
 
     let stale_policies = calendars.conflicts_mut().take_stale_policies();
-    let mut unedited = changed_policies_and_parts(log, calendars, &stale_policies, &edited);
+    let mut unedited =
+        changed_policies_and_parts(log, calendars, records, &stale_policies, &edited);
     let quiet = add_outdated_rooms(log, calendars, outdated_rooms, rechecked, &mut unedited);
     (Affected { edited, unedited, rebooked, stale_policies }, quiet)
 }
@@ -145,6 +148,7 @@ fn add_private_changes(
 fn changed_policies_and_parts(
     log: &Replica,
     calendars: &mut CalendarState,
+    records: &mut RecentRecords,
     stale_policies: &BTreeSet<String>,
     edited: &[Edited],
 ) -> BTreeMap<String, Projected> {
@@ -161,7 +165,7 @@ fn changed_policies_and_parts(
     let edited_uids = edited.iter().map(|event| &event.uid);
     calendars.dated_mut().recheck_sign_offs(candidates.iter().copied().chain(edited_uids));
 
-    let mut changed = effective::outdated(log, calendars, candidates.into_iter());
+    let mut changed = effective::outdated(log, calendars, records, candidates.into_iter());
     let policies = edited.iter().map(|event| (&event.uid, &event.versions)).chain(&changed);
     let parts: Vec<_> = policies
         .flat_map(|(uid, versions)| effective::changed_parts(calendars, uid, versions))

@@ -15,6 +15,7 @@ use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, effective};
 
 /// An event's versions, ready to be stored. `None` removes the event.
@@ -32,10 +33,40 @@ pub(super) fn versions(
     })
 }
 
+/// The versions of an event that this step has edited.
+pub(super) fn edited_versions(
+    log: &Replica,
+    calendars: &CalendarState,
+    records: &mut RecentRecords,
+    uid: &str,
+) -> Projected {
+    records.forget(uid);
+    let copy = calendars.build_event(log, uid)?;
+    let effective = derive_and_keep(log, calendars, records, &copy);
+    Some((copy, effective))
+}
+
+/// Like [`effective::of`]. A policy's record is kept, because the step needs it again.
+fn derive_and_keep(
+    log: &Replica,
+    calendars: &CalendarState,
+    records: &mut RecentRecords,
+    copy: &WorkingCopy,
+) -> Effective {
+    let record = PolicyRecord::of_policy(log, calendars, copy);
+    let Some(record) = record.filter(|_| !parts::is_part(&copy.uid)) else {
+        return effective::of(log, calendars, copy);
+    };
+    let effective = effective::of_record(&record);
+    records.keep(record);
+    effective
+}
+
 /// Those of these unedited policies whose stored effective version is outdated.
 pub(super) fn outdated<'a>(
     log: &Replica,
     calendars: &mut CalendarState,
+    records: &mut RecentRecords,
     uids: impl Iterator<Item = &'a String>,
 ) -> BTreeMap<String, Projected> {
     let mut outdated = BTreeMap::new();
@@ -45,7 +76,7 @@ pub(super) fn outdated<'a>(
             continue;
         }
 
-        let effective = effective::of(log, calendars, &copy);
+        let effective = derive_and_keep(log, calendars, records, &copy);
         let is_current = calendars.projection().has_effective(uid, &effective)
             && !calendars.dated().has_expired(uid);
         calendars.dated_mut().set_validity(uid, effective.validity.as_ref());
@@ -143,14 +174,19 @@ fn has_outdated_revocation(log: &Replica, calendars: &CalendarState, uid: &str) 
 
 /// Stores the effective versions that release 0.1 lacked, without delivering the policies again.
 /// Those whose approval changes what calendars show are left to the step, which delivers them to calendars.
-pub(super) fn add_missing(log: &Replica, calendars: &mut CalendarState) {
+pub(super) fn add_missing(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    records: &mut RecentRecords,
+) {
     if !calendars.projection_mut().begin_effective_versions() {
         return;
     }
 
     let mut uids = calendars.projection().policy_uids();
     uids.extend(calendars.approvals().policies().map(|(uid, _)| uid.clone()));
-    let mut missing = outdated(log, calendars, uids.iter().filter(|uid| !parts::is_part(uid)));
+    let policies = uids.iter().filter(|uid| !parts::is_part(uid));
+    let mut missing = outdated(log, calendars, records, policies);
     missing.retain(|_, versions| {
         let Some((_, effective)) = versions else { return false };
         effective.approval.is_none_or(|status| {

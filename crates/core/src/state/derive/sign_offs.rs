@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use fasti_base::error::Object;
+use fasti_base::ids::OfficeId;
 use fasti_policy::duties::Request;
 use fasti_policy::{self as policy, parts};
 use fasti_replication::log::row::Release;
@@ -25,6 +26,7 @@ use crate::state::calendars::working_copy::{WorkingCopy, add_derived, remove_der
 use crate::state::present::Audience;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::recent::RecentRecords;
 
 /// The events for one policy's requests.
 #[derive(Default)]
@@ -33,15 +35,22 @@ struct Shown {
     events: BTreeMap<String, Object>,
     /// The days on which they stay the same. `None` if the policy has no requests.
     validity: Option<Range<Date>>,
+    /// The policy's creator, which is theirs too.
+    creator: Option<OfficeId>,
 }
 
 /// Updates the outdated events, after [`super::finish_step`]. `now` is a Unix time in milliseconds.
-pub(crate) fn update(log: &Replica, calendars: &mut CalendarState, now: i64) {
+pub(crate) fn update(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    records: &mut RecentRecords,
+    now: i64,
+) {
     let mut changed = BTreeMap::new();
     for uid in outdated(log, calendars) {
         // A policy that awaits its merge becomes outdated again afterward.
         if !calendars.awaits_merge(log, &uid) {
-            add_changes(log, calendars, &uid, now, &mut changed);
+            add_changes(log, calendars, records, &uid, now, &mut changed);
         }
     }
     if changed.is_empty() {
@@ -58,18 +67,15 @@ pub(crate) fn update(log: &Replica, calendars: &mut CalendarState, now: i64) {
 fn add_changes(
     log: &Replica,
     calendars: &mut CalendarState,
+    records: &mut RecentRecords,
     uid: &str,
     now: i64,
     changed: &mut BTreeMap<String, Projected>,
 ) {
-    let copy = calendars.projection().working_copy(uid);
-    let creator = copy.as_ref().and_then(|copy| copy.creator);
-    let Shown { events, validity } = match copy {
-        Some(copy) if log.may_write() && !calendars.private().contains(uid) => {
-            shown(&PolicyRecord::of(log, calendars, copy)).unwrap_or_default()
-        }
-        _ => Shown::default(),
-    };
+    let can_sign_off = log.may_write() && !calendars.private().contains(uid);
+    let found =
+        if can_sign_off { records.read(log, calendars, uid, shown).flatten() } else { None };
+    let Shown { events, validity, creator } = found.unwrap_or_default();
     calendars.dated_mut().set_sign_off_validity(uid, validity.as_ref());
 
     // Start by removing every stored event. Then keep or replace those that are still shown.
@@ -157,5 +163,5 @@ fn shown(record: &PolicyRecord<'_>) -> Option<Shown> {
 
     let start = change_days.range(..=today).next_back().copied().unwrap_or(Date::MIN);
     let end = change_days.into_iter().find(|day| *day > today).unwrap_or(Date::MAX);
-    Some(Shown { events, validity: Some(start..end) })
+    Some(Shown { events, validity: Some(start..end), creator: record.working().creator })
 }

@@ -19,13 +19,14 @@ use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::collisions::typed;
 use crate::state::rules::conflicts::{detect, moved};
-use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, history};
 
 /// Stores the affected events, and updates their conflicts. Returns the alarms about events that cannot be merged.
 pub(super) fn store_affected(
     log: &Replica,
     calendars: &mut CalendarState,
+    records: &mut RecentRecords,
     affected: Affected,
     numbers: &ChangeNumbers,
 ) -> Vec<String> {
@@ -56,7 +57,7 @@ pub(super) fn store_affected(
 
     // These conflicts are computed from the stored events, so they come last.
     for uid in stale_policies {
-        let contest = PolicyRecord::now(log, calendars, &uid).contest();
+        let contest = records.read(log, calendars, &uid, |record| record.contest()).flatten();
         calendars.conflicts_mut().set_policy(uid, contest);
     }
     for uid in rebooked {

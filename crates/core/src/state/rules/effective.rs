@@ -49,6 +49,10 @@ pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -
 
 /// Like [`of`], for a policy or an event with approvals.
 pub(crate) fn of_record(record: &PolicyRecord<'_>) -> Effective {
+    record.effective(derive).clone()
+}
+
+fn derive(record: &PolicyRecord<'_>) -> Effective {
     let working = record.working();
     let approval = record.reviewed().map(|&PolicyView { state, changed, disputed, .. }| {
         ApprovalStatus { state, changed, disputed }

@@ -19,6 +19,7 @@ pub(crate) mod discards;
 pub(crate) mod endings;
 mod erasure;
 pub(crate) mod pending;
+pub(crate) mod recent;
 mod refusals;
 pub(crate) mod sign_offs;
 mod timelines;
@@ -53,6 +54,7 @@ use crate::state::CalendarState;
 use crate::state::approvals::Policy;
 use crate::state::calendars::conflicts::Contest;
 use crate::state::calendars::dated::Notable;
+use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Audience, VersionKind};
 
@@ -102,6 +104,7 @@ struct Cache {
     versions: OnceCell<PolicyVersions>,
     sign_offs: OnceCell<Vec<Signed>>,
     audiences: OnceCell<Vec<audience::Version>>,
+    effective: OnceCell<Effective>,
 }
 
 /// The result of reading the working copy.
@@ -156,9 +159,13 @@ impl<'a> PolicyRecord<'a> {
         calendars: &'a CalendarState,
         copy: &WorkingCopy,
     ) -> Option<Self> {
+        Self::is_needed(calendars, copy).then(|| Self::of(log, calendars, copy.clone()))
+    }
+
+    /// Whether an event is a policy, or has approvals.
+    fn is_needed(calendars: &CalendarState, copy: &WorkingCopy) -> bool {
         let is_policy = copy.event.policy().is_some() || policy::id_of(&copy.uid).is_some();
-        let has_record = is_policy || policies::has_approvals(calendars, &copy.uid);
-        has_record.then(|| Self::of(log, calendars, copy.clone()))
+        is_policy || policies::has_approvals(calendars, &copy.uid)
     }
 
     /// Replaces the working copy, and drops every cached part.
@@ -173,6 +180,7 @@ impl<'a> PolicyRecord<'a> {
             let mut timeline = timelines::adopted(&self);
             timeline.closures.clone_from(closures);
             self.cache.timeline = timeline.into();
+            self.cache.effective.take();
         }
         self
     }
@@ -262,6 +270,11 @@ impl<'a> PolicyRecord<'a> {
         let mut edits = self.scope.early_edits(&self.uid, |edit| !follows_approval(edit));
         edits.retain(|edit| !self.lifecycle.holds_back(*edit));
         edits
+    }
+
+    /// The version that this office's calendars show. `derive` computes it on first use.
+    pub(super) fn effective(&self, derive: fn(&Self) -> Effective) -> &Effective {
+        self.cache.effective.get_or_init(|| derive(self))
     }
 
     /// The versions that offices can receive and sign off.
@@ -378,9 +391,11 @@ impl PolicyRecord<'_> {
     }
 
     /// The policy as an item in the list of conflicts. `None` unless approvers disagree, or a change is pending.
-    pub(crate) fn contest(self) -> Option<Contest> {
-        let PolicyView { version, changed, disputed, .. } = self.existing()?.into_view();
-        (changed || disputed).then_some(Contest { version, is_disputed: disputed })
+    pub(crate) fn contest(&self) -> Option<Contest> {
+        let view = self.reviewed().filter(|view| view.changed || view.disputed)?;
+        self.load()
+            .exists
+            .then(|| Contest { version: view.version.clone(), is_disputed: view.disputed })
     }
 }
 

@@ -219,6 +219,8 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
     all.push((Output::Cache, "the cached list or schedule".into(), cached_texts(world, office)));
     let duties = world.serve(office, async |server| server.cached_duties().await).unwrap();
     all.push((Output::Cache, "the index of duties".into(), duties.into()));
+    let recent = world.network.nodes[&office].core.recent_policy_texts().concat();
+    all.push((Output::Cache, "the cache of recent policies".into(), recent.into()));
 
     let schedule = "report?schedule=true&format=csv";
     let lists = [

@@ -25,6 +25,7 @@ use super::{PROOF_BYTES_MAX, ProofError, Sealed, Verified};
 use crate::model::evidence::{Question, digest};
 use crate::model::report_rules::ReportRules;
 use crate::query::report::{Bundle, legacy, report_of_all};
+use crate::state::rules::record::recent::RecentRecords;
 use crate::state::{CalendarState, derive};
 
 /// The estimated memory for an entry, apart from its content. An entry is in memory both before and after validation.
@@ -126,7 +127,7 @@ impl Gathering {
 
     /// Stores the pending writes, as a node does after each step.
     fn finish_step(&mut self) -> Result<(), ProofError> {
-        derive::finish_step(&mut self.log, &mut self.calendars);
+        derive::finish_step(&mut self.log, &mut self.calendars, &mut RecentRecords::default());
         // A verifier writes no receipts.
         self.calendars.receipts_mut().take_new_versions();
         let mut writes = self.log.take_writes()?;

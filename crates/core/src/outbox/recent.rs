@@ -1,0 +1,61 @@
+//! Keeps the policies that changed last from one step to the next.
+//!
+//! For example, a publication arrives. That step builds its record for calendars, and its delivery adds a digest of the terms. When
+//! all offices hold the publication, a later step compares it with each system's copy again, and needs to compute neither.
+
+use fasti_replication::replica::Replica;
+
+use super::current::{Current, Derived};
+use crate::model::systems::DeliveryState;
+use crate::state::CalendarState;
+use crate::state::calendars::policy_cache::PolicyCache;
+use crate::state::rules::record::recent::RecentRecords;
+
+/// What the engine has derived from the policies that changed last.
+#[derive(Default)]
+pub(crate) struct RecentPolicies {
+    pub(crate) records: RecentRecords,
+    /// The versions, digests and transitions that deliveries have derived from those records.
+    derived: PolicyCache<Derived>,
+}
+
+impl RecentPolicies {
+    /// Reads an event as [`Current::of`] does. Give it back with [`Self::keep`].
+    pub(super) fn read<'a>(
+        &mut self,
+        log: &'a Replica,
+        calendars: &'a CalendarState,
+        uid: &str,
+        finality: DeliveryState,
+    ) -> Current<'a> {
+        let derived = self.derived.take(log, calendars, uid).unwrap_or_default();
+        let cached_record = |policy: &str| self.records.take(log, calendars, policy);
+        Current::reusing(log, calendars, uid, finality, cached_record, derived)
+    }
+
+    pub(super) fn keep(&mut self, current: Current<'_>) {
+        let Current { log, calendars, uid, record, derived, .. } = current;
+        if let Some(record) = record {
+            self.records.keep(record);
+            self.derived.put(log, calendars, &uid, derived);
+        }
+    }
+
+    /// Call for each event that a step has stored, because its record may be a new one.
+    pub(super) fn note_change(&mut self, uid: &str) {
+        self.derived.forget(uid);
+    }
+
+    /// See [`PolicyCache::drop_outdated`].
+    pub(crate) fn drop_outdated(&mut self, log: &Replica, calendars: &CalendarState) {
+        self.records.drop_outdated(log, calendars);
+        self.derived.drop_outdated(log, calendars);
+    }
+
+    /// All cached versions, so that a test can look for erased content.
+    #[cfg(feature = "mutations")]
+    pub(crate) fn texts(&self) -> Vec<String> {
+        let derived = self.derived.values().map(|derived| format!("{derived:?}"));
+        self.records.texts().chain(derived).collect()
+    }
+}

@@ -1,0 +1,92 @@
+//! Reuses the records of the policies that changed last, with all parts that were computed so far.
+//!
+//! Only the engine does so, at the end of a step, when no command can change or undo an entry. A record borrows the log, so the
+//! [`PolicyCache`] holds it without its scope.
+
+use fasti_replication::replica::Replica;
+
+use super::versions::Listing;
+use super::{Cache, PolicyRecord, WorkingSource};
+use crate::state::CalendarState;
+use crate::state::calendars::policy_cache::PolicyCache;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::lifecycle::Lifecycle;
+
+#[derive(Default)]
+pub(crate) struct RecentRecords(PolicyCache<Detached>);
+
+/// The parts of a record that take work to compute.
+struct Detached {
+    lifecycle: Lifecycle,
+    has_status_edits: bool,
+    cache: Cache,
+}
+
+impl RecentRecords {
+    /// Takes out a policy's present record, if it is cached. Give it back with [`Self::keep`].
+    pub(crate) fn take<'a>(
+        &mut self,
+        log: &'a Replica,
+        calendars: &'a CalendarState,
+        uid: &str,
+    ) -> Option<PolicyRecord<'a>> {
+        let Detached { lifecycle, has_status_edits, cache } = self.0.take(log, calendars, uid)?;
+        let scope = Scope::now(log, calendars);
+        Some(PolicyRecord {
+            scope,
+            uid: uid.to_owned(),
+            today: calendars.today(),
+            statements: scope.statements(uid),
+            lifecycle,
+            listing: Listing::All,
+            has_status_edits,
+            working_source: WorkingSource::Stored,
+            assumes_approval: false,
+            cache,
+        })
+    }
+
+    /// Keeps a record of all entries, today. It is dropped if its event is gone, or is an ordinary one.
+    pub(crate) fn keep(&mut self, record: PolicyRecord<'_>) {
+        let Scope { log, calendars, .. } = record.scope;
+        let loaded = record.load();
+        if loaded.exists && PolicyRecord::is_needed(calendars, &loaded.copy) {
+            let PolicyRecord { uid, lifecycle, has_status_edits, cache, .. } = record;
+            self.0.put(log, calendars, &uid, Detached { lifecycle, has_status_edits, cache });
+        }
+    }
+
+    /// Reads the result of [`PolicyRecord::now`]. `None` if the event does not exist.
+    pub(crate) fn read<T>(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        uid: &str,
+        read: impl FnOnce(&PolicyRecord<'_>) -> T,
+    ) -> Option<T> {
+        let cached = self.take(log, calendars, uid);
+        let record = cached.or_else(|| PolicyRecord::now(log, calendars, uid).existing())?;
+        let result = read(&record);
+        self.keep(record);
+        Some(result)
+    }
+
+    pub(crate) fn forget(&mut self, uid: &str) {
+        self.0.forget(uid);
+    }
+
+    /// See [`PolicyCache::drop_outdated`].
+    pub(crate) fn drop_outdated(&mut self, log: &Replica, calendars: &CalendarState) {
+        self.0.drop_outdated(log, calendars);
+    }
+
+    /// The versions in each record, so that a test can look for erased content.
+    #[cfg(feature = "mutations")]
+    pub(crate) fn texts(&self) -> impl Iterator<Item = String> {
+        self.0.values().map(|Detached { lifecycle, cache, .. }| {
+            let working = cache.working.get().map(|loaded| &loaded.copy);
+            let adopted = lifecycle.separate_content();
+            format!("{working:?} {adopted:?} {:?} {:?}", cache.view, cache.effective)
+        })
+    }
+}
