@@ -299,7 +299,8 @@ test('an approver previews everything that a signature covers, can cancel, and s
   const sign = page.getByRole('button', { name: 'Approve', exact: true });
   // The text changes between the click and the approval.
   await page.route(/approve\?dry_run/, async (route) => {
-    const response = await route.fetch();
+    // Firefox does not show Playwright the request's body.
+    const response = await route.fetch({ postData: {} });
     await core.patch('policy-FEES', { description: 'Fees triple.' });
     await route.fulfill({ response });
   });
