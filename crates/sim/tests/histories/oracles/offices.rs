@@ -15,7 +15,7 @@ use crate::histories::world::{World, items, text};
 /// A renamed office has this after its name, which keeps its place in sorted lists.
 pub(crate) const NEW_SUFFIX: &str = " East";
 
-const REPORT: Fault = Fault(Rule::PastStays, "a report");
+pub(crate) const REPORT: Fault = Fault(Rule::PastStays, "a report");
 const UPDATE: Fault = Fault(Rule::PastStays, "an update with a former office");
 
 /// What one office reports about the days before today, with all offices under their first names.
