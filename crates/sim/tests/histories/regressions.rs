@@ -35,6 +35,23 @@ fn choosing_the_earlier_passages_reaches_later_amendments() {
 }
 
 #[test]
+fn a_request_goes_to_another_office_if_four_eyes_bars_the_local_approvers() {
+    let edit = |by, fields: serde_json::Value| Step::Publish {
+        by,
+        policy: "A",
+        kind: "policy_update",
+        fields: fields.as_object().unwrap().clone(),
+    };
+    assert_passes(&[
+        start(),
+        approve(),
+        edit(Actor(Denver, User::Ann), json!({ "limit": 2 })),
+        edit(Denver.operator(), json!({ "end_date": "2090-06-01" })),
+        edit(bob(Boston), json!({ "title": "Trips" })),
+    ]);
+}
+
+#[test]
 fn every_route_books_the_day_of_the_rooms_office() {
     // Sydney's clocks go back on this day, so it has 25 hours.
     let day = "2090-04-02".parse().unwrap();

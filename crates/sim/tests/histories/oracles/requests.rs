@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule};
 use crate::histories::passages::{self, TEXT};
@@ -112,15 +112,7 @@ impl Requests {
             }
             let is_listed = match request.place(world, approver.0) {
                 Place::Adopted | Place::Nowhere => true,
-                // Four eyes bars the user after her own edit, and the office after one by its synced calendar.
-                Place::WorkingCopy => {
-                    let lists = [approver, approver.0.operator()].map(|by| duties(world, by));
-                    lists.iter().flatten().any(|duty| {
-                        let is_request =
-                            duty["kind"] == "approve" && duty["subject"] == request.policy;
-                        is_request || duty["conflict"]["uid"] == view["uid"]
-                    })
-                }
+                Place::WorkingCopy => is_change_listed(world, approver, &request.policy),
                 Place::Conflict(id) => duties(world, approver).iter().any(|duty| duty["id"] == id),
             };
             if !is_listed {
@@ -219,6 +211,35 @@ fn is_by(edit: &Value, Actor(office, user): Actor) -> bool {
 fn history(world: &mut World, by: Actor, policy: &str, limit: usize) -> Vec<Value> {
     let path = format!("/v1/events/{}/history?limit={limit}", policy_uid(policy));
     items(&world.find(by.0.operator(), &path)["edits"]).to_vec()
+}
+
+/// Whether an approver has the duty to decide on a policy's working copy.
+///
+/// Four eyes bars the user after her own edit, and her office's token after one by its systems. Only if it bars both is the
+/// duty left to Core, the other office that approves.
+fn is_change_listed(world: &mut World, approver: Actor, policy: &str) -> bool {
+    let local = [approver, approver.0.operator()];
+    if local.iter().any(|by| has_duty_to_decide(world, *by, policy)) {
+        return true;
+    }
+
+    let are_both_barred = local.iter().all(|by| is_barred(world, *by, policy));
+    let at_core = [Actor(Office::Core, User::Ann), Office::Core.operator()];
+    are_both_barred && at_core.iter().any(|by| has_duty_to_decide(world, *by, policy))
+}
+
+fn has_duty_to_decide(world: &mut World, by: Actor, policy: &str) -> bool {
+    duties(world, by).iter().any(|duty| {
+        let is_request = duty["kind"] == "approve" && duty["subject"] == policy;
+        is_request || duty["conflict"]["uid"] == policy_uid(policy)
+    })
+}
+
+/// Whether the four-eyes rule refuses this user's approval.
+fn is_barred(world: &mut World, by: Actor, policy: &str) -> bool {
+    let line = format!("POST /v1/policies/{policy}/approve?dry_run=true");
+    let response = world.send(by, &line, &json!({}));
+    response.status == 403 && response.text().contains("only other users can approve")
 }
 
 fn duties(world: &mut World, by: Actor) -> Vec<Value> {
