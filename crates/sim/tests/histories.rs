@@ -10,6 +10,7 @@
 mod audiences;
 mod caches;
 mod calendar_server;
+mod cancellations;
 mod client;
 mod conflicts;
 mod document_store;

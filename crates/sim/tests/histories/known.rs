@@ -1,7 +1,7 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, offices, own_values};
+use super::oracles::{Fault, offices};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
@@ -10,8 +10,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // An office is removed before its systems confirm a policy. A schedule of past days then has "2 of 2" confirmed, not "2 of 3".
     (offices::REPORT, &[5_397_201_473_977, 5_397_201_473_989]),
-    // An edit of a canceled first proposal is stored and answered as pending, but leaves the user's text document.
-    (own_values::HIDDEN, &[5_396_760_001_816]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {

@@ -32,7 +32,6 @@ use std::collections::BTreeMap;
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
 use fasti_events::event;
-use fasti_events::status::Status;
 use fasti_policy::duties::Request;
 use fasti_policy::fields::TITLE;
 use fasti_policy::timeline::Timeline;
@@ -358,16 +357,13 @@ impl PolicyRecord<'_> {
 
     /// Whether the working copy has terms that only an approval can put in force.
     pub(crate) fn awaits_approval(&self) -> bool {
-        // An author discards a draft by canceling it.
-        let is_discarded = || Status::has_cancellation(self.working().event.object());
-
         match self.stage() {
             PolicyStage::Published | PolicyStage::Approved => {
                 self.protected().is_some() && self.view().changed
             }
-            PolicyStage::Draft | PolicyStage::Proposed => !is_discarded(),
+            PolicyStage::Draft | PolicyStage::Proposed => !discards::is_all_canceled(self),
             PolicyStage::Rejected | PolicyStage::Revoked => {
-                refusals::has_later_work(self) && !is_discarded()
+                refusals::has_later_work(self) && !discards::is_all_canceled(self)
             }
         }
     }

@@ -14,12 +14,14 @@ use std::collections::BTreeSet;
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat, Leaf};
 use fasti_events::responses;
+use fasti_events::status::Status;
 use fasti_policy::{amendments, marks, selection, text};
 use fasti_replication::log::graph::Index;
 
 use super::PolicyRecord;
 use crate::state::approvals::{Ignoring, StatementKind, content, is_same_substance};
 use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::documents::footprints::Footprint;
 use crate::state::rules::adoption::{Scope, approvals_in};
 use crate::state::rules::history;
 
@@ -114,6 +116,21 @@ pub(super) fn proposals(
     }
     ended.retain(|proposal| proposed_lost_change(record, *proposal));
     ended
+}
+
+/// Whether a cancellation has discarded all work on a draft, or on a policy that an approver rejected or revoked.
+///
+/// It discards only the edits that precede it. If Ben cancels a draft and Dana then edits it, her edit is pending.
+pub(super) fn is_all_canceled(record: &PolicyRecord<'_>) -> bool {
+    if !Status::has_cancellation(record.working().event.object()) {
+        return false;
+    }
+
+    let writes_status = |edit: &Footprint| Status::FIELDS.iter().any(|field| edit.writes(field));
+    let status_edits = record.scope.edits_after(&record.uid, &[], writes_status);
+    let later_edits =
+        record.scope.edits_after(&record.uid, &status_edits, |edit| edit.paths().any(is_term));
+    later_edits.is_empty()
 }
 
 /// Whether a published edit left the published terms as they were.
