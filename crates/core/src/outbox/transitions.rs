@@ -8,6 +8,8 @@
 //! Each version has its own history. The *working copy* changes with every edit, the *approved* version with approvers'
 //! decisions, and the *effective* version, which calendars show, with both.
 
+use std::collections::BTreeSet;
+
 use fasti_base::ids::OfficeId;
 use fasti_calendar::Kind;
 use fasti_events::document::{Edit, Written, author, written_by};
@@ -59,6 +61,19 @@ pub(super) fn is_canceled(event: &Event) -> bool {
 /// The transitions of the working copy, in the order of arrival. Each edit yields the type of the resulting version, and before
 /// that the type that it published, if any. So the same transition can appear twice.
 pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Transition> {
+    of_edits_with(log, calendars, uid, &BTreeSet::new())
+}
+
+/// Like [`of_edits`], if some edits are held back until an approval. Those cancel or reinstate nothing for the other edits.
+///
+/// For example, Ana proposes to cancel a published policy, and Ben then publishes a new limit. The working copy is canceled,
+/// but calendars show Ben's edit, so it is an update.
+fn of_edits_with(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    held_back: &BTreeSet<Index>,
+) -> Vec<Transition> {
     let mut types = FieldHistory::new(Policy::KIND_PATH);
     let mut statuses = FieldHistory::new(Status::field(Kind::Event));
     let mut ends = FieldHistory::new(Policy::END_PATH);
@@ -83,10 +98,19 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
         statuses.add(log, at, written.remove(statuses.path));
         ends.add(log, at, written.remove(ends.path));
 
-        // An edit stores only the fields that changed, so a repeated value comes from an ancestor.
-        let end = ends.seen_by(log, calendars, at).and_then(|day| day.parse().ok());
-        let published = types.seen_by(log, calendars, at).and_then(|name| name.parse().ok());
-        let is_canceled = statuses.seen_by(log, calendars, at).as_deref() == Some(Status::CANCELED);
+        let is_published = !held_back.contains(&at);
+        let is_pending = |write: &FieldWrite| is_published && held_back.contains(&write.at);
+        let is_pending_cancel = |write: &FieldWrite| {
+            is_pending(write) && write.value.leaf.as_str() == Some(PolicyKind::Cancel.as_str())
+        };
+
+        // An edit stores only the fields that changed, so a repeated value comes from an ancestor, even from a pending one.
+        let end = ends.seen_by(log, calendars, at, |_| false);
+        let end = end.and_then(|day| day.parse().ok());
+        let published = types.seen_by(log, calendars, at, is_pending_cancel);
+        let published = published.and_then(|name| name.parse().ok());
+        let status = statuses.seen_by(log, calendars, at, is_pending);
+        let is_canceled = status.as_deref() == Some(Status::CANCELED);
 
         let office = graph.author(at);
         let transition = |kind| Transition { at, kind, office, end };
@@ -170,7 +194,11 @@ fn repeats_approved_end(
 }
 
 /// The transitions of the effective version: edits until the first approval, and decisions after it.
-pub(super) fn of_effective(record: &PolicyRecord<'_>, edits: &[Transition]) -> Vec<Transition> {
+pub(super) fn of_effective(
+    record: &PolicyRecord<'_>,
+    uid: &str,
+    edits: &[Transition],
+) -> Vec<Transition> {
     let follows_approval = |found: &Transition| {
         approvals_in(&record.statements)
             .any(|at| at != found.at && record.scope.precedes(at, found.at))
@@ -187,8 +215,16 @@ pub(super) fn of_effective(record: &PolicyRecord<'_>, edits: &[Transition]) -> V
         adopts_edits || follows_approval(decision)
     };
 
+    // Most policies were never canceled, which spares reading their history again.
+    let has_cancellation = edits.iter().any(|edit| edit.kind == PolicyKind::Cancel);
+    let shown_edits = if has_cancellation {
+        of_edits_with(record.scope.log, record.scope.calendars, uid, lifecycle.held_back())
+    } else {
+        edits.to_vec()
+    };
+
     let decisions = of_decisions(record, edits).into_iter().filter(changes_version);
-    edits.iter().copied().filter(|edit| !is_pending(edit)).chain(decisions).collect()
+    shown_edits.into_iter().filter(|edit| !is_pending(edit)).chain(decisions).collect()
 }
 
 /// A version's type, given the last type that was published.
@@ -230,15 +266,21 @@ impl FieldHistory {
         true
     }
 
-    /// The value that the author of an edit saw after making it.
-    fn seen_by(&self, log: &Replica, calendars: &CalendarState, edit: Index) -> Option<String> {
+    /// The value that the author of an edit saw after making it, without the writes that are ignored.
+    fn seen_by(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+        edit: Index,
+        is_ignored: impl Fn(&FieldWrite) -> bool,
+    ) -> Option<String> {
         let graph = log.graph();
         let known = self.writes.iter().filter(|write| graph.is_ancestor(write.at, &[edit]));
 
         // From the newest on, collect the values that no other known write replaced.
         let mut writers = Vec::new();
         let mut concurrent = Vec::new();
-        for write in known.rev() {
+        for write in known.rev().filter(|write| !is_ignored(write)) {
             if !graph.is_ancestor(write.at, &writers) {
                 writers.push(write.at);
                 concurrent.push(write.value.clone());

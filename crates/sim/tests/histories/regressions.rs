@@ -5,7 +5,7 @@ use serde_json::json;
 use super::oracles::{Fault, copies, meetings};
 use super::passages::TEXT;
 use super::run::run;
-use super::sample::{approve, bob, decide, replace, start, update, webhook};
+use super::sample::{approve, bob, decide, publish, replace, start, update, webhook};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
     Actor, BookingRoute, Connection, Crash, DayBooking, Edit, Ending, Fidelity, Filter, Format,
@@ -580,6 +580,23 @@ fn a_clients_value_is_pending_only_if_it_repeats_the_pending_one() {
         let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
         assert!(notes.contains(expected), "{notes}");
     }
+}
+
+#[test]
+fn a_pending_cancellation_hides_no_update_from_a_type_filter() {
+    let (version, format) = (Version::Effective, Format::CloudEvents);
+    let updates = Filter { types: vec!["policy_update"], ..Filter::default() };
+    assert_passes(&[
+        Step::FilteredWebhook(Core, version, format, updates),
+        Step::Webhook(Core, version, format),
+        publish("policy_start", &json!({ "start_date": "2090-03-13" })),
+        approve(),
+        publish("policy_cancel", &json!({})),
+        update(&json!({})),
+        // The erasure leaves a published policy, whose cancellation is still pending.
+        Step::Erase { uid: "policy-A".into(), only_history: true },
+        update(&json!({ "fasti:implement_by": "2090-03-20" })),
+    ]);
 }
 
 /// Repeats a history with a crash before each of the office's commits in the last step.

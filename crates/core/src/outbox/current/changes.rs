@@ -93,7 +93,7 @@ impl Current<'_> {
         let all = match (&self.record, interest.version()) {
             (None, _) | (_, VersionKind::Working) => edits,
             (Some(record), VersionKind::Effective) => {
-                effective.get_or_init(|| transitions::of_effective(record, edits))
+                effective.get_or_init(|| transitions::of_effective(record, &self.uid, edits))
             }
             (Some(record), VersionKind::Approved) => {
                 approved.get_or_init(|| transitions::of_decisions(record, edits))
