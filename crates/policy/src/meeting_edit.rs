@@ -324,6 +324,10 @@ impl MeetingSeries {
         let wanted = self.slots(edited, earliest);
         let Some(next) = wanted.first() else { return MeetingEdit::dropped(Dropped::Deletion) };
 
+        // A pending change can move the first day from March to May, while calendars still show a series from April.
+        let is_postponed = earliest < first_day;
+        let first_day = if is_postponed { Timeline::of(&self.shown).first } else { first_day };
+
         let last_day = self.event.get(RULES).and_then(|rules| rules[0]["until"].as_str());
         let search = AmendmentSearch {
             series: self,

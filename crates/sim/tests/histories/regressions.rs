@@ -599,6 +599,24 @@ fn a_pending_cancellation_hides_no_update_from_a_type_filter() {
     ]);
 }
 
+#[test]
+fn a_meeting_is_rescheduled_twice_while_a_later_first_day_is_pending() {
+    let reschedule = |hour| Step::EditCalendar {
+        place: Place::Synced(Core),
+        item: Item::MeetingOf("A"),
+        edit: Edit::Reschedule(hour),
+    };
+    assert_passes(&[
+        Step::SyncCalendar(Core),
+        start(),
+        update(&json!({ "title": "Trips", "fasti:from": "2090-03-21" })),
+        approve(),
+        update(&json!({ "start_date": "2090-04-02" })),
+        reschedule(14),
+        reschedule(15),
+    ]);
+}
+
 /// Repeats a history with a crash before each of the office's commits in the last step.
 #[track_caller]
 fn assert_survives_crashes(office: Office, steps: &[Step]) {
