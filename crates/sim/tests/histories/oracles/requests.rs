@@ -17,6 +17,8 @@ pub(crate) const UNLISTED: Fault = Fault(Rule::RolesHold, "a pending value is on
 pub(crate) const UNTOLD: Fault = Fault(Rule::RolesHold, "a pending value ends without a notice");
 
 const FOLLOWED: [&str; 4] = ["/title", "/limit", "policy/start", "policy/end"];
+const CORE_APPROVERS: [Actor; 2] =
+    [Actor(Office::Core, User::Ann), Actor(Office::Core, User::Operator)];
 
 /// The pending values whose result is not yet known.
 #[derive(Clone, Default)]
@@ -116,7 +118,10 @@ impl Requests {
                 Place::Conflict(id) => duties(world, approver).iter().any(|duty| duty["id"] == id),
             };
             if !is_listed {
-                findings.add(UNLISTED, format!("{request:?}"));
+                let mut barred = vec![approver, approver.0.operator()];
+                barred.extend(CORE_APPROVERS);
+                barred.retain(|by| is_barred(world, *by, &request.policy));
+                findings.add(UNLISTED, format!("{request:?}; four eyes bars {barred:?}"));
             }
         }
     }
@@ -224,8 +229,7 @@ fn is_change_listed(world: &mut World, approver: Actor, policy: &str) -> bool {
     }
 
     let are_both_barred = local.iter().all(|by| is_barred(world, *by, policy));
-    let at_core = [Actor(Office::Core, User::Ann), Office::Core.operator()];
-    are_both_barred && at_core.iter().any(|by| has_duty_to_decide(world, *by, policy))
+    are_both_barred && CORE_APPROVERS.iter().any(|by| has_duty_to_decide(world, *by, policy))
 }
 
 fn has_duty_to_decide(world: &mut World, by: Actor, policy: &str) -> bool {
