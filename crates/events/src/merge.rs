@@ -147,6 +147,14 @@ pub fn parts<'a>(level: Level, path: &str, value: &'a Value) -> Vec<Cow<'a, str>
     }
 }
 
+/// Like [`parts`], but a text has only whole sentences. Unrelated texts often share smaller parts, such as the label `1.`
+pub fn whole_parts<'a>(path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
+    match (Shape::of(path), value) {
+        (Some(Shape::Text | Shape::Custom), Value::String(text)) => text::whole_sentences(text),
+        _ => parts(BLOCKS_LEVEL, path, value),
+    }
+}
+
 /// Merges stored values by the rules of a level. `base` is null if the field was absent, and `sides` are ordered newest first.
 ///
 /// Returns one variant for each side: the merge in which that side wins the clashes. If all variants are equal, there is

@@ -24,6 +24,7 @@ mod mutations;
 mod network;
 mod network_document;
 mod node;
+mod notices;
 mod oracles;
 mod passages;
 #[allow(dead_code, unreachable_pub)]
@@ -118,6 +119,7 @@ fn the_seeds_of_rare_faults_pass() {
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
         .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948, 5_396_760_002_407])
         .chain([8_101_000_319])
+        .chain([5_397_201_473_204, 5_397_201_473_352])
         .chain(known::rare().map(|(_, seed)| seed))
     {
         Sweep::run(seed..seed + 1, 1).assert_nothing_new();

@@ -37,7 +37,8 @@ mod whitespace;
 use std::borrow::Cow;
 use std::ops::Range;
 
-use self::spans::{collapse, is_space};
+use self::marks::Symbol;
+use self::spans::{Span, collapse, is_space};
 use self::units::{Dictionary, Scale, Unit};
 
 /// The limit on the sentences of each version.
@@ -88,6 +89,22 @@ pub(super) fn parts(text: &str) -> Vec<Cow<'_, str>> {
     parts.map(collapse).collect()
 }
 
+/// A text's whole sentences, independent of wrapping, indentation and numbering. A table's header is left out.
+pub(super) fn whole_sentences(text: &str) -> Vec<Cow<'_, str>> {
+    let blocks = blocks::split(text, &|_| false);
+
+    let mut found = Vec::new();
+    for (position, block) in blocks.iter().enumerate() {
+        let is_header = blocks.get(position + 1).is_some_and(is_delimiter_row);
+        if is_header || is_delimiter_row(block) {
+            continue;
+        }
+        let sentences = sentences::split(block.text, &|_| false);
+        found.extend(sentences.iter().map(|sentence| collapse(sentence.text)));
+    }
+    found
+}
+
 /// The byte ranges of a text's whole sentences. A block's first one includes its mark.
 pub(super) fn sentence_ranges(text: &str) -> Vec<Range<usize>> {
     let mut ranges = Vec::new();
@@ -122,6 +139,12 @@ fn merged_newline(base: &str, sides: &[&str]) -> &'static str {
 fn bounded_sentences<'a>(dictionary: &Dictionary, blocks: &'a [Unit<'_>]) -> Option<Vec<Unit<'a>>> {
     let sentences = dictionary.sentences(blocks);
     (sentences.len() <= SENTENCES_MAX).then_some(sentences)
+}
+
+/// Whether a block is the row below a table's header, such as `|---|---|`.
+fn is_delimiter_row(block: &Span<'_>) -> bool {
+    let has_words = block.text.contains(char::is_alphanumeric);
+    block.mark.symbol == Some(Symbol::TableRow) && block.text.contains('-') && !has_words
 }
 
 fn trailing_space(text: &str) -> &str {

@@ -39,7 +39,8 @@ use super::{nested, outdated};
 use crate::state::calendars::documents::{edit_of, keeps_conflict};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
-use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::pending::Change;
+use crate::state::rules::record::{PolicyRecord, endings};
 
 /// A value that lost.
 pub(crate) struct Loser {
@@ -74,7 +75,8 @@ pub(crate) fn by(scope: Scope<'_>, uid: &str, candidate: &Candidate) -> Vec<Lose
     // A choice among offered values, or an earlier period's change that Fasti repeats in an amendment, writes no value of its own.
     let writes_values = matches!(comparison.cause(edit), Cause::Authored | Cause::Restored);
     if candidate.may_need_notice && writes_values {
-        let mut replaced = comparison.of_pending_values();
+        let mut replaced =
+            read_unrevoked(comparison.before, uid, |record| comparison.of_pending_values(record));
         replaced.retain(|value| !losers.iter().any(|side| covers(&side.path, &value.path)));
         losers.extend(replaced);
     }
@@ -189,9 +191,8 @@ impl Comparison<'_> {
     }
 
     /// The pending values that the edit replaced entirely, without a conflict. A value does not lose if the edit keeps a
-    /// part of its change.
-    fn of_pending_values(&self) -> Vec<Loser> {
-        let record = PolicyRecord::at(self.before, self.uid, self.before.calendars.today());
+    /// part of its change. `record` is the policy before the edit.
+    fn of_pending_values(&self, record: &PolicyRecord<'_>) -> Vec<Loser> {
         let Some(adopted) = record.protected() else { return Vec::new() };
         let adopted = event::flatten(adopted).unwrap_or_default();
 
@@ -200,12 +201,7 @@ impl Comparison<'_> {
             if !is_users_value(&path) || marks::is_mark(&path) || self.keeps_overwritten(&path) {
                 continue;
             }
-            // A pending change has the key of the part that it changes, such as the dates or one field of an amendment.
-            let mut changes = record.pending().changes.iter();
-            let Some(change) = changes.find(|change| key_of(&path).as_ref() == Some(&change.key))
-            else {
-                continue;
-            };
+            let Some(change) = pending_change(record, &path) else { continue };
 
             let mut pending = self.latest_writes(&path);
             pending.retain(|(at, _)| change.edits.contains(at));
@@ -311,6 +307,25 @@ impl Comparison<'_> {
         let Scope { log, calendars, .. } = self.before;
         calendars.documents().rules(log.graph()).authorship(at).cause
     }
+}
+
+/// Reads a policy as if it were not revoked.
+///
+/// A revoked policy lists no pending changes. Their values stay in the working copy, though, and the next approval adopts them.
+fn read_unrevoked<T>(scope: Scope<'_>, uid: &str, read: impl FnOnce(&PolicyRecord<'_>) -> T) -> T {
+    let record = PolicyRecord::at(scope, uid, scope.calendars.today());
+    let revocations = record.revocations();
+    if revocations.is_empty() {
+        read(&record)
+    } else {
+        endings::without(&record, &revocations, read)
+    }
+}
+
+/// The pending change to the part that has a stored path, such as the dates or one field of an amendment.
+fn pending_change<'r>(record: &'r PolicyRecord<'_>, path: &str) -> Option<&'r Change> {
+    let key = key_of(path)?;
+    record.pending().changes.iter().find(|change| change.key == key)
 }
 
 /// Whether a user chose the value at a stored path. Fasti derives the others, such as the event's start from the first day.

@@ -1,6 +1,7 @@
-//! Finds the pending sentences and items that an edit removed after other users had continued their text or list.
+//! Finds the pending sentences and items that an edit removed from a text or list that several users have continued.
 //!
-//! Ana proposes a sentence, Bo adds another, and Cy then deletes Ana's. Cy's edit replaces Bo's value, but overrules Ana.
+//! Ana proposes a sentence, and Bo adds another. If Cy then deletes only one of them, he overrules only its author. A comparison
+//! of whole values cannot tell which, because Bo's value has both sentences.
 //!
 //! A *part* is a sentence of a text or an item of a list, and is *pending* while it awaits approval. For each user's last edit of
 //! such a field, this file finds the parts that it added, and then the first later edit that has none of them.
@@ -9,13 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_events::event::{self, Flat};
 use fasti_events::merge::{self, Shape};
+use fasti_events::overwrite;
 use fasti_policy::carry;
 use fasti_replication::log::graph::Index;
-use fasti_replication::statement::annotation::Cause;
+use fasti_replication::statement::annotation::{Annotation, Cause};
 use serde_json::Value;
 
-use super::candidates::keeps_conflict_in;
-use super::{Loser, is_same_user, is_users_value};
+use super::{Loser, is_same_user, is_users_value, pending_change, read_unrevoked};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -90,63 +91,85 @@ impl Field<'_, '_> {
         positions
     }
 
-    /// The removal of the parts that the edit at a position added, if other edits had continued the text by then.
+    /// The removal of the parts that the edit at a position added.
     fn removal_of(&self, position: usize) -> Option<Removal> {
         let scope = self.record.scope;
         let edit = self.writers[position];
 
-        // It takes two later edits: one that continues the text, and one that removes the parts.
         let mut later = self.writers[position + 1..].to_vec();
         later.retain(|at| scope.precedes(edit, *at));
-        if later.len() < 2 || self.cause(edit) != Cause::Authored {
+        let latest = *later.last()?;
+        if self.cause(edit) != Cause::Authored {
             return None;
         }
 
-        let added = self.added_by(position);
-        let has_added_part = |at: &Index| !self.parts(&self.value(*at)).is_disjoint(&added);
-        if added.is_empty() || later.last().is_some_and(has_added_part) {
+        // Most edits have lost no part, and showing that needs no merge.
+        let adopted = carry::value_at(self.adopted, self.path);
+        let unadopted = &self.parts(&self.value(edit)) - &self.parts(&adopted);
+        if unadopted.is_subset(&self.parts(&self.value(latest))) {
+            return None;
+        }
+
+        let added = &unadopted - &self.parts(&self.inherited_by(position));
+        let has_added_part = |at: &Index| self.value_with_any(*at, &added).is_some();
+        if added.is_empty() || has_added_part(&latest) {
             return None;
         }
 
         let (keepers, rest) = later.split_at(later.partition_point(has_added_part));
         let remover = *rest.first()?;
-        // Without a keeper, the remover replaced the user's own value, and the parent module finds that.
-        let last_keeper = *keepers.last()?;
         if !self.overrules(remover, edit) {
             return None;
         }
 
-        let value = self.value(last_keeper);
+        let last_keeper = keepers.last().copied().unwrap_or(edit);
+        let value = self.value_with_any(last_keeper, &added)?;
         let kept = self.value(remover);
         Some(Removal { remover, loser: Loser { edit, path: self.path.to_owned(), value, kept } })
     }
 
-    /// The parts that are not adopted, and that are new since another user's edit.
-    fn added_by(&self, position: usize) -> BTreeSet<String> {
+    /// The value that a user's consecutive edits up to a position built on. An amendment can inherit it from an earlier period.
+    fn inherited_by(&self, position: usize) -> Value {
+        let scope = self.record.scope;
         let edit = self.writers[position];
-        let mut earlier = self.writers[..position].iter();
-        let other = earlier.rfind(|at| !is_same_user(self.record.scope, **at, edit));
-        let inherited = other.map(|at| self.value(*at)).unwrap_or_default();
+        let is_known = |at: Index| scope.precedes(at, edit);
 
-        let adopted = carry::value_at(self.adopted, self.path);
-        let known = &self.parts(&inherited) | &self.parts(&adopted);
-        &self.parts(&self.value(edit)) - &known
+        let newest_first = self.writers[..=position].iter().rev().copied();
+        let known = newest_first.filter(|at| is_known(*at));
+        let own = BTreeSet::from_iter(known.take_while(|at| is_same_user(scope, *at, edit)));
+
+        let fields = scope.fields(&self.record.uid, |at| is_known(at) && !own.contains(&at));
+        carry::value_at(&fields.unwrap_or_default(), self.path)
     }
 
-    /// Whether a user's edit ended a change that was pending, and left no conflict.
+    /// Whether a user's edit ended a change that was pending, and did not keep the replaced value as a conflict's side.
     fn overrules(&self, remover: Index, edit: Index) -> bool {
         let scope = self.record.scope;
-        let fields = edit_of(scope.log.graph(), remover).into_iter().flat_map(|edit| edit.fields);
-        let written = fields.map(|(path, _)| path).collect();
+        let mark = overwrite::mark(self.path);
+        let written = edit_of(scope.log.graph(), remover);
+        let mut fields = written.into_iter().flat_map(|edit| edit.fields);
+        let keeps_replaced = fields.any(|(path, _)| path == mark);
         let writes_values = matches!(self.cause(remover), Cause::Authored | Cause::Restored);
-        if !writes_values || keeps_conflict_in(self.path, &written) {
+        if !writes_values || keeps_replaced {
             return false;
         }
 
         let is_earlier = |at| at != remover && scope.precedes(at, remover);
         let before = Scope { includes: &is_earlier, ..scope };
-        let record = PolicyRecord::at(before, &self.record.uid, self.record.today);
-        record.pending().changes.iter().any(|change| change.edits.contains(&edit))
+        read_unrevoked(before, &self.record.uid, |record| {
+            pending_change(record, self.path).is_some_and(|change| change.edits.contains(&edit))
+        })
+    }
+
+    /// An edit's value, or else its rival, if that has one of these parts.
+    ///
+    /// An edit that leaves a text's conflict open stores the other side as its *rival*, which approvers can still choose.
+    fn value_with_any(&self, at: Index, parts: &BTreeSet<String>) -> Option<Value> {
+        let mut notes = Annotation::read(self.record.scope.log.graph(), at).fields;
+        let rival = notes.remove(self.path).and_then(|note| note.rival);
+
+        let mut values = [self.value(at)].into_iter().chain(rival.map(|leaf| leaf.to_json()));
+        values.find(|value| !self.parts(value).is_disjoint(parts))
     }
 
     /// The value that an edit wrote. Null for a removal.
@@ -158,8 +181,7 @@ impl Field<'_, '_> {
     }
 
     fn parts(&self, value: &Value) -> BTreeSet<String> {
-        let level = self.record.scope.log.levels().active();
-        merge::parts(level, self.path, value).into_iter().map(String::from).collect()
+        merge::whole_parts(self.path, value).into_iter().map(String::from).collect()
     }
 
     fn cause(&self, at: Index) -> Cause {
