@@ -59,9 +59,9 @@ struct Field {
     /// `[refused, hidden]`: a refused value that the document still shows, and the pending one that it hides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     refused: Option<[Value; 2]>,
-    /// Whether it was written since the last [`Field::compare`].
+    /// The value from which the user's edits since the last [`Field::compare`] started. `None` if there are no such edits.
     #[serde(skip)]
-    is_new: bool,
+    edited_from: Option<Value>,
 }
 
 /// The result of comparing a user's value with the policy.
@@ -83,12 +83,13 @@ impl Pending {
         self.fields.contains_key(name)
     }
 
-    /// Notes a pending edit of the adopted value `base`. A field that is pending already keeps its base.
+    /// Notes a pending edit of the value `base`. A field that is pending already keeps its base, unless
+    /// [`Field::compare`] finds that its earlier value was approved.
     pub(crate) fn add(&mut self, name: &str, base: &Value) {
         let new_field =
-            || Field { base: base.clone(), respelled: None, refused: None, is_new: true };
+            || Field { base: base.clone(), respelled: None, refused: None, edited_from: None };
         let field = self.fields.entry(name.to_owned()).or_insert_with(new_field);
-        field.is_new = true;
+        field.edited_from.get_or_insert_with(|| base.clone());
     }
 
     /// The document's entry for a policy that the user has proposed, and that has no adopted version.
@@ -128,16 +129,22 @@ impl Field {
         let adopted = &policy[TERMS][name];
         let is_paused = user.is_paused;
 
-        // Add the changes that were adopted since the user's edit.
         let own = self.pending_value(user);
-        let mut value = merge_field(name, &self.base, &own, adopted);
-        texts::use_line_feeds(&mut value);
+        let is_new = self.edited_from.is_some();
+
+        // An approval can precede the user's next edit unnoticed. If 60 has replaced 50, and they then type 50, that is an
+        // edit of 60, and not the end of their first edit.
+        if let Some(earlier) = self.edited_from.take()
+            && self.with_adopted_changes(name, &earlier, adopted) == *adopted
+        {
+            self.base = earlier;
+        }
+        let mut value = self.with_adopted_changes(name, &own, adopted);
 
         // Right after a write, the working copy has the user's value. If it looks different, the node has respelled it.
         let working_digest = Some(Sha256::digest(working.to_string()).into());
         let is_included = includes(working, adopted, &value);
-        if self.is_new {
-            self.is_new = false;
+        if is_new {
             self.respelled = if is_included { None } else { working_digest };
         }
 
@@ -161,10 +168,19 @@ impl Field {
         Verdict::Show(value)
     }
 
+    /// A value of the user, with the changes that were adopted since its base.
+    fn with_adopted_changes(&self, name: &str, own: &Value, adopted: &Value) -> Value {
+        let mut value = merge_field(name, &self.base, own, adopted);
+        texts::use_line_feeds(&mut value);
+        value
+    }
+
     /// The user's pending value. Remembers it for as long as a paused field shows a refused value in its place.
     fn pending_value(&mut self, user: UserValue) -> Value {
         let pending = match self.refused.take() {
-            Some([refused, hidden]) if refused == user.shown && !self.is_new => hidden,
+            Some([refused, hidden]) if refused == user.shown && self.edited_from.is_none() => {
+                hidden
+            }
             _ => user.written,
         };
 
