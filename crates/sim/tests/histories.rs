@@ -27,6 +27,7 @@ mod node;
 mod notices;
 mod oracles;
 mod passages;
+mod pending;
 #[allow(dead_code, unreachable_pub)]
 #[path = "../../core/tests/common/prose/mod.rs"]
 mod prose;

@@ -142,8 +142,32 @@ pub(crate) fn edition(
 
 /// A change that awaits approval binds no office yet.
 pub(crate) fn nothing_in_force(before: &Snapshot, after: &Snapshot, findings: &mut Findings) {
-    let fault = fault("a pending change takes effect");
-    findings.compare_sets(fault, "The report", &summary(before), &summary(after));
+    nothing_in_force_of(&POLICIES, before, after, findings);
+}
+
+/// Like [`nothing_in_force`], for some of the policies.
+pub(crate) fn nothing_in_force_of(
+    policies: &[&str],
+    before: &Snapshot,
+    after: &Snapshot,
+    findings: &mut Findings,
+) {
+    let [before, after] = [before, after].map(|snapshot| summary(policies, snapshot));
+    findings.compare_sets(fault("a pending change takes effect"), "The report", &before, &after);
+}
+
+/// Whether an import says that it brought back an erased policy, and that policy needs no approval (imports.md).
+pub(crate) fn is_published_again(
+    world: &mut World,
+    by: Actor,
+    policy: &str,
+    response: &Response,
+) -> bool {
+    let is_return = |warning: &Value| {
+        warning["item"] == policy && text(&warning["reason"]).contains("this import brings it back")
+    };
+    items(&response.json["warnings"]).iter().any(is_return)
+        && world.get(by, "/v1/policy-settings")["require_approval"] == false
 }
 
 pub(crate) fn cancellation(
@@ -203,7 +227,8 @@ pub(crate) fn decision(
 
 /// Undoing the last write restores the terms from before it.
 pub(crate) fn undo(before_write: &Snapshot, after: &Snapshot, findings: &mut Findings) {
-    findings.compare_sets(fault("an undo"), "The report", &summary(before_write), &summary(after));
+    let [before, after] = [before_write, after].map(|snapshot| summary(&POLICIES, snapshot));
+    findings.compare_sets(fault("an undo"), "The report", &before, &after);
 }
 
 /// An ordinary event has the fields that were sent.
@@ -342,10 +367,10 @@ fn contains(found: Option<&Value>, sent: Option<&Value>) -> bool {
 }
 
 /// The periods in which each policy binds each office, and its terms today.
-fn summary(snapshot: &Snapshot) -> BTreeSet<String> {
+fn summary(policies: &[&str], snapshot: &Snapshot) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
     for (policy, office) in
-        POLICIES.into_iter().flat_map(|policy| Office::ALL.map(|office| (policy, office)))
+        policies.iter().flat_map(|&policy| Office::ALL.map(|office| (policy, office)))
     {
         let days: BTreeSet<Date> = snapshot.periods(policy, office).in_force();
         if let Some((first, last)) = days.first().zip(days.last()) {
