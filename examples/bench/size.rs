@@ -25,6 +25,8 @@ const PUBLICATIONS_AT_ONCE: u32 = 200;
 /// The number of policies that change before each round.
 const EDITS_PER_ROUND: u32 = 20;
 const ROUNDS: u32 = 7;
+/// Five seconds after its start, a node checks a large database and may compact it. That is not the cost of a read.
+const UNTIL_INTEGRITY_CHECK: Duration = Duration::from_secs(6);
 
 /// The schedule comes first, so that it cannot reuse the memory that the list has freed.
 const READS: [(&str, &str); 2] =
@@ -81,6 +83,7 @@ pub(crate) fn measure(
     node.stop()?;
     for (task, cost) in Side::start(node)?.first {
         figures[0][task]["after_restart_cpu_ms"] = json!(round(cost.cpu_ms));
+        figures[0][task]["after_restart_added_mb"] = json!(round(cost.added_mb));
     }
     Ok(figures)
 }
@@ -88,7 +91,9 @@ pub(crate) fn measure(
 impl Side {
     fn start(mut node: Node) -> anyhow::Result<Self> {
         node.start()?;
+        std::thread::sleep(UNTIL_INTEGRITY_CHECK);
         wait_until_idle(&node)?;
+
         let mut first = BTreeMap::new();
         for (task, path) in READS {
             first.insert(task, Cost::of(&node, path)?);
