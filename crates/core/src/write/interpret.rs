@@ -128,6 +128,8 @@ pub(crate) struct Effect {
     pub(crate) cause: Cause,
     /// Whether its author edited a copy that shows no conflicts, which therefore stay open.
     pub(crate) is_from_copy: bool,
+    /// Whether it ends conflicts even so, as an organizer's copy ends those among guests' copies.
+    pub(crate) settles_conflicts: bool,
     /// Whether the event's details stay at this office, and so leave the log's current values.
     pub(crate) has_private_details: bool,
     /// The fields whose values are the results of a merge.
@@ -185,8 +187,8 @@ pub(crate) fn interpret(
     // Dividing consumes the change.
     let named = change.named(condition, calendars.today());
     let cause = change.cause();
-    let is_from_copy =
-        change.is_from_copy(condition) && !settles_conflicts(request, &target, &change);
+    let is_from_copy = change.is_from_copy(condition);
+    let settles_conflicts = settles_conflicts(request, &target, &change);
 
     let Layers { replicated, personal } =
         layers::divide(log, calendars, &target, request.user, change, condition)?;
@@ -201,6 +203,7 @@ pub(crate) fn interpret(
             parts.effect.named = named;
             parts.effect.cause = cause;
             parts.effect.is_from_copy = is_from_copy;
+            parts.effect.settles_conflicts = settles_conflicts;
             parts.effect.has_private_details = matches!(parts.private, Some(PrivateUpdate::Set(_)));
             Interpretation::Edit(edit)
         }
@@ -279,6 +282,7 @@ impl Effect {
             named: Named::default(),
             cause: Cause::Authored,
             is_from_copy: false,
+            settles_conflicts: false,
             has_private_details: false,
             merges: FieldNotes::new(),
         }

@@ -224,19 +224,7 @@ fn a_declined_invitation_creates_nothing() {
 
 #[test]
 fn the_organizer_overrules_a_copy_imported_across_a_partition() {
-    overrules_a_copy_imported_across_a_partition(Offices::new());
-}
-
-/// At this level, other copies leave conflicts open.
-#[test]
-fn the_organizer_overrules_a_copy_at_level_5() {
     let mut offices = Offices::new();
-    activate(&mut offices.world, offices.denver);
-    offices.world.settle();
-    overrules_a_copy_imported_across_a_partition(offices);
-}
-
-fn overrules_a_copy_imported_across_a_partition(mut offices: Offices) {
     isolate(&mut offices.world, offices.boston);
     offices.has("ann", &[]);
     offices.has("room", &[("Budget", "Ann Example"), ("T16", "T18")]);
@@ -251,6 +239,25 @@ fn overrules_a_copy_imported_across_a_partition(mut offices: Offices) {
     offices.assert_no_conflicts();
     offices.has("room", &[("Budget", "Room"), ("T16", "T20")]);
     assert_eq!([offices.field("title"), offices.field("start")], ["Budget", "2036-03-10T16:00:00"]);
+}
+
+/// At level 5, other copies leave conflicts open.
+#[test]
+fn a_guests_title_is_no_choice_after_the_organizer_overruled_it() {
+    let mut offices = Offices::new();
+    activate(&mut offices.world, offices.denver);
+    offices.world.settle();
+    isolate(&mut offices.world, offices.boston);
+    offices.has("bob", &[("Budget", "Mine")]);
+    offices.world.pass(1000);
+    offices.has("ann", &[]);
+    heal(&mut offices.world);
+    assert_ne!(offices.world.conflicts(offices.denver), []);
+
+    offices.has("ann", &[]);
+
+    assert_eq!(offices.field("title"), "Budget");
+    offices.assert_no_conflicts();
 }
 
 #[test]

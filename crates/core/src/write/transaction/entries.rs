@@ -138,6 +138,7 @@ impl Transaction<'_> {
         // The user who resolves a conflict has seen it, whichever kind of change the choice takes.
         let is_from_copy = match self.resolution {
             Some(_) => self.is_from_copy,
+            None if effect.settles_conflicts => false,
             None => self.is_from_copy || effect.is_from_copy,
         };
         // Below this feature level, an edit from a copy ends conflicts like any other edit.
