@@ -1,7 +1,7 @@
 //! The outbox: the deliveries that this node still has to make to external systems.
 //!
 //! A *system* is a webhook, broker, synced calendar or mail server that has a subscription at this node. Each subscription
-//! has a [`Queue`] with at most one delivery ([`Owed`]) for each event. A newer state replaces a waiting one, so a
+//! has a `Queue` with at most one delivery ([`Owed`]) for each event. A newer state replaces a waiting one, so a
 //! system that is down for days then gets each event once. Deliveries are stored in the transaction of the change that causes
 //! them, so a crash loses none. `fasti-delivery` does the sending.
 //!
@@ -13,7 +13,7 @@
 //!   change without a new entry, so tentative events are *watched*.
 //! - A *backlog* is the existing events that a new subscription or a replay still has to queue.
 //!
-//! A *step* is the core's handling of one input. [`Outbox::advance`] runs at its end.
+//! A *step* is the core's handling of one input. `Outbox::advance` runs at its end.
 
 mod attempts;
 mod backlog;
