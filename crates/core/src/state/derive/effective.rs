@@ -53,10 +53,13 @@ fn derive_and_keep(
     records: &mut RecentRecords,
     copy: &WorkingCopy,
 ) -> Effective {
-    let record = PolicyRecord::of_policy(log, calendars, copy);
-    let Some(record) = record.filter(|_| !parts::is_part(&copy.uid)) else {
+    if parts::is_part(&copy.uid) {
         return effective::of(log, calendars, copy);
+    }
+    let Some(record) = PolicyRecord::of_policy(log, calendars, copy) else {
+        return Effective::default();
     };
+
     let effective = effective::of_record(&record);
     records.keep(record);
     effective

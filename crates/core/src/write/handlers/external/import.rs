@@ -7,7 +7,7 @@
 //!    ([`echoes`]), and fields that the item has only in part ([`partial`]).
 //! 2. Import the item ([`item`]). A room's calendar also books or releases its room ([`rooms`]).
 //!
-//! In step 2, [`home`] finds the event's source calendar, and [`table`] says which kinds of changes this calendar may make to
+//! In step 2, [`home`] finds the event's source calendar, and [`table`] defines the changes that this calendar may make to
 //! it. [`changes`] drops the others, and Fasti then overwrites the item with its own version.
 
 mod changes;
