@@ -333,6 +333,51 @@ fn a_discard_stays_listed_while_others_work_and_each_author_reinstates_their_own
 }
 
 #[test]
+fn approvers_who_each_wrote_a_change_are_asked_about_the_other_one() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let approvers = ["ann", "kim"].map(|name| office.add(name, "approver"));
+    let [ann, kim] = &approvers;
+    let all = || approvers.each_ref().map(User::duties);
+    office.publish("P", json!({ "start_date": "2020-01-01", "fee": 1, "limit": 1 }));
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+
+    ann.publish("P", json!({ "fee": 2 }));
+    assert_eq!(all(), ["", "approve P"]);
+
+    kim.publish("P", json!({ "limit": 2 }));
+    assert_eq!(all(), ["approve P", "approve P"]);
+    assert_eq!([&ann.first()["by"], &kim.first()["by"]], ["kim (Denver)", "ann (Denver)"]);
+    let summary = kim.first()["summary"].as_str().unwrap().to_lowercase();
+    assert!(summary.contains("\"fee\". approve it separately"), "{summary}");
+
+    kim.ok("POST /v1/policies/P/approve", json!({ "only": ["fee"] }));
+    assert_eq!(all(), ["approve P", ""]);
+    ann.ok("POST /v1/policies/P/approve", json!({}));
+    assert_eq!(all(), ["", ""]);
+}
+
+#[test]
+fn a_change_that_builds_on_an_approvers_own_reaches_them_after_that_decision() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let approvers = ["ann", "kim"].map(|name| office.add(name, "approver"));
+    let [ann, kim] = &approvers;
+    let all = || approvers.each_ref().map(User::duties);
+    office.publish("P", json!({ "start_date": "2020-01-01", "description": "Clubs may apply." }));
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+
+    let february = "Clubs may apply. Grants cover travel.";
+    ann.publish("P", json!({ "fasti:from": "2090-02-01", "description": february }));
+    let march = format!("{february} Reports are due monthly.");
+    kim.publish("P", json!({ "fasti:from": "2090-03-01", "description": march }));
+    assert_eq!(all(), ["", "approve P"]);
+
+    kim.ok("POST /v1/policies/P/approve", json!({ "only": ["2090-02-01"] }));
+    assert_eq!(all(), ["approve P", ""]);
+}
+
+#[test]
 fn an_office_gets_no_approval_that_it_cannot_give() {
     let node = TestNode::start();
     let office = User::office(&node);

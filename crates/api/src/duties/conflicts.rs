@@ -7,7 +7,8 @@
 use std::collections::BTreeSet;
 
 use fasti_core::command::{
-    CONFLICTS_AT_ONCE, ConflictCards, ConflictKind, ConflictView, ConflictsQuery, ReadScope,
+    CONFLICTS_AT_ONCE, ConflictCard, ConflictCards, ConflictKind, ConflictView, ConflictsQuery,
+    ReadScope,
 };
 use fasti_core::query::{ListConflicts, Viewer};
 use fasti_core::{CommandError, OfficeId, UserRole};
@@ -31,16 +32,9 @@ pub(super) async fn add_conflicts(
         let query = ConflictsQuery { to_decide: Some(true), after };
         let conflicts = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
         for conflict in conflicts.items {
-            let is_duty = match conflict.kind {
-                // Any editor can discard a pending change, but it waits for an approver.
-                ConflictKind::Approval => approves && may_approve(&conflict),
-                ConflictKind::Dispute => approves,
-                _ if approves && awaits_approval(client, &conflict).await? => true,
-                _ => is_assigned(client, assignee, own_keys, &conflict).await?,
-            };
-            if is_duty {
-                let id = conflict.id.clone();
-                page.add(CONFLICTS, &id, Duty::of_conflict(conflict));
+            let id = conflict.id.clone();
+            if let Some(duty) = duty_for(client, assignee, own_keys, approves, conflict).await? {
+                page.add(CONFLICTS, &id, duty);
             }
         }
         next = conflicts.next;
@@ -48,8 +42,37 @@ pub(super) async fn add_conflicts(
     Ok(())
 }
 
-fn may_approve(conflict: &ConflictView) -> bool {
-    conflict.choices.iter().any(|choice| choice.may && choice.keep == "approve")
+/// The assignee's duty for a conflict or a pending change, if they have one.
+async fn duty_for(
+    client: &Client,
+    assignee: &Assignee,
+    own_keys: &BTreeSet<OfficeId>,
+    approves: bool,
+    conflict: ConflictView,
+) -> Result<Option<Duty>, CommandError> {
+    let is_duty = match conflict.kind {
+        // Any editor can discard a pending change, but it waits for an approver.
+        ConflictKind::Approval if approves => return approval(client, conflict).await,
+        ConflictKind::Approval => false,
+        ConflictKind::Dispute => approves,
+        _ if approves && awaits_approval(client, &conflict).await? => true,
+        _ => is_assigned(client, assignee, own_keys, &conflict).await?,
+    };
+    Ok(is_duty.then(|| Duty::of_conflict(conflict)))
+}
+
+/// An approver's duty to decide on a policy's pending changes, if they may approve any of them.
+///
+/// If Dana changes the budget and Maria the title, neither may approve the whole policy. Each is asked about the other's change.
+async fn approval(client: &Client, conflict: ConflictView) -> Result<Option<Duty>, CommandError> {
+    let may_approve_all =
+        conflict.choices.iter().any(|choice| choice.may && choice.keep == "approve");
+    if may_approve_all {
+        return Ok(Some(Duty::of_conflict(conflict)));
+    }
+
+    let part = card(client, &conflict).await?.and_then(|card| card.approvable_part);
+    Ok(part.map(|part| Duty::approve_part(conflict, &part)))
 }
 
 /// Whether a side of the conflict is a request to the approvers, even one that the working copy does not show.
@@ -58,8 +81,16 @@ async fn awaits_approval(client: &Client, conflict: &ConflictView) -> Result<boo
     {
         return Ok(false);
     }
+    Ok(card(client, conflict).await?.is_some_and(|card| card.awaits_approval))
+}
+
+/// `None` if the conflict has ended since it was listed.
+async fn card(
+    client: &Client,
+    conflict: &ConflictView,
+) -> Result<Option<ConflictCard>, CommandError> {
     let cards = client.ask(ConflictCards { conflicts: vec![conflict.clone()] }).await?;
-    Ok(cards.iter().flatten().any(|card| card.awaits_approval))
+    Ok(cards.into_iter().flatten().next())
 }
 
 /// Whether the assignee should resolve a conflict that they are allowed to resolve.

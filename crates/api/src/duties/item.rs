@@ -3,8 +3,8 @@
 //! There is a constructor for each cause of a duty. The parent module decides who gets it.
 
 use fasti_core::command::{
-    ConflictKind, ConflictView, DutyView, EndedWork, OverruledValue, Overruling, PolicyView,
-    SignatureView, SubscriptionView,
+    ConflictKind, ConflictView, DutyView, EndedWork, OverruledValue, Overruling, PendingChange,
+    PolicyView, SignatureView, SubscriptionView,
 };
 use fasti_core::outbox::SystemState;
 use jiff::civil::Date;
@@ -259,6 +259,17 @@ impl Duty {
             )
         };
         Self { conflict: Some(conflict), ..duty }
+    }
+
+    /// A request to approve one of a policy's pending changes, for an approver who is an author of another.
+    pub(super) fn approve_part(conflict: ConflictView, part: &PendingChange) -> Self {
+        let by = part.by.last().map(|by| signer(&by.name, by.person.as_deref()));
+        let author = by.as_deref().unwrap_or("A user");
+        let summary = format!(
+            "{author} requests your approval of a change to \"{}\". Approve it separately, because you wrote or proposed another.",
+            part.label
+        );
+        Self { by, summary, ..Self::of_conflict(conflict) }
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::SignatureView;
 use super::conflicts::ConflictView;
+use super::timeline::PendingChange;
 
 requests! {
     /// Describe conflicts for display.
@@ -57,6 +58,9 @@ pub struct ConflictCard {
     /// For a pending change: its authors, without those whose values the working copy does not show.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub authors: Vec<SignatureView>,
+    /// For a pending change that the four-eyes rule bars the caller from approving: a part that they may approve separately.
+    #[serde(skip)]
+    pub approvable_part: Option<PendingChange>,
     /// The places where the choices' texts or lists differ. Their values are in the order of `choices`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub passages: Vec<Passage>,

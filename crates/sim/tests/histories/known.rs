@@ -1,7 +1,7 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, offices, requests};
+use super::oracles::{Fault, offices};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
@@ -10,8 +10,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // An office is removed before its systems confirm a policy. A schedule of past days then has "2 of 2" confirmed, not "2 of 3".
     (offices::REPORT, &[5_397_201_473_977, 5_397_201_473_989]),
-    // Every approver wrote one of a policy's pending changes. None of them gets a duty for the others, as the manual's limits say.
-    (requests::UNLISTED, &[5_397_201_473_415, 5_397_201_473_509]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {

@@ -36,18 +36,25 @@ fn choosing_the_earlier_passages_reaches_later_amendments() {
 
 #[test]
 fn a_request_goes_to_another_office_if_four_eyes_bars_the_local_approvers() {
-    let edit = |by, fields: serde_json::Value| Step::Publish {
-        by,
-        policy: "A",
-        kind: "policy_update",
-        fields: fields.as_object().unwrap().clone(),
-    };
     assert_passes(&[
         start(),
         approve(),
-        edit(Actor(Denver, User::Ann), json!({ "limit": 2 })),
-        edit(Denver.operator(), json!({ "end_date": "2090-06-01" })),
-        edit(bob(Boston), json!({ "title": "Trips" })),
+        edit_by(Actor(Denver, User::Ann), json!({ "title": "Tours" })),
+        edit_by(Denver.operator(), json!({ "title": "Visits" })),
+        edit_by(bob(Boston), json!({ "title": "Trips" })),
+    ]);
+}
+
+#[test]
+fn a_request_reaches_approvers_who_all_wrote_other_changes() {
+    assert_passes(&[
+        start(),
+        approve(),
+        edit_by(Actor(Denver, User::Ann), json!({ "limit": 2 })),
+        edit_by(Denver.operator(), json!({ "end_date": "2090-06-01" })),
+        edit_by(Actor(Core, User::Ann), json!({ "limit": 3 })),
+        edit_by(Core.operator(), json!({ "end_date": "2090-06-02" })),
+        edit_by(bob(Boston), json!({ "title": "Trips" })),
     ]);
 }
 
@@ -630,6 +637,11 @@ fn assert_survives_crashes(office: Office, steps: &[Step]) {
             return assert!(commits > 2, "the step has only {commits} commits");
         }
     }
+}
+
+fn edit_by(by: Actor, fields: serde_json::Value) -> Step {
+    let fields = fields.as_object().unwrap().clone();
+    Step::Publish { by, policy: "A", kind: "policy_update", fields }
 }
 
 #[track_caller]

@@ -45,7 +45,7 @@ pub(crate) fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictC
         ConflictKind::Dispute => of_versions::describe(scope, view, &mut card),
         ConflictKind::Approval => {
             of_versions::describe(scope, view, &mut card);
-            of_approvals::pending_change(scope, &view.uid, &mut card);
+            of_approvals::pending_change(cx, &view.uid, &mut card);
         }
         _ => {
             let mut open = conflicts::of_event(cx.log, cx.calendars, &view.uid);

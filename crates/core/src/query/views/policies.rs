@@ -132,7 +132,7 @@ pub(crate) fn actions(
     Some(actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act)).collect())
 }
 
-fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
+pub(super) fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
     !actor.is_node() && permissions::check_approver(log, actor, "").is_ok()
 }
 

@@ -24,6 +24,7 @@ use crate::state::present::Audience;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::history;
+use crate::state::rules::record::pending::Change;
 use crate::state::rules::record::{PolicyRecord, approval};
 
 /// `now` is a Unix time in milliseconds.
@@ -124,13 +125,17 @@ fn separate_changes(record: &PolicyRecord<'_>) -> Vec<PendingChange> {
     if !record.view().changed || record.view().disputed {
         return Vec::new();
     }
-    let changes = record.pending().changes.iter().map(|change| PendingChange {
+    record.pending().changes.iter().map(|change| pending_change(record, change)).collect()
+}
+
+/// One pending change, with its authors.
+pub(super) fn pending_change(record: &PolicyRecord<'_>, change: &Change) -> PendingChange {
+    PendingChange {
         name: change.name.clone(),
         label: change.label.clone(),
         after: change.after.clone(),
         by: approval::authors(record.scope.log, change.edits.iter().copied()),
-    });
-    changes.collect()
+    }
 }
 
 /// The terms that differ between two versions, in words.

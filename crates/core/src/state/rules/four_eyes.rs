@@ -32,6 +32,21 @@ pub(crate) fn check(
     check_entries(record.scope, actor, contributions(record, selected))
 }
 
+/// A pending change that the actor may approve by itself, although the rule bars them from the whole working copy.
+pub(crate) fn approvable_part<'r>(
+    record: &'r PolicyRecord<'_>,
+    actor: &Actor,
+) -> Option<&'r Change> {
+    let is_barred = check(record, actor, None).is_err();
+    if !is_barred || !record.stage().is_adopted() {
+        return None;
+    }
+
+    // A change that builds on an earlier one has to wait for that decision.
+    let mut independent = record.pending().changes.iter().filter(|change| change.after.is_empty());
+    independent.find(|change| check(record, actor, Some(&[change])).is_ok())
+}
+
 /// Whether the rule is on, and the actor is a user.
 pub(crate) fn applies(Scope { log, calendars, .. }: Scope<'_>, actor: &Actor) -> bool {
     !actor.is_node() && calendars.approvals().is_four_eyes_on(log.graph())

@@ -18,11 +18,13 @@ use super::of_times;
 use crate::model::{CardChoice, CardConflict, ConflictCard};
 use crate::query::viewer::Context;
 use crate::query::views::conflicts::id;
+use crate::query::views::policies::is_approving_user;
+use crate::query::views::terms;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::subject::Subject;
 use crate::state::rules::conflicts::{self, Conflict, choosing, labels, nested};
 use crate::state::rules::record::{PolicyRecord, approval};
-use crate::state::rules::side_approval;
+use crate::state::rules::{four_eyes, side_approval};
 
 /// The limit on the conflicts that a pending change names.
 const CONFLICTS_MAX: usize = 20;
@@ -58,9 +60,15 @@ pub(super) fn conflict(cx: Context<'_>, conflict: &Conflict, card: &mut Conflict
 }
 
 /// Adds the conflicts that a pending change hides, and credits its values only to their own authors.
-pub(super) fn pending_change(scope: Scope<'_>, uid: &str, card: &mut ConflictCard) {
-    let Scope { log, calendars, .. } = scope;
+pub(super) fn pending_change(cx: Context<'_>, uid: &str, card: &mut ConflictCard) {
+    let Context { log, calendars, actor, .. } = cx;
+    let scope = Scope::now(log, calendars);
     let record = PolicyRecord::now(log, calendars, uid);
+
+    if is_approving_user(log, actor) {
+        let part = four_eyes::approvable_part(&record, actor);
+        card.approvable_part = part.map(|change| terms::pending_change(&record, change));
+    }
 
     let mut subjects = Vec::new();
     for conflict in conflicts::of_event(log, calendars, uid).take(CONFLICTS_MAX) {
