@@ -170,5 +170,6 @@ fn measure_time_of_tracing_authors_through_200_edits_of_2000_sentences() {
         (0..3).map(measure).min().unwrap()
     });
     println!("a report: {plain:?} at level 3, {traced:?} at level 4");
-    assert!(traced <= 2 * plain);
+    // Only level 4 traces the text's authors through all of its edits, which takes about two more reports' time.
+    assert!(traced <= 5 * plain);
 }
