@@ -21,8 +21,8 @@ use serde_json::Value;
 
 pub use self::outcome::{DraftOutcome, DraftOutcomeKind, Submitted};
 use crate::http::problem::Problem;
-use crate::network_document::{NetworkDocument, Served, Unserved};
-use crate::{Client, Handle, named_documents};
+use crate::network_document::{NetworkDocument, NetworkState, Served, Unserved};
+use crate::{Client, Handle, document, named_documents};
 
 const OUTSIDE_POLICIES: &str = "only the members of policies can be edited";
 
@@ -107,6 +107,8 @@ pub(crate) async fn submit(
         let salts = draft.salts(&writer.secret, &edit.policy);
         writer.write(&edit, salts, &earlier, &mut submitted, written).await?;
     }
+
+    submitted.heads = source.current_heads().await;
     Ok(submitted)
 }
 
@@ -130,6 +132,17 @@ impl Source {
             Ok(work(served)?)
         };
         self.document.current(job).await?
+    }
+
+    /// The heads that include every write so far. `None` if the office serves no such heads now.
+    async fn current_heads(&self) -> Option<Vec<String>> {
+        // Only a read waits for the end of an update. The ID is known earlier.
+        self.read(|_| Ok(())).await.ok()?;
+
+        let status = self.document.status();
+        let is_same_document = status.document == Some(document::url(&self.id));
+        let is_complete = status.state == NetworkState::Current;
+        (is_same_document && is_complete).then_some(status.heads)
     }
 }
 

@@ -13,6 +13,10 @@ pub struct Submitted {
     pub outcomes: Vec<DraftOutcome>,
     /// Surprising effects and probable mistakes.
     pub warnings: Vec<String>,
+    /// The heads that this office serves after the write, in hex. A copy that contains them shows the result. Absent while
+    /// changes are held back, or if the office cannot serve the document.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heads: Option<Vec<String>>,
 }
 
 /// What became of one value in a draft.
