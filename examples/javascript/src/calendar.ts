@@ -1,0 +1,214 @@
+// The module's entry point: a copy of the network's document, with the drafts of it.
+
+import type { Doc, Heads } from '@automerge/automerge';
+import type { StorageAdapterInterface } from '@automerge/automerge-repo/slim';
+import { Copy } from './copy.js';
+import { revokedError } from './delivery.js';
+import { Draft } from './draft.js';
+import { loadRecords, newRecord, type OpenRecord, type ReplacedRecord } from './draft-record.js';
+import { FastiError } from './error.js';
+import type { Conflict, NetworkDocument, Policies } from './model.js';
+import { Observable, until } from './observable.js';
+import { conflictsOf } from './reading.js';
+import { ReplacedDraft } from './replaced-draft.js';
+import { type Divergence, type Office, Replica } from './replica.js';
+import { Store } from './storage.js';
+
+export interface ConnectOptions {
+  /** A storage adapter of automerge-repo. With it, the copy and the drafts survive a reload. Use it for one calendar at a time. */
+  storage?: StorageAdapterInterface;
+  /** Ends the wait for the first copy. */
+  signal?: AbortSignal;
+}
+
+/**
+ * Connects to one or several offices of a network, each by the `websocket` URL from `fasti feed automerge --network`. Resolves at once
+ * if there is a stored copy, and otherwise when an office has sent one.
+ */
+export async function connect(websockets: string | readonly string[], { storage, signal }: ConnectOptions = {}): Promise<Calendar> {
+  const urls = [websockets].flat();
+  if (urls.length === 0) throw new TypeError("expected at least one office's URL");
+
+  const calendar = new Calendar(urls, await Store.open(storage));
+  try {
+    await calendar.waitForCopy(undefined, signal);
+  } catch (error) {
+    await calendar.close();
+    throw error;
+  }
+  return calendar;
+}
+
+/** The network's adopted policies. It is read-only: edit a `draft()`. */
+export class Calendar extends Observable {
+  readonly #store: Store;
+  readonly #replica: Replica;
+  readonly #closing = new AbortController();
+  #drafts: Draft[] = [];
+  #replacedDrafts: ReplacedDraft[] = [];
+  /** Stored drafts whose base the copy lacks, because the stored copy was lost. */
+  #unopened: OpenRecord[];
+
+  /** @internal */
+  constructor(websockets: string[], store: Store) {
+    super();
+    this.#store = store;
+    this.#replica = new Replica(websockets, store, (copy) => this.#switchTo(copy));
+    this.#replica.subscribe(() => this.#update());
+    store.subscribe(() => this.notify());
+
+    const records = loadRecords(store);
+    this.#unopened = records.filter((record) => record.kind === 'open');
+    for (const record of records) {
+      if (record.kind === 'replaced') this.#addReplacedDraft(record);
+    }
+
+    const checkpoints = this.#unopened.map(({ checkpoint }) => checkpoint);
+    const stored = Copy.load(store, checkpoints);
+    this.#replica.start(stored);
+    this.#update();
+    stored?.freeRestoredBases();
+  }
+
+  /** The adopted policies by ID, as frozen plain values. */
+  get policies(): Policies {
+    return this.#copy.policies;
+  }
+
+  /** The Automerge document, for functions that read its history. Changing it throws. */
+  get doc(): Doc<NetworkDocument> {
+    return this.#copy.readOnly;
+  }
+
+  /** The document's URL. It changes when the document is replaced. */
+  get url(): string {
+    return this.#copy.url;
+  }
+
+  /** The state of each connection, in the order of the URLs. */
+  get offices(): Office[] {
+    return this.#replica.connections.map((connection) => ({ address: connection.address, state: this.#replica.stateOf(connection) }));
+  }
+
+  /** Set while the copy has changes that no connected office has. Tell the user, and offer `reset()`. */
+  get divergence(): Divergence | undefined {
+    return this.#replica.divergence;
+  }
+
+  /** The drafts that are open or being submitted, including those from before a reload. */
+  get drafts(): Draft[] {
+    return this.#drafts.filter(({ state }) => state === 'open' || state === 'submitting');
+  }
+
+  /** The drafts of replaced documents. Show their values, and let the user restore or discard each. */
+  get replacedDrafts(): ReplacedDraft[] {
+    return this.#replacedDrafts.filter(({ unsent }) => unsent.length > 0);
+  }
+
+  /** Whether the storage has everything. */
+  get isSaved(): boolean {
+    return this.#store.isSaved;
+  }
+
+  /** Set once a write to the storage has failed. Drafts can still be submitted, but may not survive a reload. */
+  get storageError(): Error | undefined {
+    return this.#store.error;
+  }
+
+  /** The fields of a policy that have several adopted values. */
+  conflicts(policy: string): Conflict[] {
+    return conflictsOf(this.doc, policy);
+  }
+
+  /** Starts a draft from the current policies. It is stored from its first change on. */
+  draft(): Draft {
+    return this.#startDraft(this.#copy.heads);
+  }
+
+  /** Replaces the copy with a fresh one from an office. Drafts that depend on its lost changes move to `replacedDrafts`. */
+  async reset(): Promise<void> {
+    this.#closing.signal.throwIfAborted();
+    const old = this.#copy;
+    this.#replica.downloadAgain();
+    await this.waitForCopy(old, this.#closing.signal);
+  }
+
+  /** Disconnects, and resolves when the storage has everything. Stored drafts continue after the next `connect`. */
+  async close(): Promise<void> {
+    const cause = new FastiError('closed', 'the calendar is closed');
+    this.#closing.abort(cause);
+    this.#replica.close();
+    for (const draft of this.#drafts) draft.end(cause);
+    await this.#store.flush();
+  }
+
+  /** @internal Waits for a copy other than `old`. Throws if no office can ever send one. */
+  async waitForCopy(old: Copy | undefined, signal?: AbortSignal): Promise<void> {
+    const { connections } = this.#replica;
+    const hasCopy = (): boolean => this.#replica.copy !== old;
+    await until(this.#replica, () => hasCopy() || connections.every(({ isFinal }) => isFinal), { signal });
+    if (hasCopy()) return;
+
+    const isWrongKind = connections.some(({ absence }) => absence === 'wrong-url');
+    throw isWrongKind ? new FastiError('forbidden', "this URL opens an office's own document; create one with --network") : revokedError();
+  }
+
+  get #copy(): Copy {
+    return this.#replica.copy!;
+  }
+
+  #update(): void {
+    const copy = this.#replica.copy;
+    if (!copy) return;
+
+    const openable = this.#unopened.filter((record) => hasBase(copy, record));
+    this.#unopened = this.#unopened.filter((record) => !openable.includes(record));
+    for (const record of openable) this.#addDraft(record);
+
+    if (this.drafts.length === 0) copy.compact();
+    this.notify();
+  }
+
+  /** The unsent values are stored before the old copy is deleted, and listed before the app learns that their drafts have ended. */
+  #switchTo(copy: Copy): void {
+    const stranded = this.drafts.filter(({ record }) => !hasBase(copy, record));
+    for (const draft of stranded) {
+      const record = draft.reduceToValues();
+      if (record) this.#addReplacedDraft(record);
+    }
+    copy.store(this.#store);
+
+    const cause = new FastiError('replaced', "the draft's document was replaced; its unsent values are in calendar.replacedDrafts");
+    for (const draft of stranded) draft.end(cause);
+  }
+
+  #startDraft(base: Heads): Draft {
+    this.#closing.signal.throwIfAborted();
+    const draft = this.#addDraft(newRecord(this.#copy, base));
+    // The caller gets the draft before any listener runs.
+    queueMicrotask(() => this.notify());
+    return draft;
+  }
+
+  #addDraft(record: OpenRecord): Draft {
+    const host = { store: this.#store, replica: this.#replica, closing: this.#closing.signal };
+    const draft = new Draft(host, record, this.#copy.clone(record.base, record.checkpoint));
+    draft.subscribe(() => this.notify());
+    this.#drafts = [...this.drafts, draft];
+    return draft;
+  }
+
+  #addReplacedDraft(record: ReplacedRecord): void {
+    const host = {
+      store: this.#store,
+      copy: () => this.#copy,
+      startDraft: (base: Heads) => this.#startDraft(base),
+      onChange: () => this.notify(),
+    };
+    this.#replacedDrafts = [...this.replacedDrafts, new ReplacedDraft(host, record)];
+  }
+}
+
+function hasBase(copy: Copy, { document, base }: OpenRecord): boolean {
+  return document === copy.url && copy.has(base);
+}

@@ -1,0 +1,94 @@
+// The stored form of a draft: one record, and a log of its changes.
+
+import type { Heads } from '@automerge/automerge';
+import { generateAutomergeUrl } from '@automerge/automerge-repo/slim';
+import type { Copy } from './copy.js';
+import type { Edit } from './model.js';
+import type { Log, Store } from './storage.js';
+
+const RECORD_PREFIX = 'draft-';
+const CHANGES_PREFIX = 'changes-';
+
+/** A policy ID, and the keys of a value within that policy. */
+export type Path = string[];
+
+export interface OpenRecord {
+  kind: 'open';
+  /** The secret by which offices recognize the draft. */
+  name: string;
+  /** When it began, in milliseconds since 1970. */
+  created: number;
+  /** The URL, heads and checkpoint of the copy that it was cloned from. */
+  document: string;
+  base: Heads;
+  checkpoint: number;
+  /** The values that were edited after the last submit, or that an office did not apply. */
+  edited: Path[];
+  /** The submit that no office has answered yet. */
+  submission?: Submission;
+  /** Whether an office has answered an earlier one. */
+  wasAnswered: boolean;
+}
+
+export interface Submission {
+  /** It has this many of the draft's first changes. */
+  changeCount: number;
+  paths: Path[];
+  reason?: string;
+}
+
+/** All that is kept of a draft after its document is replaced. It has none of the old document's other values. */
+export interface ReplacedRecord {
+  kind: 'replaced';
+  name: string;
+  created: number;
+  edits: Edit[];
+  reason?: string;
+  /** The log entries that the draft's base had. */
+  entries: string[];
+  wasAnswered: boolean;
+}
+
+export type DraftRecord = OpenRecord | ReplacedRecord;
+
+export function newRecord(copy: Copy, base: Heads): OpenRecord {
+  const name = generateAutomergeUrl().replace('automerge:', '');
+  return { kind: 'open', name, created: Date.now(), document: copy.url, base, checkpoint: copy.checkpoint, edited: [], wasAnswered: false };
+}
+
+/** The stored records, oldest first. */
+export function loadRecords(store: Store): DraftRecord[] {
+  const records = store.namesAfter(RECORD_PREFIX).flatMap((name) => recordLog(store, name).takeRecord<DraftRecord>() ?? []);
+  return records.sort((a, b) => a.created - b.created);
+}
+
+export function saveRecord(store: Store, record: DraftRecord): void {
+  recordLog(store, record.name).writeRecord(record);
+}
+
+export function changeLog(store: Store, name: string): Log {
+  return store.log(CHANGES_PREFIX + name);
+}
+
+export function deleteDraft(store: Store, name: string): void {
+  changeLog(store, name).clear();
+  recordLog(store, name).clear();
+}
+
+/** Adds paths to a list in which none lies within another. */
+export function withPaths(paths: Path[], added: Path[]): Path[] {
+  let result = paths;
+  for (const path of added) {
+    if (result.some((outer) => contains(outer, path))) continue;
+    result = [...result.filter((inner) => !contains(path, inner)), path];
+  }
+  return result;
+}
+
+function contains(outer: Path, inner: Path): boolean {
+  return outer.every((key, index) => key === inner[index]);
+}
+
+function recordLog(store: Store, name: string): Log {
+  return store.log(RECORD_PREFIX + name);
+}

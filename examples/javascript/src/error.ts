@@ -1,0 +1,22 @@
+// The module's only error type.
+
+/**
+ * - `revoked`: no office accepts its URL any more.
+ * - `forbidden`: the URLs are of the wrong kind, or their user is no editor.
+ * - `invalid`: the office refuses the draft as a whole. The message has the remedy.
+ * - `replaced`: the draft's document was replaced. Its unsent values are in `Calendar.replacedDrafts`.
+ * - `closed`: the draft or the calendar is no longer open.
+ */
+export type ErrorCode = 'revoked' | 'forbidden' | 'invalid' | 'replaced' | 'closed';
+
+/** A failure that a retry cannot fix. */
+export class FastiError extends Error {
+  override readonly name = 'FastiError';
+
+  constructor(
+    readonly code: ErrorCode,
+    message: string,
+  ) {
+    super(message);
+  }
+}

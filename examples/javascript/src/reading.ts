@@ -1,0 +1,83 @@
+// Reads an Automerge document as plain values.
+
+import { type Doc, getBackend, getChangesMetaSince, getConflicts, getObjectId, type Heads, isImmutableString } from '@automerge/automerge';
+import type { Conflict, Json, NetworkDocument, Policies, Policy } from './model.js';
+
+/** Automerge keeps the objects of unchanged policies, also in a clone, so an update converts only the changed ones. */
+const converted = new WeakMap<Policy, Policy>();
+
+export function policiesOf(doc: Doc<NetworkDocument>): Policies {
+  const entries = Object.entries(doc.policies).map(([id, policy]) => {
+    if (!converted.has(policy)) converted.set(policy, readPolicy(doc, id));
+    return [id, converted.get(policy)];
+  });
+  return Object.freeze(Object.fromEntries(entries));
+}
+
+/** The conflicts of a policy's terms and amendments. */
+export function conflictsOf(doc: Doc<NetworkDocument>, id: string): Conflict[] {
+  if (!Object.hasOwn(doc.policies, id)) return [];
+  const { terms, amendments } = doc.policies[id];
+  return [...conflictsWithin(terms, ['terms']), ...conflictsWithin(amendments, ['amendments'])];
+}
+
+/** The hashes of the log entries from which a document's changes derive, after the given heads. */
+export function entriesOf(doc: Doc<NetworkDocument>, after: Heads = []): string[] {
+  return getChangesMetaSince(doc, after).flatMap(({ message }) => entryOf(message) ?? []);
+}
+
+/** The log entry that a change's message names. The first change, merge changes and a draft's changes have none. */
+export function entryOf(message: string | null): string | undefined {
+  try {
+    return JSON.parse(message ?? '').entry;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A frozen copy in which every string is a JavaScript string, also one that the document stores whole. */
+export function plain<T>(value: T): T {
+  if (isImmutableString(value)) return value.toString() as T;
+  if (Array.isArray(value)) return Object.freeze(Array.from(value, plain)) as T;
+  if (!isMap(value)) return value;
+
+  const members = Object.entries(value).map(([key, member]) => [key, plain(member)]);
+  return Object.freeze(Object.fromEntries(members));
+}
+
+/** The value under some keys, if all of them exist. */
+export function valueAt(root: unknown, path: readonly string[]): Json | undefined {
+  let value = root;
+  for (const key of path) {
+    if (!isMap(value) || !Object.hasOwn(value, key)) return undefined;
+    value = value[key];
+  }
+  return value as Json;
+}
+
+export function isMap(value: unknown): value is Record<string, unknown> {
+  const isObject = Object.prototype.toString.call(value) === '[object Object]';
+  return isObject && !Array.isArray(value) && !isImmutableString(value);
+}
+
+/**
+ * Reads from Automerge's operations, and not from the JavaScript objects that its patches update. In document format 1, the patch
+ * of a merge can leave a text twice in those objects.
+ */
+function readPolicy(doc: Doc<NetworkDocument>, id: string): Policy {
+  const backend = getBackend(doc);
+  const found = backend.getWithType(getObjectId(doc.policies)!, id);
+  return plain(found?.[0] === 'map' ? (backend.materialize(found[1]) as unknown as Policy) : doc.policies[id]);
+}
+
+function conflictsWithin(map: Record<string, unknown>, parent: string[]): Conflict[] {
+  return Object.entries(map).flatMap(([key, value]) => {
+    const path = [...parent, key];
+    const rivals = getConflicts(map, key);
+    if (!rivals) return isMap(value) ? conflictsWithin(value, path) : [];
+
+    // Automerge lists the value that it shows last.
+    const values = Object.values(rivals).map(plain) as Json[];
+    return [{ path, shown: values.at(-1)!, others: values.slice(0, -1) }];
+  });
+}
