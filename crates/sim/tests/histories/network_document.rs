@@ -57,6 +57,23 @@ fn concurrent_values_are_a_conflict_in_the_document() {
 }
 
 #[test]
+fn an_unchanged_save_keeps_a_conflict_between_a_number_and_an_object() {
+    let mut world = start();
+    edit_apart(&mut world, [json!({ "budget": 5000 }), json!({ "budget": { "amount": 100 } })]);
+    let entries = world.network.entries();
+
+    let event = world.get(Core.operator(), "/v1/events/policy-A");
+    world.expect(Core.operator(), "PUT /v1/events/policy-A", &event);
+    assert_eq!(world.network.entries(), entries);
+
+    let mut without_budget = event;
+    without_budget["fasti:policy"]["payload"].as_object_mut().unwrap().remove("budget");
+    world.expect(Core.operator(), "PUT /v1/events/policy-A", &without_budget);
+    let saved = world.get(Core.operator(), "/v1/events/policy-A");
+    assert_eq!(saved["fasti:policy"]["payload"].get("budget"), None);
+}
+
+#[test]
 fn heads_differ_during_a_partition() {
     let mut world = start();
     isolate(&mut world, Boston);

@@ -10,7 +10,7 @@ use fasti_calendar::Kind;
 use fasti_events::event::{self, FieldEdits, Flat};
 use fasti_events::participant::PARTICIPANTS;
 use fasti_events::place::{Place, is_calendar};
-use fasti_policy::{self as policy, TIMELINES, amendments, parts, text};
+use fasti_policy::{self as policy, TIMELINES, amendments, marks, parts, text};
 use fasti_replication::log::entry::Capacity;
 use fasti_replication::replica::{Branch, Replica};
 use jiff::civil::Date;
@@ -146,7 +146,29 @@ impl<'a> Target<'a> {
 
         remove_derived(&mut event);
         event.entry("@type").or_insert(Kind::Event.name().into());
-        Ok(event::replace(&self.fields, &event::flatten(&event)?))
+        let wanted = event::flatten(&event)?;
+
+        let mut edits = event::replace(&self.fields, &wanted);
+        self.keep_hidden_values(&mut edits);
+        Ok(edits)
+    }
+
+    /// Spares the stored values that the editor could not see, unless the save changes what hides them.
+    ///
+    /// Denver sets `budget` to 300 while Boston sets `budget/meals`. Only the nested field shows, so an unchanged save lacks the
+    /// 300. That must not settle the conflict.
+    fn keep_hidden_values(&self, edits: &mut FieldEdits) {
+        let is_hidden_by_unchanged = |path: &&String| {
+            let prefix = format!("{path}/");
+            let mut nested = marks::under(&self.fields, &prefix).peekable();
+            nested.peek().is_some() && nested.all(|field| !edits.contains_key(field))
+        };
+        let removed = edits.iter().filter(|(_, leaf)| leaf.is_none()).map(|(path, _)| path);
+        let hidden: Vec<String> = removed.filter(is_hidden_by_unchanged).cloned().collect();
+
+        for path in hidden {
+            edits.remove(&path);
+        }
     }
 
     /// Adds the edits that keep a policy's duplicated values consistent: its first and last day with the event's schedule,
