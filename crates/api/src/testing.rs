@@ -33,7 +33,7 @@ use fasti_core::{
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
-pub use self::in_memory::{AutomergeConnection, InMemoryServer};
+pub use self::in_memory::{AutomergeConnection, InMemoryServer, NetworkConnection};
 pub use self::paused_read::PausedRead;
 use self::paused_read::{NextPause, PausingDisk};
 use crate::handle::queue::QueuedCall;

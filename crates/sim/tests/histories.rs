@@ -7,6 +7,7 @@
 //! | `FASTI_WHOLE=1` | Reports a history without shrinking it, which is slow for a long one |
 #![allow(clippy::unwrap_used)]
 
+mod apps;
 mod audiences;
 mod caches;
 mod calendar_server;
@@ -50,7 +51,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::sync::Mutex;
 
-use self::generator::{CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
+use self::generator::{APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
 use self::run::run;
@@ -111,6 +112,12 @@ fn the_rules_hold_with_drafts() {
     }
 }
 
+#[test]
+#[ignore = "needs Node.js and @automerge/automerge-repo"]
+fn open_apps_show_the_truth() {
+    Sweep::run(APP_SEEDS..APP_SEEDS + 4, 1).assert_nothing_new();
+}
+
 /// Each of these found a fault that fewer than one history in a hundred shows. Those in `known.rs` must still show it.
 #[test]
 fn the_seeds_of_rare_faults_pass() {
@@ -153,6 +160,12 @@ fn sweep_thousands_of_seeds() {
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_ten_times_as_long() {
     Sweep::run(new_seeds(LONG_SEEDS, 10), 2).assert_nothing_new();
+}
+
+#[test]
+#[ignore = "needs Node.js and an optimized build; run .ci/full histories"]
+fn sweep_with_open_apps() {
+    Sweep::run(APP_SEEDS..APP_SEEDS + 300, 2).assert_nothing_new();
 }
 
 /// The results of many histories.

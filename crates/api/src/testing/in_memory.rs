@@ -4,6 +4,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use automerge::sync::Message;
 use axum::Router;
 use axum::extract::Request;
 use axum::response::Response;
@@ -11,10 +12,12 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
 
-use crate::access::feeds::AUTOMERGE;
+use crate::access::feeds::{AUTOMERGE, Feed};
 use crate::guard::auth::{self, Peer};
+use crate::network_document::NetworkDocument;
 use crate::routes::router;
 use crate::state::ServerState;
+use crate::v1::automerge::network_peer::NetworkPeer;
 use crate::v1::automerge::{editors, messages, peer};
 use crate::v1::feeds;
 use crate::{Guard, Handle, SignOn, document};
@@ -62,12 +65,22 @@ impl InMemoryServer {
     /// # Errors
     /// If the URL is unknown, or the document is unavailable.
     pub async fn connect(&self, path: &str) -> io::Result<AutomergeConnection> {
-        let secret = path.split_once("token=").unwrap_or_default().1;
-        let feed = feeds::find(&self.app, AUTOMERGE, secret).ok_or(io::ErrorKind::NotFound)?;
+        let feed = self.find_feed(path)?;
         let source = auth::source(&self.app, &Request::default());
         let peer =
             peer::Peer::join(peer::Access { app: self.app.clone(), feed, source }, "test").await;
-        Ok(AutomergeConnection(peer.map_err(|error| io::Error::other(format!("{error:?}")))?))
+        Ok(AutomergeConnection(peer.map_err(closed)?))
+    }
+
+    /// Connects a client of the network's document to the path of a secret URL.
+    ///
+    /// # Errors
+    /// If the URL is unknown, or the document is unavailable.
+    pub async fn follow(&self, path: &str) -> io::Result<NetworkConnection> {
+        self.find_feed(path)?;
+        let document = self.app.node.network_document().map_err(io::Error::other)?.clone();
+        let peer = NetworkPeer::join(&self.app).await.map_err(closed)?;
+        Ok(NetworkConnection { document, peer })
     }
 
     /// Answers all changes that Automerge clients have sent, as a background task of the real server does.
@@ -91,6 +104,11 @@ impl InMemoryServer {
         self.app.duties.drop_outdated(&self.app.node).await.map_err(io::Error::other)?;
         Ok(self.app.duties.cached_text().await)
     }
+
+    fn find_feed(&self, path: &str) -> io::Result<Feed> {
+        let secret = path.split_once("token=").unwrap_or_default().1;
+        Ok(feeds::find(&self.app, AUTOMERGE, secret).ok_or(io::ErrorKind::NotFound)?)
+    }
 }
 
 /// An Automerge client's connection, without a WebSocket. It sees the changes that preceded it, and its own answers.
@@ -107,11 +125,39 @@ impl AutomergeConnection {
     /// # Errors
     /// If the node would close the WebSocket.
     pub async fn exchange(&mut self, message: Option<&[u8]>) -> io::Result<Option<Vec<u8>>> {
-        let message =
-            message.map(|bytes| messages::sync_message(bytes).ok_or(io::ErrorKind::InvalidData));
-        self.0
-            .exchange(message.transpose()?)
-            .await
-            .map_err(|error| io::Error::other(format!("{error:?}")))
+        self.0.exchange(decode(message)?).await.map_err(closed)
     }
+}
+
+/// A connection to the network's document, without a WebSocket.
+pub struct NetworkConnection {
+    document: NetworkDocument,
+    peer: NetworkPeer,
+}
+
+impl NetworkConnection {
+    /// The node's peer ID.
+    pub fn peer_id(&self) -> String {
+        self.peer.own_id()
+    }
+
+    /// Takes the client's sync message, if it has one, and returns the node's next one.
+    ///
+    /// # Errors
+    /// If the node would close the WebSocket.
+    pub async fn exchange(&mut self, message: Option<&[u8]>) -> io::Result<Option<Vec<u8>>> {
+        // A real node updates its document in the background. A simulated one does so only for a request.
+        self.document.id().await.map_err(io::Error::other)?;
+        self.peer.exchange(decode(message)?).await.map_err(closed)
+    }
+}
+
+fn decode(bytes: Option<&[u8]>) -> io::Result<Option<Message>> {
+    let message =
+        bytes.map(|bytes| messages::sync_message(bytes).ok_or(io::ErrorKind::InvalidData));
+    Ok(message.transpose()?)
+}
+
+fn closed(error: peer::SyncError) -> io::Error {
+    io::Error::other(format!("{error:?}"))
 }

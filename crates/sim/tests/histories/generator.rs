@@ -1,5 +1,6 @@
 //! Turns a seed into a history. It never looks at the product, so a seed means the same in every version.
 
+mod apps;
 mod calendars;
 mod clients;
 mod drafts;
@@ -79,6 +80,8 @@ enum Inputs {
 
 /// Earlier seeds stay at level 3.
 pub(crate) const LEVEL_4_SEEDS: u64 = 100_000;
+/// Seeds from this one to [`DRAFT_SEEDS`] keep JavaScript apps open, so they need Node.js.
+pub(crate) const APP_SEEDS: u64 = 700_000;
 /// Seeds from this one to [`TEXT_SEEDS`] have little but drafts of the network's document.
 pub(crate) const DRAFT_SEEDS: u64 = 800_000;
 /// Seeds from this one to [`CURRENT_SEEDS`] have little but edits on text URLs.
@@ -90,7 +93,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     let inputs = match seed {
         0..10_000 => Inputs::Basic,
         10_000..LEVEL_4_SEEDS => Inputs::Extended,
-        LEVEL_4_SEEDS..DRAFT_SEEDS => Inputs::Level4,
+        LEVEL_4_SEEDS..APP_SEEDS => Inputs::Level4,
         _ => Inputs::All,
     };
     let mut generator = Generator {
@@ -111,6 +114,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         backups: Vec::new(),
     };
     generator.writes_documents = inputs == Inputs::All && generator.rng.chance(0.85);
+    if (APP_SEEDS..DRAFT_SEEDS).contains(&seed) {
+        return generator.app_history(length);
+    }
     if (DRAFT_SEEDS..TEXT_SEEDS).contains(&seed) {
         return generator.draft_history(length);
     }

@@ -26,6 +26,7 @@ pub(crate) mod replays;
 pub(crate) mod requests;
 pub(crate) mod roles;
 pub(crate) mod rooms;
+pub(crate) mod screens;
 pub(crate) mod skipped;
 pub(crate) mod stages;
 pub(crate) mod subscribers;

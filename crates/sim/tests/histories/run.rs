@@ -1,5 +1,6 @@
 //! Performs a history, and has the oracles look at each step.
 
+mod apps;
 mod calendars;
 mod clients;
 mod drafts;
@@ -20,6 +21,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
+use super::apps::Apps;
 use super::calendar_server::CalendarServer;
 use super::client::Client;
 use super::generator::PRIVATE_EVENTS;
@@ -95,6 +97,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         locations: Locations::default(),
         guest_responses: Responses::default(),
         roaming: Roaming::default(),
+        apps: None,
         has_forked: false,
     };
     let result = catch_unwind(AssertUnwindSafe(|| {
@@ -138,6 +141,9 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         if restores_receivers && wants(&[Rule::HistoryDoesNotMatter]) {
             receivers.check(&mut run.world, &mut run.findings);
             replays::check_latecomer(&mut run.world, &mut run.findings);
+        }
+        if wants(&[Rule::OutputsAgree]) {
+            run.lose_a_change_of_apps();
         }
         if wants(&[Rule::RoomsHaveOneHolder]) {
             run.book_whole_days(history);
@@ -198,6 +204,7 @@ struct Run {
     locations: Locations,
     guest_responses: Responses,
     roaming: Roaming,
+    apps: Option<Apps>,
     has_forked: bool,
 }
 
@@ -215,6 +222,7 @@ impl Run {
         // Each office thus derives its document in other batches.
         let visited = Office::ALL[self.findings.steps % Office::ALL.len()];
         self.roaming.visit(&mut self.world, visited, &mut self.findings);
+        self.sync_apps();
     }
 
     fn perform(&mut self, step: &Step) {
@@ -230,6 +238,7 @@ impl Run {
             Step::FilteredWebhook(office, version, format, filter) => {
                 return self.world.add_webhook(*office, *version, *format, filter.clone());
             }
+            Step::OpenApps => return self.apps = Some(Apps::open()),
             Step::ActivateLevel4 => {
                 self.world.expect(admin, "PUT /v1/level", &json!({ "level": 4, "force": true }));
             }

@@ -81,6 +81,8 @@ pub(crate) enum Step {
     RequireApproval(bool),
     FourEyes(bool),
     AddStaff,
+    /// JavaScript clients of the network's document connect, and stay open.
+    OpenApps,
 
     Publish {
         by: Actor,
@@ -547,6 +549,7 @@ impl fmt::Display for Step {
             Self::RestoreCalendar(office) => write!(f, "{office} restores its calendar server"),
             Self::RenameOffice(office) => write!(f, "In the end, Core renames {office}"),
             Self::CloseOffice(office) => write!(f, "In the end, Core removes {office}"),
+            Self::OpenApps => write!(f, "Apps open the network's document"),
             Self::RestoreReceivers => {
                 write!(f, "In the end, the receivers are restored and replay")
             }

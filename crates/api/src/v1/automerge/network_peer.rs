@@ -9,6 +9,7 @@ use fasti_core::command::DescribeNode;
 use fasti_document::exchange_read_only;
 
 use super::peer::SyncError;
+use crate::document;
 use crate::network_document::{NetworkDocument, Served};
 use crate::state::{AppState, ServerState};
 
@@ -16,7 +17,7 @@ pub(crate) struct NetworkPeer {
     document: NetworkDocument,
     /// The document's ID.
     pub(crate) id: String,
-    pub(crate) office: OfficeId,
+    office: OfficeId,
     /// `None` until the client asks for the document.
     state: Option<State>,
 }
@@ -27,6 +28,11 @@ impl NetworkPeer {
         let id = document.id().await.map_err(|_| SyncError::Unserved)?;
         let office = AppState::of_node(app.clone()).handle.ask(DescribeNode).await?.office;
         Ok(Self { document, id, office, state: None })
+    }
+
+    /// The node's peer ID. A client keeps one connection for each, so the offices that share a document must differ.
+    pub(crate) fn own_id(&self) -> String {
+        format!("{}/{}", document::url(&self.id), self.office)
     }
 
     /// One step of the protocol: takes the client's message, if any, and returns the next one for it.

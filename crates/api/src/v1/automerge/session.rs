@@ -232,11 +232,11 @@ impl AnyPeer {
         }
     }
 
-    /// The node's peer ID. A client keeps one connection for each, so the offices that share a document must differ.
+    /// The node's peer ID.
     fn own_id(&self) -> String {
         match self {
             Self::Office(peer) => document::url(&peer.id),
-            Self::Network(peer) => format!("{}/{}", document::url(&peer.id), peer.office),
+            Self::Network(peer) => peer.own_id(),
         }
     }
 

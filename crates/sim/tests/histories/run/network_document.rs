@@ -24,6 +24,7 @@ impl Run {
         self.roaming.has_unadopted_edits |=
             self.has_needed_approval || notes.any(|notes| notes.contains("pending"));
         self.roaming.check(&mut self.world, offices, &mut self.findings);
+        self.check_apps(offices);
     }
 
     pub(super) fn end_with_latecomer(&mut self, history: &[Step]) {
