@@ -47,7 +47,7 @@ pub enum Unserved {
     AwaitsErasureReceipt,
     /// Its history is too large to load.
     #[error(
-        "it has more than {limit} operations, of which each character takes one; use the HTTP API instead"
+        "it has more than {limit} operations, counting one for each character of a text and for every 32 bytes of a whole string; use the HTTP API instead"
     )]
     TooLarge {
         /// The maximum number of operations.

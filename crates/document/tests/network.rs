@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use automerge::{Automerge, ObjId, ObjType, ROOT, ReadDoc as _};
+use automerge::{Automerge, ObjId, ObjType, PatchLog, ROOT, ReadDoc as _, hydrate};
 use fasti_document::Error;
 use fasti_document::network::{
     Adopted, Authorship, Clock, Deriver, Entry, Log, Place, Position, Progress, Rival, RowBatch,
@@ -14,6 +14,9 @@ use sha2::{Digest as _, Sha256};
 const OFFICES: u32 = 4;
 const CLAUSES: usize = 12;
 const PROTOCOL: &str = include_str!("../../../docs/protocol.md");
+
+/// A policy, and the fields to set in it.
+type Edit = (&'static str, Value);
 
 /// An entry. Its number in [`World::entries`] is also its time.
 #[derive(Clone)]
@@ -42,6 +45,13 @@ struct Node {
     applied: u32,
 }
 
+/// A client that stays open, and gets changes in batches of one size.
+struct OpenCopy {
+    document: Automerge,
+    shown: hydrate::Value,
+    batch_size: usize,
+}
+
 struct NodeLog<'a> {
     world: &'a World,
     arrived: &'a [usize],
@@ -57,7 +67,7 @@ fn every_order_of_arrival_gives_the_same_document() {
     let mut merges = 0;
     for seed in 0..12 {
         let mut random = Random(seed);
-        let world = World::generate(&mut random, 140);
+        let world = World::generate(&mut random, 140, Random::edit);
 
         let nodes = [1, 7, 1000].map(|batch| {
             let mut node = Node::new();
@@ -76,6 +86,69 @@ fn every_order_of_arrival_gives_the_same_document() {
         merges += nodes[0].messages().iter().filter(|message| message["merges"].is_array()).count();
     }
     assert!(merges > 100, "only {merges} merges were tested");
+}
+
+/// An app renders an object that only Automerge's patches update. Any batch can leave it with a mix, but no later merge may.
+#[test]
+fn patches_keep_an_open_copy_equal_to_a_fresh_load() {
+    for seed in 0..600 {
+        let mut random = Random(seed);
+        // In a long history, a later edit usually overwrites a wrong value before a copy gets it.
+        let world = match seed % 30 {
+            0 => World::generate(&mut random, 60, Random::edit),
+            _ => World::generate(&mut random, 10, Random::edit_of_one_field),
+        };
+
+        let mut node = Node::new();
+        let mut copies = [1, 2, 5, usize::MAX].map(OpenCopy::new);
+        for entry in world.order_at(0) {
+            node.receive(&world, &[entry]);
+            for copy in &mut copies {
+                if random.below(2) == 0 {
+                    copy.catch_up(&node.document);
+                    assert_eq!(copy.shown(), plain(&node.document.hydrate(None)), "seed {seed}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn an_open_copy_shows_a_value_that_survives_a_concurrent_set_and_clear() {
+    let mut world = World::default();
+    world.write(0, Some(("A", json!({ "limit": 100 }))));
+    world.send(0, 1);
+    for fine in [json!(10), json!(20), Value::Null] {
+        world.write(0, Some(("A", json!({ "fine": fine }))));
+    }
+    world.write(1, Some(("A", json!({ "fine": 50 }))));
+    world.send(0, 1);
+    world.write(1, None);
+
+    let mut node = Node::new();
+    let mut copy = OpenCopy::new(usize::MAX);
+    for (entries, fine) in [([0, 1, 2], 20), ([3, 4, 5], 50)] {
+        node.receive(&world, &entries);
+        copy.catch_up(&node.document);
+        assert_eq!(copy.shown()["policies"]["A"]["terms"]["fine"], fine);
+    }
+}
+
+#[test]
+fn a_message_names_its_policy() {
+    let world = World::generate(&mut Random(0), 60, Random::edit);
+    let mut node = Node::new();
+    node.receive(&world, &world.any_order(&mut Random(0)));
+
+    let changes = node.document.get_changes(&[]);
+    for (change, message) in changes.iter().zip(node.messages()).skip(1) {
+        let before = node.document.fork_at(change.deps()).unwrap().hydrate(None);
+        let after = node.document.fork_at(&[change.hash()]).unwrap().hydrate(None);
+        let differs = |id: &&str| plain(&before)["policies"][id] != plain(&after)["policies"][id];
+
+        let changed: Vec<_> = ["A", "B"].into_iter().filter(differs).collect();
+        assert_eq!(changed, [message["policy"].as_str().unwrap()]);
+    }
 }
 
 #[test]
@@ -158,20 +231,34 @@ fn the_protocols_vectors_hold() {
     world.send(0, 1);
     world.write(1, None);
 
+    world.send(1, 0);
+    for fine in [json!(10), json!(20), Value::Null] {
+        world.write(0, Some(("A", json!({ "fine": fine }))));
+    }
+    world.write(1, Some(("A", json!({ "fine": 50 }))));
+    world.send(0, 1);
+    world.write(1, None);
+
     let mut node = Node::new();
-    node.receive(&world, &[0, 1, 2, 3]);
+    node.receive(&world, &[0, 1, 2, 3, 4, 5, 6, 7, 8]);
 
     let vectors = PROTOCOL.split("```changes\n").nth(1).unwrap().split("```").next().unwrap();
     let expected =
         Vec::from_iter(vectors.lines().map(|line| line.split_whitespace().nth(1).unwrap()));
-    let changes = node.document.get_changes(&[]);
-    assert_eq!(Vec::from_iter(changes.iter().map(|change| change.hash().to_string())), expected);
+    let changes = (0..node.applied).map(|number| read_change(&mut node.rows, number).unwrap());
+    assert_eq!(Vec::from_iter(changes.map(|change| change.hash().to_string())), expected);
 }
 
 impl World {
     /// Offices edit, and exchange entries rarely. The last office is cut off for long stretches. It ends with a receipt.
-    fn generate(random: &mut Random, length: usize) -> Self {
+    fn generate(random: &mut Random, length: usize, edit: fn(&mut Random) -> Edit) -> Self {
         let mut world = Self::default();
+        // Otherwise offices create the first policy concurrently, each with a map of its own.
+        if random.below(4) > 0 {
+            world.write(0, Some(edit(random)));
+            (1..OFFICES).for_each(|peer| world.send(0, peer));
+        }
+
         while world.entries.len() < length {
             let office = random.below(OFFICES as usize) as u32;
             for peer in 0..OFFICES {
@@ -180,7 +267,7 @@ impl World {
                     world.send(peer, office);
                 }
             }
-            let edit = (random.below(4) > 0).then(|| random.edit());
+            let edit = (random.below(4) > 0).then(|| edit(random));
             world.write(office, edit);
         }
 
@@ -194,7 +281,7 @@ impl World {
         self.known.entry(to).or_default().extend(sent);
     }
 
-    fn write(&mut self, office: u32, edit: Option<(&'static str, Value)>) {
+    fn write(&mut self, office: u32, edit: Option<Edit>) {
         let known = self.known.entry(office).or_default();
         let parents = Vec::from_iter(std::mem::replace(known, [self.entries.len()].into()));
 
@@ -223,6 +310,16 @@ impl World {
             waiting.retain(|number| *number != next);
             order.push(next);
         }
+        order
+    }
+
+    /// The order in which an office gets the entries. It has each of its own before any that it had not seen.
+    fn order_at(&self, office: u32) -> Vec<usize> {
+        let numbers = 0..self.entries.len();
+        let own = numbers.clone().filter(|number| self.entries[*number].place.branch == office);
+
+        let mut order: Vec<usize> = numbers.collect();
+        order.sort_by_key(|number| own.clone().find(|entry| self.precedes(*number, *entry)));
         order
     }
 
@@ -263,7 +360,8 @@ impl World {
                 text += shown.as_str().unwrap();
             } else if !shown.is_null() {
                 terms.insert(name.to_owned(), shown.clone());
-                for (_, value) in register.into_iter().filter(|(_, value)| *value != shown) {
+                register.retain(|(_, value)| *value != shown && !value.is_null());
+                for (_, value) in register {
                     rivals.push(Rival {
                         path: vec!["terms".into(), name.into()],
                         value: value.clone(),
@@ -381,6 +479,40 @@ impl Node {
     }
 }
 
+impl OpenCopy {
+    fn new(batch_size: usize) -> Self {
+        Self { document: Automerge::new(), shown: hydrate::Value::map(), batch_size }
+    }
+
+    fn catch_up(&mut self, source: &Automerge) {
+        for batch in source.get_changes(&self.document.get_heads()).chunks(self.batch_size) {
+            let mut log = PatchLog::active();
+            self.document.apply_changes_log_patches(batch.to_vec(), &mut log).unwrap();
+
+            // A wrong patch about a mix may not fit the object. Whether that lasts shows at the end.
+            for patch in self.document.make_patches(&mut log) {
+                let _ = self.shown.apply_patches(self.document.text_encoding(), [patch]);
+            }
+        }
+    }
+
+    fn shown(&self) -> Value {
+        plain(&self.shown)
+    }
+}
+
+/// The values without their conflict flags.
+fn plain(value: &hydrate::Value) -> Value {
+    match value {
+        hydrate::Value::Scalar(scalar) => json!(scalar),
+        hydrate::Value::Text(text) => String::from(text).into(),
+        hydrate::Value::List(items) => items.iter().map(|item| plain(&item.value)).collect(),
+        hydrate::Value::Map(members) => {
+            members.iter().map(|(key, member)| (key.clone(), plain(&member.value))).collect()
+        }
+    }
+}
+
 impl NodeLog<'_> {
     fn signed(&self, at: Position) -> &Signed {
         &self.world.entries[self.arrived[at as usize]]
@@ -447,7 +579,20 @@ impl Random {
         (self.0 >> 33) as usize % limit
     }
 
-    fn edit(&mut self) -> (&'static str, Value) {
+    /// It is often cleared, and its values have every type.
+    fn edit_of_one_field(&mut self) -> Edit {
+        let number = self.below(3);
+        let value = match self.below(7) {
+            0 => json!(number),
+            1 => json!(format!("{number} dollars")),
+            2 => json!({ "meals": number }),
+            3 => json!([number]),
+            _ => Value::Null,
+        };
+        ("A", json!({ "limit": value }))
+    }
+
+    fn edit(&mut self) -> Edit {
         let number = self.below(4);
         let fields = match self.below(20) {
             0 => json!({ "withdrawn": number == 0 }),
@@ -456,6 +601,8 @@ impl Random {
             4 => json!({ "limits": number }),
             5 => json!({ "tags": ["a", number, { "b": true }] }),
             6 => json!({ "title": format!("Travel {number}") }),
+            7 => json!({ "limit": null }),
+            8 => json!({ "limits": null }),
             _ => {
                 let words = ["pay", "café", "200", "申請", "📎", "dollars", "\n\n", "within"];
                 let clause =

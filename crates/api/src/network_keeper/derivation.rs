@@ -19,7 +19,7 @@ use fasti_core::{CommandError, Disk};
 use fasti_document::network::{FORMAT, MissingMerges, Position, Release, RowBatch};
 
 use super::log::{SnapshotLog, StoredRows};
-use super::round::{Checkpoint, Next, OPERATIONS_MAX, Outcome, Round};
+use super::round::{Checkpoint, Next, Outcome, Round, SIZE_MAX};
 use crate::document::unavailable;
 use crate::handle::Handle;
 use crate::network_document::{NetworkStore, Unserved};
@@ -137,7 +137,7 @@ impl Derivation {
             }
             Next::AwaitMerging => Ok(Step::Blocked),
             Next::AwaitErasureReceipt => Err(Unserved::AwaitsErasureReceipt),
-            Next::TooLarge => Err(Unserved::TooLarge { limit: OPERATIONS_MAX }),
+            Next::TooLarge => Err(Unserved::TooLarge { limit: SIZE_MAX }),
             Next::Done(missing) => Ok(Step::Done { held_back: self.hold_back(&plan, missing)? }),
         }
     }

@@ -23,13 +23,13 @@ use serde::{Deserialize, Serialize};
 use super::log::{SnapshotLog, StoredRows};
 use crate::document;
 
-/// The limit on the document's operations. A loaded document takes about 100 bytes for each, in every client too.
-pub(super) const OPERATIONS_MAX: u64 = 10_000_000;
+/// The limit on the document's [size](fasti_document::network::Release::size). A JavaScript client has at most 4 GiB for it.
+pub(super) const SIZE_MAX: u64 = 20_000_000;
 
 /// These three limits keep a round short, and bound the rows that it holds in memory.
 const ROUND_ENTRIES_MAX: Position = 8192;
 const ROUND_POLICY_ENTRIES_MAX: usize = 256;
-const ROUND_OPERATIONS_MAX: u64 = 1_000_000;
+const ROUND_SIZE_MAX: u64 = 1_000_000;
 
 /// How far the derivation has come. It is stored with the rows.
 #[derive(Clone, Serialize, Deserialize)]
@@ -76,7 +76,7 @@ pub(super) enum Next {
     AwaitMerging,
     /// A policy in the document was erased, and the document has no new ID yet.
     AwaitErasureReceipt,
-    /// The document exceeds [`OPERATIONS_MAX`].
+    /// The document exceeds [`SIZE_MAX`].
     TooLarge,
     /// All entries were read. These concurrent edits still await an entry that joins them.
     Done(MissingMerges),
@@ -154,7 +154,7 @@ impl Round<'_> {
         let unplanned = self.add_entries(deriver, checkpoint)?;
         checkpoint.last_entry = self.entry_before(checkpoint.position);
 
-        if deriver.progress().derived().operation_count > OPERATIONS_MAX {
+        if deriver.progress().derived().size > SIZE_MAX {
             return Ok(Next::TooLarge);
         }
         if checkpoint.position < self.end() {
@@ -175,12 +175,12 @@ impl Round<'_> {
         deriver: &mut Deriver<'_>,
         checkpoint: &mut Checkpoint,
     ) -> Result<BTreeSet<String>, Error> {
-        let operations = |deriver: &Deriver<'_>| deriver.progress().derived().operation_count;
-        let operations_max = OPERATIONS_MAX.min(operations(deriver) + ROUND_OPERATIONS_MAX);
+        let size = |deriver: &Deriver<'_>| deriver.progress().derived().size;
+        let size_max = SIZE_MAX.min(size(deriver) + ROUND_SIZE_MAX);
         let mut policy_entries = 0;
 
         for at in checkpoint.position..self.window_end(checkpoint.position) {
-            if policy_entries >= ROUND_POLICY_ENTRIES_MAX || operations(deriver) > operations_max {
+            if policy_entries >= ROUND_POLICY_ENTRIES_MAX || size(deriver) > size_max {
                 break;
             }
 

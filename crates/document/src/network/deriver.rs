@@ -64,6 +64,8 @@ pub struct Release {
     pub change_count: u32,
     /// The number of operations in them.
     pub operation_count: u64,
+    /// A measure of the memory that they take: their operations, and one more for every 32 bytes of whole strings.
+    pub size: u64,
     /// The hashes of the changes without a dependent.
     pub heads: BTreeSet<[u8; 32]>,
 }
@@ -115,12 +117,11 @@ impl Progress {
         let mut encoder = Encoder::new(policies_map().actor, policies_map().counter);
         encoder.make(Target::Root(POLICIES), ObjType::Map);
         let message = json!({ "document": id }).to_string();
-        let change =
-            encoder.finish(Header { sequence: 1, dependencies: Vec::new(), time: 0, message });
+        let header = Header { sequence: 1, dependencies: Vec::new(), time: 0, message };
 
         let mut rows = Rows::new(rows);
         let mut release = Release::default();
-        release.add(&mut rows, &change);
+        let change = release.add(&mut rows, encoder, header);
 
         let progress = Self {
             genesis: reference(&change, 0),
@@ -314,7 +315,7 @@ impl<'a> Deriver<'a> {
                 sequence: *sequence,
                 dependencies: hashes(&dependencies),
                 time: author.time.div_euclid(1000),
-                message: edit_message(&author, &adopted),
+                message: edit_message(policy, &author, &adopted),
             };
             self.commit(plan, header, source.at)
         });
@@ -341,7 +342,7 @@ impl<'a> Deriver<'a> {
             Some(known) => known,
             None => {
                 let Some(plan) = self.plan_merge(policy, &seen, &merge) else { return Ok(()) };
-                let change = Some(self.commit(plan, merge.header(), source.at));
+                let change = Some(self.commit(plan, merge.header(policy), source.at));
                 let kind = StepKind::Merge(merge.actor);
                 history.add(kind, source.place, &source.clock, seen, change)
             }
@@ -428,8 +429,7 @@ impl<'a> Deriver<'a> {
     }
 
     fn commit(&mut self, plan: Plan, header: Header, source: Position) -> PolicyChange {
-        let change = plan.encoder.finish(header);
-        self.progress.derived.add(&mut self.rows, &change);
+        let change = self.progress.derived.add(&mut self.rows, plan.encoder, header);
         PolicyChange { reference: reference(&change, source), operations: plan.operations }
     }
 
@@ -441,8 +441,11 @@ impl<'a> Deriver<'a> {
 }
 
 impl Release {
-    fn add(&mut self, rows: &mut Rows<'_>, change: &Change) {
-        rows.put_change(self.change_count, change);
+    fn add(&mut self, rows: &mut Rows<'_>, encoder: Encoder, header: Header) -> Change {
+        self.size += encoder.size();
+        let change = encoder.finish(header);
+
+        rows.put_change(self.change_count, &change);
         self.change_count += 1;
         self.operation_count += change.len() as u64;
 
@@ -450,17 +453,18 @@ impl Release {
             self.heads.remove(&dependency.0);
         }
         self.heads.insert(change.hash().0);
+        change
     }
 }
 
 impl Merge {
-    fn header(&self) -> Header {
+    fn header(&self, policy: &str) -> Header {
         let entries = Vec::from_iter(self.entries.iter().map(|entry| hex::encode(entry.hash)));
         Header {
             sequence: 1,
             dependencies: hashes(&self.dependencies),
             time: self.dependencies.iter().map(|change| change.time).max().unwrap_or_default(),
-            message: json!({ "merges": entries }).to_string(),
+            message: json!({ "merges": entries, "policy": policy }).to_string(),
         }
     }
 }
@@ -486,7 +490,7 @@ fn reference(change: &Change, source: Position) -> ChangeRef {
 }
 
 /// A pending edit yields no change of its own, so the change of its approval credits its author.
-fn edit_message(author: &Authorship, adopted: &[Authorship]) -> String {
+fn edit_message(policy: &str, author: &Authorship, adopted: &[Authorship]) -> String {
     let mut message = credit(author);
     if author.is_approval {
         message["approved"] = json!(true);
@@ -494,6 +498,7 @@ fn edit_message(author: &Authorship, adopted: &[Authorship]) -> String {
     if !adopted.is_empty() {
         message["edits"] = adopted.iter().map(credit).collect();
     }
+    message["policy"] = json!(policy);
     message.to_string()
 }
 

@@ -8,12 +8,27 @@ use serde_json::Value;
 
 use super::operation::{Actor, OpId};
 use crate::json;
-use crate::update::Strings;
+
+/// A string with this many bytes is *long*. Only long texts are spliced. Shorter ones, such as dates, are replaced.
+pub(super) const LONG_TEXT_BYTES: usize = 256;
+
+/// This many bytes of whole strings take about as much of a client's memory as one operation.
+const WHOLE_BYTES_PER_OPERATION: u64 = 32;
 
 pub(super) struct Encoder {
     /// The ID of the change's first operation.
     first: OpId,
     operations: Vec<Op>,
+    /// The bytes of the strings that it has written whole.
+    whole_bytes: u64,
+}
+
+/// The strings to write *whole*, as scalars. The others become texts, with one operation for each character.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Whole {
+    None,
+    Long,
+    All,
 }
 
 /// Where an operation puts its value.
@@ -45,7 +60,17 @@ pub(super) struct Header {
 
 impl Encoder {
     pub(super) fn new(actor: Actor, first_counter: u64) -> Self {
-        Self { first: OpId { counter: first_counter, actor }, operations: Vec::new() }
+        let first = OpId { counter: first_counter, actor };
+        Self { first, operations: Vec::new(), whole_bytes: 0 }
+    }
+
+    pub(super) fn first_counter(&self) -> u64 {
+        self.first.counter
+    }
+
+    /// The change's share of [`Release::size`](super::Release::size).
+    pub(super) fn size(&self) -> u64 {
+        self.operations.len() as u64 + self.whole_bytes / WHOLE_BYTES_PER_OPERATION
     }
 
     pub(super) fn operation_count(&self) -> usize {
@@ -62,10 +87,14 @@ impl Encoder {
         self.push(target, OpType::Make(kind))
     }
 
-    /// Writes a whole value. An object's members follow in the order of their keys.
-    pub(super) fn put(&mut self, target: Target<'_>, value: &Value, strings: Strings) -> OpId {
+    /// Writes a new value. An object's members follow in the order of their keys.
+    pub(super) fn put(&mut self, target: Target<'_>, value: &Value, whole: Whole) -> OpId {
         match value {
-            Value::String(characters) if strings == Strings::Text => {
+            Value::String(characters) if whole.includes(characters) => {
+                self.whole_bytes += characters.len() as u64;
+                self.push(target, OpType::Put(json::scalar(value)))
+            }
+            Value::String(characters) => {
                 let text = self.make(target, ObjType::Text);
                 self.insert(text, None, characters);
                 text
@@ -74,8 +103,7 @@ impl Encoder {
                 let list = self.make(target, ObjType::List);
                 let mut after = None;
                 for item in items {
-                    after =
-                        Some(self.put(Target::Element { sequence: list, after }, item, strings));
+                    after = Some(self.put(Target::Element { sequence: list, after }, item, whole));
                 }
                 list
             }
@@ -84,7 +112,7 @@ impl Encoder {
                 let mut members = Vec::from_iter(members);
                 members.sort_by_key(|(key, _)| *key);
                 for (key, member) in members {
-                    self.put(Target::Member { map, key, replaces: &[] }, member, strings);
+                    self.put(Target::Member { map, key, replaces: &[] }, member, whole);
                 }
                 map
             }
@@ -158,6 +186,16 @@ impl Encoder {
             },
         });
         id
+    }
+}
+
+impl Whole {
+    fn includes(self, string: &str) -> bool {
+        match self {
+            Self::None => false,
+            Self::Long => string.len() >= LONG_TEXT_BYTES,
+            Self::All => true,
+        }
     }
 }
 

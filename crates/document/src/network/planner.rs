@@ -5,6 +5,10 @@
 //! rivals as a conflict, so the planner keeps exactly those of Fasti's open conflicts.
 //!
 //! The planner reuses a live value that is equal, *splices* the changed words into a long text, and otherwise writes a new value.
+//!
+//! **A shown value has the highest ID that its slot has ever had.** Suppose that an open app shows Boston's budget, and one batch
+//! deletes it and brings Denver's, which has a lower ID. Automerge then reports no change, and the app keeps showing Boston's
+//! (see `docs/upstream.md`). So the planner writes Denver's budget again, instead of only uncovering it.
 
 use std::collections::BTreeSet;
 
@@ -12,22 +16,22 @@ use automerge::ObjType;
 use fasti_events::event::canonical;
 use serde_json::Value;
 
-use super::encoder::{Encoder, Target};
+use super::encoder::{Encoder, LONG_TEXT_BYTES, Target, Whole};
 use super::operation::{NewValue, OpId, Operation};
 use super::table::Table;
 use super::wanted::{Members, Wanted};
 use super::words;
-use crate::update::Strings;
 
 /// The member that every change of a policy writes.
 const VERSION: &str = "version";
 
-/// A text is spliced if it has this many bytes before and after. Shorter ones, such as dates, are replaced whole.
-const LONG_TEXT_BYTES: usize = 256;
-
 /// Each character is an operation, which takes about 200 bytes while it is encoded. Beyond this number of operations, a
 /// change therefore writes its strings as scalars.
 const TEXT_OPERATIONS_MAX: usize = 500_000;
+
+/// Each operation also takes memory in every client. A change whose first counter is past this one therefore writes new long
+/// strings as scalars. No document of format 1 had more operations, so the apps of that format keep their plain strings.
+const TEXT_COUNTER_MAX: u64 = 10_000_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {
@@ -108,15 +112,15 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Leaves one map in a slot: its highest one, or a new one.
+    /// Leaves one map in a slot: its highest value, or a new map.
     fn map_in(&mut self, slot: Slot<'_>) -> OpId {
-        let live = self.live_except(slot, &[]);
-        match live.iter().copied().rfind(|id| self.table.is_map(*id)) {
+        match self.table.highest(slot.map, slot.key).filter(|id| self.table.is_map(*id)) {
             Some(map) => {
                 self.remove(slot, self.live_except(slot, &[map]));
                 map
             }
             None => {
+                let live = self.live_except(slot, &[]);
                 let map = self.plan.encoder.make(slot.target(&live), ObjType::Map);
                 self.record_put(slot, map, NewValue::Map, live);
                 map
@@ -150,20 +154,18 @@ impl<'a> Planner<'a> {
         self.put(slot, shown, self.live_except(slot, &kept));
     }
 
-    /// An existing value above the rivals that equals `shown`, if necessary after a splice.
+    /// The slot's highest value, if that equals `shown`, if necessary after a splice.
     fn reuse(&mut self, slot: Slot<'_>, shown: &Value, rivals: &[OpId]) -> Option<OpId> {
-        if let Some(equal) = self.find(slot, shown)
-            && rivals.iter().all(|rival| *rival < equal)
-        {
-            return Some(equal);
+        let highest = self.table.highest(slot.map, slot.key)?;
+        if self.table.json(highest) == Some(canonical(shown)) {
+            return Some(highest);
         }
 
-        let top = *self.table.values(slot.map, slot.key).last()?;
-        if self.kind == ChangeKind::Merge || rivals.contains(&top) {
+        if self.kind == ChangeKind::Merge || rivals.contains(&highest) {
             return None;
         }
-        self.splice(top, shown.as_str()?)?;
-        Some(top)
+        self.splice(highest, shown.as_str()?)?;
+        Some(highest)
     }
 
     /// The highest live value that equals this one. Every merge keeps that same one, so concurrent merges commute.
@@ -193,20 +195,31 @@ impl<'a> Planner<'a> {
 
     fn put(&mut self, slot: Slot<'_>, value: &Value, replaces: Vec<OpId>) {
         let json = canonical(value);
-        let strings = if self.has_room(json.len()) { Strings::Text } else { Strings::Scalar };
+        let whole = self.whole_strings(json.len());
 
         match value {
             Value::String(characters)
-                if strings == Strings::Text && characters.len() >= LONG_TEXT_BYTES =>
+                if whole == Whole::None && characters.len() >= LONG_TEXT_BYTES =>
             {
                 let text = self.plan.encoder.make(slot.target(&replaces), ObjType::Text);
                 self.record_put(slot, text, NewValue::Text, replaces);
                 self.insert(text, None, characters);
             }
             _ => {
-                let id = self.plan.encoder.put(slot.target(&replaces), value, strings);
+                let id = self.plan.encoder.put(slot.target(&replaces), value, whole);
                 self.record_put(slot, id, NewValue::Whole(json), replaces);
             }
+        }
+    }
+
+    /// The strings that become scalars in a new value of this size.
+    fn whole_strings(&self, bytes: usize) -> Whole {
+        if !self.has_room(bytes) {
+            Whole::All
+        } else if self.plan.encoder.first_counter() > TEXT_COUNTER_MAX {
+            Whole::Long
+        } else {
+            Whole::None
         }
     }
 
@@ -260,5 +273,53 @@ impl<'a> Planner<'a> {
 impl<'a> Slot<'a> {
     fn target(self, replaces: &'a [OpId]) -> Target<'a> {
         Target::Member { map: self.map, key: self.key, replaces }
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::network::encoder::Header;
+    use crate::network::{Adopted, wanted};
+
+    const PROTOCOL: &str = include_str!("../../../../docs/protocol.md");
+    const POLICIES: OpId = OpId { counter: 1, actor: 1u128.to_be_bytes() };
+
+    /// The expected hash comes from JavaScript Automerge.
+    #[test]
+    fn the_protocols_vector_of_a_whole_string_holds() {
+        let terms = json!({ "title": "T", "description": "x".repeat(256) });
+        let plan = plan(&Table::new(POLICIES), 10_000_001, &terms);
+        // Six operations, and 256 bytes that count as eight.
+        assert_eq!(plan.encoder.size(), 6 + 8);
+
+        let header =
+            Header { sequence: 1, dependencies: Vec::new(), time: 0, message: "{}".into() };
+        let expected = PROTOCOL.split("```whole\n").nth(1).unwrap().lines().next().unwrap();
+        assert_eq!(plan.encoder.finish(header).hash().to_string(), expected);
+    }
+
+    #[test]
+    fn a_text_from_before_the_threshold_is_still_spliced() {
+        let text = |limit: u32| format!("{}Pay {limit} dollars.", "Ask first. ".repeat(100));
+        let mut table = Table::new(POLICIES);
+        let first = plan(&table, 10_000_000, &json!({ "description": text(100) }));
+        assert!(first.encoder.operation_count() > 1100);
+        first.operations.iter().for_each(|operation| table.apply(operation));
+
+        let second = plan(&table, 10_002_000, &json!({ "description": text(150) }));
+        // It inserts and deletes three digits, and writes `version`.
+        assert_eq!(second.encoder.size(), 3 + 3 + 1);
+    }
+
+    fn plan(table: &Table, first_counter: u64, terms: &Value) -> Plan {
+        let members = [("terms".to_owned(), terms.clone())].into_iter().collect();
+        let content = wanted::of_policy(Adopted { members, rivals: Vec::new() });
+
+        let planner = Planner::new(table, ChangeKind::Edit, Encoder::new([0; 16], first_counter));
+        planner.policy(POLICIES, "A", Some(&content), 1).unwrap()
     }
 }

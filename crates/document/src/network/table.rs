@@ -17,11 +17,19 @@ pub(super) struct Table {
 
 #[derive(Clone, Serialize, Deserialize)]
 enum Object {
-    /// Each key's live values, ascending.
-    Map(BTreeMap<String, Vec<OpId>>),
+    Map(BTreeMap<String, Register>),
     Text(Text),
     /// Canonical JSON.
     Whole(Vec<u8>),
+}
+
+/// The values of one key.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Register {
+    /// Those that no operation has replaced or deleted, ascending.
+    live: Vec<OpId>,
+    /// The highest of all that the key has ever had.
+    highest: Option<OpId>,
 }
 
 impl Table {
@@ -32,9 +40,16 @@ impl Table {
 
     /// The concurrent values of a key. The last one shows.
     pub(super) fn values(&self, map: OpId, key: &str) -> &[OpId] {
-        self.members(map).and_then(|members| members.get(key)).map_or(&[], Vec::as_slice)
+        self.register(map, key).map_or(&[], |register| &register.live)
     }
 
+    /// The value with the highest ID that a key has ever had, unless that was deleted.
+    pub(super) fn highest(&self, map: OpId, key: &str) -> Option<OpId> {
+        let register = self.register(map, key)?;
+        register.highest.filter(|id| register.live.contains(id))
+    }
+
+    /// They include the keys whose values were all deleted.
     pub(super) fn keys(&self, map: OpId) -> impl Iterator<Item = &str> {
         self.members(map).into_iter().flat_map(BTreeMap::keys).map(String::as_str)
     }
@@ -93,7 +108,10 @@ impl Table {
         while let Some(id) = pending.pop() {
             let Some(mut object) = self.objects.remove(&id) else { continue };
             match &mut object {
-                Object::Map(members) => pending.extend(members.values().flatten()),
+                Object::Map(members) => {
+                    members.retain(|_, register| !register.live.is_empty());
+                    pending.extend(members.values().flat_map(|register| &register.live));
+                }
                 Object::Text(text) => text.drop_tombstones(),
                 Object::Whole(_) => {}
             }
@@ -102,7 +120,11 @@ impl Table {
         self.objects = live;
     }
 
-    fn members(&self, map: OpId) -> Option<&BTreeMap<String, Vec<OpId>>> {
+    fn register(&self, map: OpId, key: &str) -> Option<&Register> {
+        self.members(map)?.get(key)
+    }
+
+    fn members(&self, map: OpId) -> Option<&BTreeMap<String, Register>> {
         match self.objects.get(&map)? {
             Object::Map(members) => Some(members),
             Object::Text(_) | Object::Whole(_) => None,
@@ -112,13 +134,10 @@ impl Table {
     fn replace(&mut self, map: OpId, key: &str, old: &[OpId], new: Option<OpId>) {
         let Some(Object::Map(members)) = self.objects.get_mut(&map) else { return };
 
-        let mut values = members.remove(key).unwrap_or_default();
-        values.retain(|value| !old.contains(value));
-        values.extend(new);
-        values.sort_unstable();
-
-        if !values.is_empty() {
-            members.insert(key.to_owned(), values);
-        }
+        let register = members.entry(key.to_owned()).or_default();
+        register.live.retain(|value| !old.contains(value));
+        register.live.extend(new);
+        register.live.sort_unstable();
+        register.highest = register.highest.max(new);
     }
 }
