@@ -181,21 +181,27 @@ fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
 
     let entry = &first["outcomes"][0]["entry"];
     assert!(history(&office).iter().any(|edit| edit["entry"] == *entry), "{first}");
-    let expected = json!([{ "policy": "A", "outcome": "already_written", "entry": entry }]);
-    assert_eq!(draft.send().json()["outcomes"], expected);
+    let expected = json!({ "policy": "A", "outcome": "already_written", "entry": entry });
+    assert_eq!(draft.send().json()["outcomes"][0], expected);
+    assert_eq!(draft.submit(), json!({ "A": "already_written", "terms/limit": "not_applied" }));
     assert_eq!(terms(&office, "")["limit"], 100);
 
-    // Only the new part is written.
+    // Only the new part is written. The draft still shows another limit, so each response names that.
     assert_eq!(
         draft.set(json!({ "A/terms/title": "Trips" })).submit(),
-        json!({ "terms/title": "applied" })
+        json!({ "terms/title": "applied", "terms/limit": "not_applied" })
     );
     assert_eq!(terms(&office, "")["limit"], 100);
     draft.replace(TEXT, "Meals", "Lunch").submit();
     assert_eq!(
         draft.replace(TEXT, "Lunch", "Lunches").submit(),
-        json!({ "terms/description": "applied" })
+        json!({ "terms/description": "applied", "terms/limit": "not_applied" })
     );
+
+    // A colleague's edit of another passage leaves the draft's in place.
+    let text = "Lunches are covered. Taxis are covered. Inns need approval.";
+    office.publish("A", json!({ "limit": 200, "description": text }));
+    assert_eq!(draft.submit(), json!({ "A": "already_written" }));
     assert_eq!(field_conflicts(&office), 0);
 }
 
@@ -650,4 +656,385 @@ fn below_level_2_the_feature_is_inactive() {
     for request in [URLS, "GET /v1/automerge/network"] {
         office.send(request, Value::Null).assert_problem(409, "feature-inactive", "level");
     }
+}
+
+#[test]
+fn a_copy_with_the_answers_heads_shows_the_result() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut draft = Draft::new(&office);
+    draft.set(json!({ "A/terms/limit": 200 }));
+
+    for outcome in ["applied", "already_written"] {
+        let answer = draft.send().json();
+        assert_eq!(answer["outcomes"][0]["outcome"], outcome);
+
+        let heads = answer["heads"].as_array().unwrap().iter();
+        let heads = Vec::from_iter(heads.map(|head| head.as_str().unwrap().parse().unwrap()));
+        let mut copy = Draft::new(&office);
+        copy.copy = copy.copy.fork_at(&heads).unwrap();
+        let (limit, _) = copy.copy.get(copy.object("A/terms"), "limit").unwrap().unwrap();
+        assert_eq!(limit.as_i64(), Some(200));
+    }
+}
+
+/// A node with the policy `A`, in which each of these fields has a conflict that shows the second value.
+fn with_conflicts<'a>(node: &'a TestNode, published: Value, drafted: Value) -> User<'a> {
+    let office = office(node);
+    office.publish("A", json!({ "fasti:from": "2080-01-01", "limit": 180 }));
+    let mut stale = Draft::new(&office);
+    office.publish("A", published);
+    stale.set(drafted).submit();
+    office
+}
+
+#[test]
+fn assigning_a_conflicts_shown_value_settles_only_that_conflict() {
+    let cases = [
+        ("terms/limit", json!({ "limit": 150 }), json!(200)),
+        ("terms/title", json!({ "title": "Journeys" }), json!("Trips")),
+        ("terms/description", json!({ "description": "No meals." }), json!("All meals.")),
+        ("terms/limits/meals", json!({ "limits": { "meals": 45 } }), json!(50)),
+        ("terms/start_date", json!({ "start_date": "2020-06-01" }), json!("2020-05-01")),
+        ("terms/end_date", json!({ "end_date": "2095-06-01" }), json!("2095-05-01")),
+        (
+            "amendments/2080-01-01/limit",
+            json!({ "fasti:amendments": { "2080-01-01": { "limit": 181 } } }),
+            json!(182),
+        ),
+    ];
+    for (field, mut published, shown) in cases {
+        let node = TestNode::start();
+        let path = format!("A/{field}");
+        published["fee"] = json!(1);
+        let office = with_conflicts(&node, published, json!({ &path: shown, "A/terms/fee": 2 }));
+        assert_eq!(field_conflicts(&office), 2, "{field}");
+        let before = terms(&office, "?on=2080-01-01");
+
+        let mut choice = Draft::new(&office.add("kim", "editor"));
+        assert_eq!(choice.set(json!({ &path: shown })).submit(), json!({ field: "applied" }));
+        assert_eq!(field_conflicts(&office), 1, "{field}");
+        assert_eq!(terms(&office, "?on=2080-01-01"), before);
+        assert_eq!(choice.submit(), json!({ "A": "already_written" }));
+
+        let copy = Draft::new(&office);
+        let (parent, key) = path.rsplit_once('/').unwrap();
+        assert_eq!(copy.copy.get_all(copy.object(parent), key).unwrap().len(), 1, "{field}");
+        assert_eq!(copy.copy.get_all(copy.object("A/terms"), "fee").unwrap().len(), 2, "{field}");
+    }
+}
+
+#[test]
+fn choices_and_edits_in_one_draft_each_name_their_entry() {
+    let node = TestNode::start();
+    let drafted = json!({ "A/terms/limit": 200, "A/terms/title": "Trips" });
+    let office = with_conflicts(&node, json!({ "limit": 1, "title": "Tours" }), drafted.clone());
+
+    let answer = Draft::new(&office).set(drafted).set(json!({ "A/terms/fee": 3 })).send().json();
+    let outcomes = answer["outcomes"].as_array().unwrap();
+    assert!(outcomes.iter().all(|outcome| outcome["outcome"] == "applied"), "{answer}");
+    let entries = outcomes.iter().map(|outcome| outcome["entry"].as_str().unwrap());
+    assert_eq!(std::collections::BTreeSet::from_iter(entries).len(), 3, "{answer}");
+    assert_eq!(field_conflicts(&office), 0);
+}
+
+#[test]
+fn only_an_assignment_of_the_conflicting_field_is_a_choice() {
+    let node = TestNode::start();
+    let office = with_conflicts(
+        &node,
+        json!({ "title": "Journeys", "limits": { "meals": 45 } }),
+        json!({ "A/terms/title": "Trips", "A/terms/limits/meals": 50 }),
+    );
+
+    let mut draft = Draft::new(&office);
+    draft.set(json!({ "A/terms/limits": { "meals": 50, "taxis": 25 } }));
+    // An editor replaces a whole string with a text at the first keystroke, which its user then takes back.
+    draft.set(json!({ "A/terms/title": "Trips!" })).replace("A/terms/title", "!", "");
+
+    assert_eq!(draft.submit()["terms/limits/taxis"], "applied");
+    assert_eq!(field_conflicts(&office), 2);
+}
+
+#[test]
+fn a_choice_settles_no_value_that_its_user_has_not_seen() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut stale = [(); 3].map(|()| Draft::new(&office));
+    office.publish("A", json!({ "limit": 150 }));
+    stale[0].set(json!({ "A/terms/limit": 200 })).submit();
+    let mut choice = Draft::new(&office.add("kim", "editor"));
+    choice.set(json!({ "A/terms/limit": 200 }));
+
+    // First another value shows. Then the chosen one does again, with a new rival.
+    for (colleague, limit) in stale[1..].iter_mut().zip([300, 200]) {
+        colleague.set(json!({ "A/terms/limit": limit })).submit();
+        assert_eq!(choice.submit(), json!({ "terms/limit": "not_applied" }));
+        assert_eq!(field_conflicts(&office), 1);
+        assert_eq!(terms(&office, "")["limit"], limit);
+    }
+}
+
+#[test]
+fn a_value_that_is_changed_back_is_named_unless_this_office_has_the_change() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut draft = Draft::new(&office);
+    let change = json!({
+        "A/terms/limit": 200, "A/terms/limits": { "meals": 45, "taxis": 20 }, "A/status": "cancelled",
+        "A/amendments/2080-01-01": { "fee": 1 },
+    });
+    let revert = json!({
+        "A/terms/limit": 100, "A/terms/limits/meals": 40, "A/status": "active",
+        "A/amendments/2080-01-01": null,
+    });
+
+    // Another office could have written the first half.
+    draft.set(change.clone()).replace(TEXT, "Meals", "Lunches");
+    draft.set(revert.clone()).replace(TEXT, "Lunches", "Meals");
+    let mut expected = json!({
+        "terms/limit": "not_applied", "terms/limits/meals": "not_applied", "status": "not_applied",
+        "terms/description": "not_applied", "amendments/2080-01-01/fee": "not_applied",
+        "terms/title": "applied",
+    });
+    assert_eq!(draft.set(json!({ "A/terms/title": "Trips" })).submit(), expected);
+
+    expected.as_object_mut().unwrap().remove("terms/title");
+    expected["A"] = json!("already_written");
+    assert_eq!(draft.submit(), expected);
+
+    draft.set(change).submit();
+    let expected = json!({
+        "terms/limit": "applied", "terms/limits/meals": "applied", "status": "applied",
+        "amendments/2080-01-01": "applied",
+    });
+    assert_eq!(draft.set(revert).submit(), expected);
+}
+
+#[test]
+fn a_whole_string_can_be_replaced_or_become_a_text() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut draft = Draft::new(&office);
+    let whole = ScalarValue::from("Meals are paid.");
+    draft.copy.put(draft.object("A/terms"), "description", whole).unwrap();
+    assert_eq!(draft.submit(), json!({ "terms/description": "applied" }));
+
+    draft.set(json!({ TEXT: "Meals are paid." }));
+    assert_eq!(draft.submit(), json!({ "A": "already_written" }));
+    draft.replace(TEXT, "paid", "free").submit();
+    assert_eq!(terms(&office, "")["description"], "Meals are free.");
+}
+
+/// An office whose policy `A` is approved, and its approver.
+fn with_approver(node: &TestNode) -> [User<'_>; 2] {
+    let office = office(node);
+    let pat = office.add("pat", "approver");
+    pat.ok("POST /v1/policies/A/approve", json!({}));
+    [office, pat]
+}
+
+fn reject(approver: &User<'_>, policy: &str) {
+    approver.ok(&format!("POST /v1/policies/{policy}/reject"), json!({ "reason": "Too much" }));
+}
+
+#[test]
+fn a_corrected_draft_proposes_its_rejected_or_discarded_values_again() {
+    let endings: [fn(&User<'_>); 2] = [
+        |pat| reject(pat, "A"),
+        |pat| {
+            let text = "Meals are covered. Taxis are covered. Hotels need approval.";
+            let mut approved = json!({ "limit": 100, "title": "Travel", "description": text });
+            approved["fasti:amendments"] = json!({ "2080-01-01": null });
+            approved["limits"] = json!({ "taxis": 20 });
+            pat.publish("A", approved);
+        },
+    ];
+    for end in endings {
+        let node = TestNode::start();
+        let [office, pat] = with_approver(&node);
+        let mut draft = Draft::new(&office.add("ann", "editor"));
+        draft.replace(TEXT, "Meals", "Lunches").set(json!({
+            "A/terms/limit": 500, "A/terms/title": "Trpis", "A/terms/limits/taxis": null,
+            "A/amendments/2080-01-01": { "fee": 7 },
+        }));
+        draft.submit();
+        end(&pat);
+
+        draft.replace(TEXT, "Hotels", "Inns").set(json!({ "A/terms/title": "Trips" }));
+        let expected = json!({
+            "terms/description": "pending", "terms/limit": "pending", "terms/title": "pending",
+            "terms/limits/taxis": "pending", "amendments/2080-01-01/fee": "pending",
+        });
+        assert_eq!(draft.submit(), expected);
+        assert_eq!(draft.submit(), json!({ "A": "already_written" }));
+        pat.ok("POST /v1/policies/A/approve", json!({}));
+
+        let now = terms(&office, "?on=2080-01-01");
+        assert_eq!(
+            now["description"],
+            "Lunches are covered. Taxis are covered. Inns need approval."
+        );
+        assert_eq!([&now["limit"], &now["fee"]], [500, 7]);
+        assert_eq!([&now["title"], &now["limits"]], [&json!("Trips"), &json!({ "meals": 40 })]);
+    }
+}
+
+#[test]
+fn a_retry_names_the_rejected_values_and_proposes_nothing() {
+    let node = TestNode::start();
+    let [office, pat] = with_approver(&node);
+    office.publish("B", json!({ "start_date": "2020-01-01" }));
+    let mut draft = Draft::new(&office.add("ann", "editor"));
+    draft.set(json!({ "A/terms/limit": 500 })).submit();
+    // The last submit writes only another policy.
+    draft.set(json!({ "B/terms/fee": 1 })).submit();
+    reject(&pat, "A");
+    let before = history(&office).len();
+
+    let expected =
+        json!({ "A": "already_written", "B": "already_written", "terms/limit": "not_applied" });
+    assert_eq!(draft.submit(), expected);
+    assert_eq!(history(&office).len(), before);
+
+    draft.copy.empty_change(CommitOptions::default());
+    assert_eq!(draft.submit(), json!({ "B": "already_written", "terms/limit": "pending" }));
+}
+
+#[test]
+fn a_resubmit_continues_from_the_drafts_approved_values() {
+    let node = TestNode::start();
+    let [office, pat] = with_approver(&node);
+    let mut draft = Draft::new(&office.add("ann", "editor"));
+    draft.set(json!({ "A/terms/limit": 500, "A/terms/fee": 1 })).submit();
+    pat.ok("POST /v1/policies/A/approve", json!({}));
+    office.publish("A", json!({ "fee": 2 }));
+    pat.ok("POST /v1/policies/A/approve", json!({}));
+
+    // The draft returns to the value of its clone, and is rejected twice.
+    draft.set(json!({ "A/terms/limit": 100 })).submit();
+    for title in ["Trips", "Tours"] {
+        reject(&pat, "A");
+        let expected = json!({ "terms/limit": "pending", "terms/title": "pending", "terms/fee": "not_applied" });
+        assert_eq!(draft.set(json!({ "A/terms/title": title })).submit(), expected);
+    }
+    pat.ok("POST /v1/policies/A/approve", json!({}));
+
+    let now = terms(&office, "");
+    assert_eq!([&now["limit"], &now["fee"]], [100, 2]);
+}
+
+#[test]
+fn a_new_policy_that_is_proposed_again_has_exactly_the_drafts_values() {
+    let proposal = |mut terms: Value, amendments: Value| {
+        terms["start_date"] = json!("2020-01-01");
+        terms["fasti:review"] = json!("proposal");
+        json!({ "N": { "terms": terms, "amendments": amendments } })
+    };
+
+    for ending in ["reject", "retract", "cancel", "none"] {
+        let node = TestNode::start();
+        let [office, pat] = with_approver(&node);
+        let ann = office.add("ann", "editor");
+        let first = json!({
+            "title": "Parking", "fee": 3, "fine": 500, "end_date": "2090-01-01", "description": "Pay.",
+        });
+        let amended =
+            json!({ "2080-01-01": { "fee": 5, "fine": 600 }, "2081-01-01": { "fee": 6 } });
+        Draft::new(&ann).set(proposal(first, amended)).submit();
+        match ending {
+            "reject" => reject(&pat, "N"),
+            "retract" => drop(ann.ok("POST /v1/policies/N/retract", json!({}))),
+            "cancel" => {
+                let body = json!({ "type": "policy_cancel", "payload": { "policy_id": "N" } });
+                pat.ok("POST /v1/publish", body);
+            }
+            _ => {}
+        }
+
+        let second = proposal(
+            json!({ "title": "Parking", "fee": 4 }),
+            json!({ "2080-01-01": { "fee": 5 } }),
+        );
+        let outcomes = Draft::new(&ann).set(second).submit();
+        assert!(outcomes.as_object().unwrap().values().all(|kind| kind == "pending"), "{outcomes}");
+        assert_eq!(field_conflicts(&office), 0, "{ending}");
+        office.add("sam", "approver").ok("POST /v1/policies/N/approve", json!({}));
+
+        for (day, fee) in [("2021-01-01", 4), ("2095-01-01", 5)] {
+            let now = office.get(&format!("/v1/policies/N/terms?on={day}"));
+            let expected = json!({ "policy_id": "N", "start_date": "2020-01-01", "title": "Parking", "fee": fee });
+            assert_eq!(now["payload"], expected, "{ending}");
+            assert_eq!(now["standing"], "in_force", "{ending}");
+        }
+    }
+}
+
+#[test]
+fn a_rejected_new_policy_is_proposed_again_only_by_a_changed_draft() {
+    let node = TestNode::start();
+    let [office, pat] = with_approver(&node);
+    let stage = || office.get("/v1/policies/N")["stage"].take();
+    let mut draft = Draft::new(&office.add("ann", "editor"));
+    let terms = json!({ "start_date": "2020-01-01", "fee": 3, "fasti:review": "proposal" });
+    draft.set(json!({ "N": { "terms": terms } })).submit();
+
+    for _ in 0..2 {
+        reject(&pat, "N");
+        let named = json!({
+            "N": "already_written", "terms/start_date": "not_applied", "terms/fee": "not_applied",
+        });
+        assert_eq!(draft.submit(), named);
+        assert_eq!(stage(), "rejected");
+
+        draft.copy.empty_change(CommitOptions::default());
+        assert_eq!(
+            draft.submit(),
+            json!({ "terms/start_date": "pending", "terms/fee": "pending" })
+        );
+        assert_eq!(stage(), "proposed");
+    }
+}
+
+#[test]
+fn a_description_must_be_a_string_in_a_draft_and_gets_a_warning_in_a_publication() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let text = terms(&office, "")["description"].take();
+
+    for wrong in [json!(5), json!({ "en": "Pay 5." })] {
+        let mut draft = Draft::new(&office);
+        draft.set(json!({ TEXT: wrong, "A/terms/limit": 1 }));
+        assert_eq!(draft.submit(), json!({ "terms/description": "not_applied" }));
+
+        let mut draft = Draft::new(&office);
+        draft.set(json!({ "A/amendments/2080-01-01": { "description": wrong } }));
+        assert_eq!(draft.submit(), json!({ "amendments/2080-01-01/description": "not_applied" }));
+        assert_eq!(terms(&office, "?on=2080-01-01")["description"], text);
+    }
+
+    for mut payload in [
+        json!({ "fasti:amendments": { "2080-01-01": { "description": 5 } } }),
+        json!({ "fasti:from": "2081-01-01", "description": true }),
+        json!({ "description": ["Pay 5.", "Ask HR."] }),
+    ] {
+        payload["policy_id"] = json!("A");
+        let body = json!({ "type": "policy_update", "payload": payload });
+        let warnings = office.ok("POST /v1/publish", body)["warnings"].to_string();
+        assert!(warnings.contains("is not a string"), "{warnings}");
+    }
+}
+
+#[test]
+fn a_proposed_cancellation_awaits_approval() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut draft = Draft::new(&office);
+
+    draft.set(json!({ "A/terms/fasti:review": "proposal" }));
+    assert_eq!(draft.submit(), json!({ "terms/fasti:review": "not_applied" }));
+    draft.set(json!({ "A/status": "cancelled" }));
+    assert_eq!(draft.submit(), json!({ "status": "pending" }));
+    assert_eq!(draft.submit(), json!({ "A": "already_written" }));
+    assert_eq!(office.get("/v1/policies/A/terms")["standing"], "in_force");
 }

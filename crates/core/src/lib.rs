@@ -73,7 +73,10 @@ pub mod internal {
         CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
         PolicyReadiness,
     };
-    pub use crate::model::{DraftEdit, DraftEntries, FindDraftEntries};
+    pub use crate::model::{
+        DraftEdit, DraftEntries, DraftSearch, DraftVersion, FindDraftEntries, KeptValue,
+        WrittenField,
+    };
     pub use crate::query::reader::plain;
     pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
     pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};

@@ -6,30 +6,45 @@
 //! 1. [`Draft::scan`] checks the bytes.
 //! 2. [`Draft::check`] finds the base, and checks each operation against its ancestors.
 //! 3. The caller looks for entries with the draft's [salts](CheckedDraft::salts), which show how much of it is written.
-//! 4. [`CheckedDraft::edits`] applies the changes to a copy of the document, and reads the values before and after the rest.
+//! 4. [`CheckedDraft::edits`] reads each policy's values before and after the rest.
+//!
+//! No step copies the document, or reads more of it than the draft's policies.
 //!
 //! | Module | Job |
 //! |---|---|
 //! | `lineage` | Finds the draft's own changes and its base |
-//! | `references` | Checks their operations, and finds the paths that they touch |
+//! | `edits`, `base` | Sort their operations by place, and read those places at the base |
+//! | `references` | Checks the operations |
+//! | `fork` | Reads the draft's values after any of its changes |
+//! | `touches` | Finds the fields that they touch, keep or revert |
 //! | `policy_edit` | Compares a policy before and after them |
 
+mod base;
+mod edits;
 mod error;
+mod fork;
 mod lineage;
 mod policy_edit;
 mod references;
+mod touches;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
-use automerge::{Automerge, Change, ChangeHash};
+use automerge::{Automerge, ChangeHash};
 use sha2::{Digest as _, Sha256};
 
+use self::base::Base;
+use self::edits::Edits;
 pub use self::error::DraftError;
 use self::error::{OPERATIONS_MAX, POLICIES_MAX, SECRET_BYTES};
+use self::fork::Fork;
 use self::lineage::Lineage;
-pub use self::policy_edit::{PolicyEdit, Refused, Status};
-use self::policy_edit::{Touched, Versions};
+use self::policy_edit::Versions;
+pub use self::policy_edit::{PolicyEdit, PolicyVersion, Progress, Refused, Status};
+pub use self::touches::Kept;
+use self::touches::Touch;
+use crate::ancestors::Ancestors;
 use crate::error::{MESSAGE_BYTES_MAX, Refusal};
 use crate::paths::POLICIES;
 use crate::wire::{Scanned, scan};
@@ -45,12 +60,17 @@ pub struct Draft {
     changes: Vec<Scanned>,
 }
 
-/// A draft whose changes are safe to apply to the document that it was checked against.
+/// A valid fork of the document that it was checked against.
 pub struct CheckedDraft {
-    base: Vec<ChangeHash>,
-    /// Each follows its dependencies, so the last one is the head.
-    changes: Vec<Change>,
-    policies: BTreeMap<String, Touched>,
+    base: Base,
+    base_entries: Vec<[u8; 32]>,
+    edits: Edits,
+    /// The hashes of its changes. Each follows its dependencies, so the last one is the head.
+    hashes: Vec<ChangeHash>,
+    /// For each change, the version that ends with it.
+    versions: Vec<Ancestors>,
+    message: String,
+    policies: BTreeMap<String, Vec<Touch>>,
     other_keys: BTreeSet<String>,
 }
 
@@ -97,24 +117,35 @@ impl Draft {
     /// If the document lacks its base, or it is not a valid fork.
     pub fn check(self, shared: &Automerge) -> Result<CheckedDraft, DraftError> {
         let lineage = Lineage::of(shared, &self.changes)?;
-        let paths = references::check(shared, &lineage)?;
+        let decoded = Vec::from_iter(lineage.own.iter().map(|own| Arc::new(own.change.decode())));
+        let edits = Edits::of(&decoded);
+        let base = Base::load(shared, &lineage, &edits)?;
+        references::check(&lineage, &decoded, &base)?;
 
-        let mut policies = BTreeMap::<String, Touched>::new();
+        let mut policies = BTreeMap::<String, Vec<Touch>>::new();
         let mut other_keys = BTreeSet::new();
-        for path in paths {
-            match &path[..] {
-                [root, id, rest @ ..] if &**root == POLICIES => {
-                    policies.entry(id.to_string()).or_default().add(rest.first().map(|key| &**key));
+        for touch in touches::of(&edits, &base) {
+            match &touch.path[..] {
+                [root, id, ..] if &**root == POLICIES => {
+                    policies.entry(id.to_string()).or_default().push(touch);
                 }
-                _ => other_keys.extend(path.first().map(ToString::to_string)),
+                path => other_keys.extend(path.first().map(ToString::to_string)),
             }
         }
         if policies.len() + other_keys.len() > POLICIES_MAX {
             return Err(DraftError::TooManyPolicies);
         }
 
-        let changes = lineage.own.into_iter().map(|own| own.change).collect();
-        Ok(CheckedDraft { base: lineage.base, changes, policies, other_keys })
+        Ok(CheckedDraft {
+            base,
+            base_entries: lineage.base_entries,
+            edits,
+            hashes: lineage.own.iter().map(|own| own.change.hash()).collect(),
+            versions: lineage.own.into_iter().map(|own| own.ancestors).collect(),
+            message: decoded.last().and_then(|head| head.message.clone()).unwrap_or_default(),
+            policies,
+            other_keys,
+        })
     }
 }
 
@@ -131,53 +162,57 @@ impl CheckedDraft {
 
     /// The message of its head, or an empty string.
     pub fn message(&self) -> &str {
-        self.changes.last().and_then(Change::message).unwrap_or_default()
+        &self.message
+    }
+
+    /// The number of its changes.
+    pub fn change_count(&self) -> usize {
+        self.hashes.len()
+    }
+
+    /// The hashes of the log entries that its base derives from. Every entry of the draft descends from them.
+    pub fn base_entries(&self) -> &[[u8; 32]] {
+        &self.base_entries
     }
 
     /// For each of its changes: the salt of the entry that writes a policy while that change is the head.
     pub fn salts(&self, secret: &Secret, policy: &str) -> Vec<Salt> {
-        let mut common = Sha256::new_with_prefix("fasti draft salt");
-        common.update(Sha256::digest(&secret.0));
-        common.update(Sha256::digest(policy));
-
-        let salt_of = |change: &Change| {
-            let digest = common.clone().chain_update(change.hash().0).finalize();
-            std::array::from_fn(|at| digest[at])
-        };
-        self.changes.iter().map(salt_of).collect()
+        let common = salt_prefix(secret, policy);
+        self.hashes.iter().map(|hash| salt(common.clone().chain_update(hash.0))).collect()
     }
 
-    /// The unwritten edit of each of its [policies](Self::policies). `written` has, by policy, the positions of the
-    /// [salts](Self::salts) that entries have.
-    ///
-    /// # Errors
-    /// If Automerge fails on the changes.
+    /// The salt of a further entry, which settles the conflict in a field that the draft [keeps](Kept).
+    pub fn choice_salt(&self, secret: &Secret, policy: &str, field: &str) -> Salt {
+        let head = self.hashes.last().map(|hash| hash.0).unwrap_or_default();
+        salt(salt_prefix(secret, policy).chain_update(head).chain_update(field))
+    }
+
+    /// The unwritten edit of each of its [policies](Self::policies). `shared` is the document that it was checked against, or
+    /// a later version of it.
     pub fn edits(
         &self,
         shared: &Automerge,
-        written: &BTreeMap<String, Vec<usize>>,
-    ) -> Result<Vec<PolicyEdit>, DraftError> {
-        let Some(head) = self.changes.last().map(Change::hash) else { return Ok(Vec::new()) };
+        progress: &BTreeMap<String, Progress>,
+    ) -> Vec<PolicyEdit> {
+        let Some(version) = self.versions.last() else { return Vec::new() };
+        let head = Fork { shared, base: &self.base, edits: &self.edits, version };
+        let unwritten = Progress::default();
 
-        let read = AssertUnwindSafe(|| {
-            let mut fork = shared.clone();
-            fork.apply_changes(self.changes.iter().cloned()).ok()?;
-            fork.get_change_meta_by_hash(&head)?;
-
-            let edit_of = |(id, touched): (&String, &Touched)| {
-                let before = self.written_heads(written.get(id).map_or(&[], Vec::as_slice));
-                Versions { document: &fork, before: &before, after: &[head] }.compare(id, touched)
-            };
-            Some(self.policies.iter().map(edit_of).collect())
-        });
-        catch_unwind(read).ok().flatten().ok_or(Refusal::Inapplicable.into())
+        let edit_of = |(id, touches): (&String, &Vec<Touch>)| {
+            let progress = progress.get(id).unwrap_or(&unwritten);
+            Versions { id, head, versions: &self.versions, touches, progress }.compare()
+        };
+        self.policies.iter().map(edit_of).collect()
     }
+}
 
-    /// The version from which the unwritten part starts.
-    fn written_heads(&self, written: &[usize]) -> Vec<ChangeHash> {
-        if written.is_empty() {
-            return self.base.clone();
-        }
-        written.iter().filter_map(|at| self.changes.get(*at)).map(Change::hash).collect()
-    }
+fn salt_prefix(secret: &Secret, policy: &str) -> Sha256 {
+    Sha256::new_with_prefix("fasti draft salt")
+        .chain_update(Sha256::digest(&secret.0))
+        .chain_update(Sha256::digest(policy))
+}
+
+fn salt(hasher: Sha256) -> Salt {
+    let digest = hasher.finalize();
+    std::array::from_fn(|at| digest[at])
 }

@@ -14,7 +14,7 @@ use arbitrary::{Result, Unstructured};
 use automerge::transaction::{CommitOptions, Transactable as _};
 use automerge::{ActorId, AutoCommit, Automerge, Change, ObjId, ObjType, ROOT, ReadDoc as _};
 use fasti_document::Refusal;
-use fasti_document::draft::{Draft, DraftError, PolicyEdit, Secret};
+use fasti_document::draft::{Draft, DraftError, PolicyEdit, Progress, Secret};
 use serde_json::{Value, json};
 
 use crate::automerge_changes::{alter_bytes, alter_operations, edit, repair_checksum};
@@ -169,7 +169,8 @@ fn edits(body: &[u8], shared: &Automerge) -> std::result::Result<Vec<PolicyEdit>
     let draft = Draft::scan(body)?.check(shared)?;
     let salts = draft.salts(&Secret::new("automerge:2j9knpCseyhnK8izDmLpGP5WMdZQ")?, "A");
     assert!(salts.windows(2).all(|pair| pair[0] != pair[1]));
-    draft.edits(shared, &BTreeMap::from([("B".to_owned(), vec![0])]))
+    let progress = Progress { written: vec![0], ..Progress::default() };
+    Ok(draft.edits(shared, &BTreeMap::from([("B".to_owned(), progress)])))
 }
 
 /// An Automerge object as JSON.

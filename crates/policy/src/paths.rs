@@ -72,7 +72,7 @@ pub fn name_in_any_period(path: &str) -> String {
 }
 
 /// Whether a path controls how a publication is applied, and is no change itself.
-pub(crate) fn is_directive(path: &str) -> bool {
+pub fn is_directive(path: &str) -> bool {
     path != AMENDMENTS.name && Term::named(path).is_some_and(|term| term.scope == Scope::Directive)
 }
 

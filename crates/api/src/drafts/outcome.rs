@@ -9,7 +9,8 @@ use serde::Serialize;
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Submitted {
-    /// One for each changed value, or one for a policy whose changes were already written.
+    /// One for each changed value, one for a policy whose changes were already written, and one for each earlier change that
+    /// the policy lacks.
     pub outcomes: Vec<DraftOutcome>,
     /// Surprising effects and probable mistakes.
     pub warnings: Vec<String>,
@@ -111,10 +112,18 @@ impl DraftOutcome {
 }
 
 /// The path in the document's policy for a path in a publication, such as `terms/title` for `title`.
-fn path_in_policy(path: &str) -> String {
+pub(super) fn path_in_policy(path: &str) -> String {
     match path.split_at(path.find('/').unwrap_or(path.len())) {
         ("fasti:status", "") => "status".into(),
         ("fasti:amendments", rest) => format!("amendments{rest}"),
         _ => format!("terms/{path}"),
+    }
+}
+
+/// Reverses [`path_in_policy`], for a term or a field of an amendment.
+pub(super) fn path_in_payload(field: &str) -> String {
+    match field.strip_prefix("terms/") {
+        Some(path) => path.to_owned(),
+        None => format!("fasti:{field}"),
     }
 }

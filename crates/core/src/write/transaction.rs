@@ -66,7 +66,7 @@ pub(crate) struct Transaction<'a> {
     resolution: Option<Resolution>,
     is_incremental: bool,
     is_from_copy: bool,
-    /// The salt of the next edit, if it is not random. That edit takes it.
+    /// The salt of the next edit or proposal, if it is not random. That entry takes it.
     next_salt: Option<[u8; 16]>,
 
     // Each committed edit adds to these.
@@ -216,9 +216,14 @@ impl<'a> Transaction<'a> {
         self.is_from_copy = true;
     }
 
-    /// Gives the next edit's entry a salt by which any office can recognize it.
+    /// Gives the next edit or proposal a salt by which any office can recognize it.
     pub(crate) fn set_next_salt(&mut self, salt: Option<[u8; 16]>) {
         self.next_salt = salt;
+    }
+
+    /// Whether no entry has taken the salt of [`Self::set_next_salt`] yet.
+    pub(crate) fn has_next_salt(&self) -> bool {
+        self.next_salt.is_some()
     }
 
     /// Whether the network's feature level is at least 4, so that it has authors' times and merges values by their parts.

@@ -8,7 +8,7 @@ use crate::error::{ROWS_MAX, Refusal};
 pub(super) const SECRET_BYTES: RangeInclusive<usize> = 22..=256;
 /// Each policy needs a salt for each change, and a write.
 pub(super) const POLICIES_MAX: usize = 128;
-/// Automerge renumbers the whole document for a new actor. Each page load that edits adds one.
+/// Each page load that edits adds one.
 pub(super) const ACTORS_MAX: usize = 256;
 /// Enough to replace the longest text that one change can write.
 pub(super) const OPERATIONS_MAX: usize = 2 * ROWS_MAX as usize;

@@ -24,15 +24,15 @@ const RANGES_MAX: usize = 1 << 20;
 #[derive(Default)]
 pub(super) struct Lineage {
     pub(super) base: Vec<ChangeHash>,
-    /// The document's changes that the base does not descend from.
-    pub(super) newer: HashSet<ChangeHash>,
+    /// The hashes of the log entries that the base's heads derive from.
+    pub(super) base_entries: Vec<[u8; 32]>,
     /// Each follows its dependencies.
     pub(super) own: Vec<Own>,
     /// The positions of each actor's changes.
     pub(super) actors: HashMap<ActorId, Vec<usize>>,
     positions: HashMap<ChangeHash, usize>,
     /// The highest operation counter of the base.
-    base_max_op: u64,
+    pub(super) base_max_op: u64,
     /// The highest operation counter of the base or any own change so far.
     max_op: u64,
     /// Counts toward [`RANGES_MAX`].
@@ -53,7 +53,7 @@ impl Lineage {
 
         let mut lineage = Self::from_base(shared, first.deps());
         // A draft may take newer changes before its first edit. Those are part of its base.
-        if sent.iter().any(|change| lineage.newer.contains(&change.hash)) {
+        if has_newer_change(shared, sent, &lineage.base) {
             return Err(DraftError::Merged);
         }
         for change in changes {
@@ -68,10 +68,12 @@ impl Lineage {
     }
 
     fn from_base(shared: &Automerge, base: &[ChangeHash]) -> Self {
-        let newer = shared.get_changes_meta(base).iter().map(|change| change.hash).collect();
-        let heads = base.iter().filter_map(|hash| shared.get_change_meta_by_hash(hash));
-        let max_op = heads.map(|head| head.max_op).max().unwrap_or(0);
-        Self { base: base.to_vec(), newer, base_max_op: max_op, max_op, ..Self::default() }
+        let heads =
+            Vec::from_iter(base.iter().filter_map(|hash| shared.get_change_meta_by_hash(hash)));
+        let max_op = heads.iter().map(|head| head.max_op).max().unwrap_or(0);
+        let messages = heads.iter().filter_map(|head| head.message.as_deref());
+        let base_entries = messages.flat_map(entries_in).collect();
+        Self { base: base.to_vec(), base_entries, base_max_op: max_op, max_op, ..Self::default() }
     }
 
     fn add(&mut self, shared: &Automerge, change: Change) -> Result<(), DraftError> {
@@ -160,6 +162,25 @@ fn own_changes(shared: &Automerge, sent: &[Scanned]) -> Result<Vec<Change>, Draf
         changes.push(change);
     }
     Ok(changes)
+}
+
+/// Whether one of the sent changes is in the document, and the base does not descend from it.
+fn has_newer_change(shared: &Automerge, sent: &[Scanned], base: &[ChangeHash]) -> bool {
+    let hashes = sent.iter().map(|change| change.hash);
+    let known: HashSet<ChangeHash> =
+        hashes.filter(|hash| shared.get_change_meta_by_hash(hash).is_some()).collect();
+
+    // The usual draft has none of the document's changes, so the newer ones need not be listed.
+    !known.is_empty()
+        && shared.get_changes_meta(base).iter().any(|newer| known.contains(&newer.hash))
+}
+
+/// The entries that the message of an office's change names.
+fn entries_in(message: &str) -> Vec<[u8; 32]> {
+    let message = serde_json::from_str::<Value>(message).unwrap_or_default();
+    let merged = message["merges"].as_array().into_iter().flatten();
+    let texts = merged.chain([&message["entry"]]).filter_map(Value::as_str);
+    texts.filter_map(|text| hex::decode(text).ok()?.try_into().ok()).collect()
 }
 
 /// Whether a change has the message of one that derives from entries.

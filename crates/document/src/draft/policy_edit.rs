@@ -6,18 +6,19 @@
 //!
 //! Most refusals leave out one change. A probable mistake in the terms, such as a blank title, refuses the policy's whole edit.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use automerge::{Automerge, ChangeHash, ReadDoc as _};
 use serde_json::{Map, Value};
 
+use super::fork::Fork;
+use super::touches::{Kept, Span, Touch};
+use crate::ancestors::Ancestors;
 use crate::json::{self, NotJson};
-use crate::paths::{DAYS, FROM, POLICIES, TERMS, TITLE};
+use crate::paths::{DAYS, DESCRIPTION, FROM, POLICIES, REVIEW, TERMS, TITLE};
 use crate::unfinished;
 
 const AMENDMENTS: &str = "amendments";
 const STATUS: &str = "status";
-const DESCRIPTION: &str = "description";
 /// The start of the names of Fasti's own terms.
 const OWN_PREFIX: &str = "fasti:";
 
@@ -28,6 +29,7 @@ const NOT_JSON: &str =
 const NOT_A_MAP: &str =
     "expected a map from days to fields; to remove an amendment, delete its day";
 const REQUIRED: &str = "a policy needs this field";
+const NOT_A_STRING: &str = "expected a string";
 const UNFINISHED: &str = "a year below 1000 counts as unfinished";
 const DIRECTIVE: &str = "to amend a policy in a draft, set amendments[DAY]";
 const READ_ONLY: &str = "only a policy's terms, amendments and status can be edited";
@@ -44,7 +46,11 @@ type Object = Map<String, Value>;
 pub struct PolicyEdit {
     /// The policy ID.
     pub policy: String,
-    /// Whether the draft adds the policy.
+    /// False if nothing of the policy can be written. Then only `refused` is set.
+    pub is_valid: bool,
+    /// The policy at the draft's base. `None` if the draft adds it.
+    pub cloned: Option<PolicyVersion>,
+    /// Whether this edit adds the policy.
     pub is_new: bool,
     /// All terms before the edit.
     pub base_terms: Object,
@@ -56,8 +62,34 @@ pub struct PolicyEdit {
     pub amendments: Object,
     /// The new status, if the edit switches it.
     pub status: Option<Status>,
+    /// Whether the draft has changed the status, and shows the policy as canceled.
+    pub is_canceled: bool,
+    /// The conflicts whose shown values it assigns.
+    pub kept: Vec<Kept>,
+    /// The paths in the policy of the fields that it changes, and changes back.
+    pub reverted: Vec<String>,
     /// The changes that cannot be written. The other members lack them.
     pub refused: Vec<Refused>,
+}
+
+/// A policy in one version of a draft.
+#[derive(Clone, Debug, Default)]
+pub struct PolicyVersion {
+    /// All terms.
+    pub terms: Object,
+    /// All amendments, by day. Empty if the draft touches none.
+    pub amendments: Object,
+    /// Whether it is canceled. False if the draft does not touch the status.
+    pub is_canceled: bool,
+}
+
+/// How much of a draft the log has for one policy. A *position* is an index among the draft's changes.
+#[derive(Clone, Debug, Default)]
+pub struct Progress {
+    /// The positions of the changes whose salts entries have.
+    pub written: Vec<usize>,
+    /// The fields that are written only up to an earlier position, or not at all, by their paths in the policy.
+    pub exceptions: BTreeMap<String, Option<usize>>,
 }
 
 /// A status that a draft can set.
@@ -78,19 +110,15 @@ pub struct Refused {
     pub reason: &'static str,
 }
 
-/// The members of a policy that a draft's operations touch.
-#[derive(Default)]
-pub(super) struct Touched {
-    members: BTreeSet<String>,
-    /// Whether an operation sets or deletes the policy as a whole.
-    is_replaced: bool,
-}
-
-/// The heads before and after the unwritten changes.
+/// The versions of one policy in a draft.
 pub(super) struct Versions<'a> {
-    pub(super) document: &'a Automerge,
-    pub(super) before: &'a [ChangeHash],
-    pub(super) after: &'a [ChangeHash],
+    pub(super) id: &'a str,
+    /// The version with all changes.
+    pub(super) head: Fork<'a>,
+    /// By position, the version that ends with that change.
+    pub(super) versions: &'a [Ancestors],
+    pub(super) touches: &'a [Touch],
+    pub(super) progress: &'a Progress,
 }
 
 impl PolicyEdit {
@@ -99,14 +127,17 @@ impl PolicyEdit {
         self.base_terms == self.terms
             && self.base_amendments == self.amendments
             && self.status.is_none()
+            && self.kept.is_empty()
     }
 
-    /// The paths in the policy of the terms, amendments and status that it changes.
+    /// The paths in the policy of the terms, amendments and status that it changes or keeps.
     pub fn changed_fields(&self) -> Vec<String> {
         let terms = changed(&self.base_terms, &self.terms).map(|name| path(TERMS, name));
         let days =
             changed(&self.base_amendments, &self.amendments).map(|day| path(AMENDMENTS, day));
-        terms.chain(days).chain(self.status.map(|_| STATUS.to_owned())).collect()
+        let status = self.status.map(|_| STATUS.to_owned());
+        let kept = self.kept.iter().map(|kept| kept.field.clone());
+        terms.chain(days).chain(status).chain(kept).collect()
     }
 
     /// A change that is likely to be half done. Writing the others without it could publish terms that nobody meant.
@@ -117,12 +148,22 @@ impl PolicyEdit {
                 return Some(Refused { field: path(TERMS, name), reason });
             }
         }
+        if replaces_text(self.base_terms.get(DESCRIPTION), self.terms.get(DESCRIPTION)) {
+            return Some(Refused { field: path(TERMS, DESCRIPTION), reason: NOT_A_STRING });
+        }
 
         for day in changed(&self.base_amendments, &self.amendments) {
             let Some(Value::Object(fields)) = self.amendments.get(day) else { continue };
             let has_unfinished_day = fields.iter().any(|(name, value)| is_unfinished(name, value));
             if unfinished::is_day(day) || has_unfinished_day {
                 return Some(Refused { field: path(AMENDMENTS, day), reason: UNFINISHED });
+            }
+
+            let old_text = self.base_amendments.get(day).and_then(|old| old.get(DESCRIPTION));
+            if replaces_text(old_text.or(self.base_terms.get(DESCRIPTION)), fields.get(DESCRIPTION))
+            {
+                let field = path(&path(AMENDMENTS, day), DESCRIPTION);
+                return Some(Refused { field, reason: NOT_A_STRING });
             }
         }
         None
@@ -133,65 +174,134 @@ impl PolicyEdit {
     }
 }
 
-impl Touched {
-    /// `None` stands for the policy as a whole.
-    pub(super) fn add(&mut self, member: Option<&str>) {
-        self.is_replaced |= member.is_none();
-        self.members.extend(member.map(String::from));
-    }
-}
-
 impl Versions<'_> {
-    pub(super) fn compare(&self, id: &str, touched: &Touched) -> PolicyEdit {
-        let empty = PolicyEdit { policy: id.to_owned(), ..PolicyEdit::default() };
-        match self.read(empty.clone(), touched) {
+    pub(super) fn compare(&self) -> PolicyEdit {
+        let empty = PolicyEdit { policy: self.id.to_owned(), ..PolicyEdit::default() };
+        match self.read_edit(empty.clone()) {
             Ok(edit) => edit,
             Err(refused) => PolicyEdit { refused: vec![refused], ..empty },
         }
     }
 
     /// Fails if nothing of the policy can be written.
-    fn read(&self, mut edit: PolicyEdit, touched: &Touched) -> Result<PolicyEdit, Refused> {
-        let id = edit.policy.clone();
-        let base_terms = self.map(&id, TERMS, self.before).ok().flatten();
-        let Some(terms) = self.map(&id, TERMS, self.after)? else {
+    fn read_edit(&self, mut edit: PolicyEdit) -> Result<PolicyEdit, Refused> {
+        let written = self.version_of(&self.progress.written);
+        let before = self.written_policy(&written);
+        let after = self.read(self.head.version)?;
+        edit.reverted = self.reverted();
+
+        if !after[TERMS].is_object() {
             // The draft has added the policy, and deleted it again.
-            if base_terms.is_none()
-                && json::read(self.document, &[POLICIES, &id], self.after).is_none()
-            {
+            let exists = !self.head.values(&[POLICIES, self.id]).is_empty();
+            if !before[TERMS].is_object() && !exists {
                 return Ok(edit);
             }
             return Err(Refused { field: TERMS.into(), reason: NO_TERMS });
+        }
+
+        edit.is_new = !before[TERMS].is_object();
+        edit.base_terms = terms_of(&before);
+        edit.terms = terms_of(&after);
+        edit.is_canceled = after[STATUS] == "cancelled";
+        edit.compare_amendments(&before[AMENDMENTS], after.get(AMENDMENTS));
+        for member in self.touched_members().filter(|member| ![TERMS, AMENDMENTS].contains(member))
+        {
+            edit.compare_member(member, before.get(member), after.get(member));
+        }
+        if let Some(mistake) = edit.mistake() {
+            return Err(mistake);
+        }
+
+        let cloned = match self.progress.written[..] {
+            [] => before,
+            _ => self.read(&Ancestors::default()).unwrap_or_default(),
         };
-
-        edit.is_new = base_terms.is_none();
-        edit.base_terms = without_empty_description(base_terms.unwrap_or_default());
-        edit.terms = without_empty_description(terms);
-
-        if touched.is_replaced || touched.members.contains(AMENDMENTS) {
-            self.read_amendments(&mut edit)?;
-        }
-        for member in &touched.members {
-            if member != TERMS && member != AMENDMENTS {
-                self.read_member(&mut edit, member);
-            }
-        }
-
-        match edit.mistake() {
-            Some(mistake) => Err(mistake),
-            None => Ok(edit),
-        }
+        edit.cloned = cloned[TERMS].is_object().then(|| PolicyVersion {
+            terms: terms_of(&cloned),
+            amendments: cloned[AMENDMENTS].as_object().cloned().unwrap_or_default(),
+            is_canceled: cloned[STATUS] == "cancelled",
+        });
+        edit.kept = self.span_after(&written).kept();
+        edit.kept.retain(|kept| is_editable(&kept.field));
+        edit.is_valid = true;
+        Ok(edit)
     }
 
-    fn read_amendments(&self, edit: &mut PolicyEdit) -> Result<(), Refused> {
-        let base =
-            self.map(&edit.policy, AMENDMENTS, self.before).ok().flatten().unwrap_or_default();
-        let Some(mut amendments) = self.map(&edit.policy, AMENDMENTS, self.after)? else {
-            let is_present = self.value(&edit.policy, AMENDMENTS, self.after).is_some();
-            if is_present || !base.is_empty() {
-                edit.refuse(AMENDMENTS, NOT_A_MAP);
+    /// The policy with the values that count as written.
+    fn written_policy(&self, written: &Ancestors) -> Value {
+        let mut policy = self.read(written).unwrap_or_default();
+
+        let mut earlier = BTreeMap::new();
+        for (field, position) in &self.progress.exceptions {
+            let source = earlier.entry(*position).or_insert_with(|| {
+                self.read(&self.version_of(position.as_slice())).unwrap_or_default()
+            });
+            let keys = Vec::from_iter(field.split('/').map(json::first_key));
+            copy_field(source, &mut policy, &keys);
+        }
+        policy
+    }
+
+    fn reverted(&self) -> Vec<String> {
+        // The response to the first attempt may be lost, so a retry finds the same fields.
+        let mut earlier = self.progress.written.clone();
+        earlier.retain(|position| position + 1 < self.versions.len());
+
+        let reverted = self.span_after(&self.version_of(&earlier)).reverted();
+        reverted.into_iter().filter(|field| is_editable(field)).collect()
+    }
+
+    /// The policy's terms, and the other members that the draft touches.
+    fn read(&self, version: &Ancestors) -> Result<Value, Refused> {
+        let fork = Fork { version, ..self.head };
+        let mut names = BTreeSet::from_iter(self.touched_members());
+        names.insert(TERMS);
+        let is_replaced = self.touches.iter().any(|touch| touch.path.len() == 2);
+        if is_replaced {
+            names.insert(AMENDMENTS);
+        }
+
+        let mut policy = Object::new();
+        for name in names {
+            let keys = [POLICIES, self.id, name];
+            let is_editable_map = [TERMS, AMENDMENTS].contains(&name);
+            let value = match is_editable_map.then(|| fork.members(&keys)).flatten() {
+                Some(members) => Some(json_map(name, members)?),
+                // Any other value that is not JSON reads as null.
+                None => fork.read(&keys).map(Result::unwrap_or_default),
+            };
+            policy.extend(value.map(|value| (name.to_owned(), value)));
+        }
+        Ok(policy.into())
+    }
+
+    fn touched_members(&self) -> impl Iterator<Item = &str> {
+        let names = self.touches.iter().filter_map(|touch| touch.path.get(2));
+        BTreeSet::from_iter(names.map(|name| &**name)).into_iter()
+    }
+
+    /// The version with the changes at these positions, and their ancestors.
+    fn version_of(&self, positions: &[usize]) -> Ancestors {
+        let versions = positions.iter().filter_map(|position| self.versions.get(*position));
+        Ancestors::from_ranges(versions.flat_map(Ancestors::ranges))
+    }
+
+    fn span_after<'s>(&'s self, version: &'s Ancestors) -> Span<'s> {
+        let before = Fork { version, ..self.head };
+        Span { before, after: self.head, versions: self.versions, touches: self.touches }
+    }
+}
+
+impl PolicyEdit {
+    fn compare_amendments(&mut self, before: &Value, after: Option<&Value>) {
+        let base = before.as_object().cloned().unwrap_or_default();
+        let Some(mut amendments) = after.and_then(Value::as_object).cloned() else {
+            if after.is_some() || !base.is_empty() {
+                self.refuse(AMENDMENTS, NOT_A_MAP);
             }
-            return Ok(());
+            self.amendments.clone_from(&base);
+            self.base_amendments = base;
+            return;
         };
 
         // An amendment that the draft leaves without fields counts as deleted.
@@ -201,56 +311,74 @@ impl Versions<'_> {
         });
         for (day, fields) in &mut amendments {
             if let Some(old) = base.get(day) {
-                restore_deleted(old, fields, &path(AMENDMENTS, day), edit);
+                restore_deleted(old, fields, &path(AMENDMENTS, day), self);
             }
         }
-        edit.base_amendments = base;
-        edit.amendments = amendments;
-        Ok(())
+        self.base_amendments = base;
+        self.amendments = amendments;
     }
 
-    /// Reads a member other than the terms and the amendments.
-    fn read_member(&self, edit: &mut PolicyEdit, name: &str) {
-        let before = self.value(&edit.policy, name, self.before);
-        let after = self.value(&edit.policy, name, self.after);
+    /// Compares a member other than the terms and the amendments.
+    fn compare_member(&mut self, name: &str, before: Option<&Value>, after: Option<&Value>) {
         if before == after {
             return;
         }
         if name != STATUS {
-            return edit.refuse(&json::escape(name), READ_ONLY);
+            return self.refuse(&json::escape(name), READ_ONLY);
         }
 
-        match (before.as_ref().and_then(Value::as_str), after.as_ref().and_then(Value::as_str)) {
-            (Some("active"), Some("cancelled")) => edit.status = Some(Status::Cancelled),
-            (Some("cancelled"), Some("active")) => edit.status = Some(Status::Active),
+        match (before.and_then(Value::as_str), after.and_then(Value::as_str)) {
+            (Some("active"), Some("cancelled")) => self.status = Some(Status::Cancelled),
+            (Some("cancelled"), Some("active")) => self.status = Some(Status::Active),
             // A new policy is active anyway.
             (None, Some("active")) => {}
-            _ => edit.refuse(STATUS, FIXED_STATUS),
+            _ => self.refuse(STATUS, FIXED_STATUS),
         }
     }
+}
 
-    /// A policy's member. One that is not JSON reads as null.
-    fn value(&self, id: &str, name: &str, heads: &[ChangeHash]) -> Option<Value> {
-        json::read(self.document, &[POLICIES, id, name], heads).map(Result::unwrap_or_default)
-    }
+/// The members of the policy's map `name`, if all are JSON.
+fn json_map(
+    name: &str,
+    members: BTreeMap<String, Result<Value, NotJson>>,
+) -> Result<Value, Refused> {
+    let member = |(key, value): (String, Result<Value, NotJson>)| match value {
+        Ok(value) => Ok((key, value)),
+        Err(NotJson) => Err(Refused { field: path(name, &key), reason: NOT_JSON }),
+    };
+    members.into_iter().map(member).collect()
+}
 
-    /// A policy's member, if it is a map.
-    fn map(&self, id: &str, name: &str, heads: &[ChangeHash]) -> Result<Option<Object>, Refused> {
-        let Some(map) = json::map_at(self.document, &[POLICIES, id, name], Some(heads)) else {
-            return Ok(None);
+/// Gives `target` the value that `source` has at some keys, or removes it if that has none.
+fn copy_field(source: &Value, target: &mut Value, keys: &[String]) {
+    let Some((key, rest)) = keys.split_first() else { return };
+    let Value::Object(members) = target else { return };
+    let wanted = source.get(key);
+
+    if rest.is_empty() {
+        match wanted {
+            Some(value) => members.insert(key.clone(), value.clone()),
+            None => members.shift_remove(key),
         };
+        return;
+    }
 
-        let mut members = Object::new();
-        for key in self.document.keys_at(&map, heads) {
-            match json::member(self.document, &map, &key, heads) {
-                Some(Ok(value)) => drop(members.insert(key, value)),
-                Some(Err(NotJson)) => {
-                    return Err(Refused { field: path(name, &key), reason: NOT_JSON });
-                }
-                None => {}
-            }
-        }
-        Ok(Some(members))
+    if wanted.is_some_and(Value::is_object) && !members.get(key).is_some_and(Value::is_object) {
+        members.insert(key.clone(), Object::new().into());
+    }
+    let Some(inner) = members.get_mut(key) else { return };
+    copy_field(wanted.unwrap_or(&Value::Null), inner, rest);
+    if wanted.is_none() && inner.as_object().is_some_and(Object::is_empty) {
+        members.shift_remove(key);
+    }
+}
+
+/// Whether a path in a policy is that of a value which a draft can write.
+fn is_editable(field: &str) -> bool {
+    match field.split_once('/') {
+        Some((TERMS, name)) => name != REVIEW,
+        Some((member, _)) => member == AMENDMENTS,
+        None => field == STATUS,
     }
 }
 
@@ -264,10 +392,17 @@ fn path(parent: &str, key: &str) -> String {
     format!("{parent}/{}", json::escape(key))
 }
 
-/// The document shows an empty description for a policy that has none.
-fn without_empty_description(mut terms: Object) -> Object {
+/// The document shows an empty description for a policy that has none, so these terms lack that.
+fn terms_of(policy: &Value) -> Object {
+    let mut terms = policy[TERMS].as_object().cloned().unwrap_or_default();
     terms.retain(|name, value| name != DESCRIPTION || value != "");
     terms
+}
+
+/// Whether a description becomes a value that is no text. One that a program has published as such a value stays editable.
+fn replaces_text(before: Option<&Value>, after: Option<&Value>) -> bool {
+    let is_text = |value: &Value| value.is_string() || value.is_null();
+    before.is_none_or(is_text) && !after.is_none_or(is_text)
 }
 
 /// Puts back the keys that a draft has deleted from an amendment. No publication can do that.

@@ -1,65 +1,43 @@
-//! Checks a draft's operations against its own changes and its base, and finds the paths that they touch.
+//! Checks a draft's operations against its own changes and its base.
 //!
-//! A *draft* is a client's fork of the network's Automerge document, here called `shared`. Its *own* changes are those that the
-//! document lacks, and its *base* is the version at which it forked. An operation may refer only to its change's ancestors, so
-//! this module looks up each reference among those for [`check_content`].
+//! A *draft* is a client's fork of the network's Automerge document. Its *own* changes are those that the document lacks, and
+//! its *base* is the version at which it forked. An operation may refer only to its change's ancestors, so this module looks up
+//! each reference among those for [`check_content`].
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 
-use automerge::legacy::{ObjectId, OpId};
-use automerge::{Automerge, ChangeHash, ExpandedChange, ObjId, ReadDoc as _};
+use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
+use automerge::{ExpandedChange, ScalarValue};
 
-use super::error::{DraftError, OPERATIONS_MAX};
+use super::base::Base;
 use super::lineage::Lineage;
 use crate::check::{Past, check_content};
+use crate::error::Refusal;
 use crate::operations::{Found, Object};
-use crate::paths::Path;
 
-/// The limit on the operations that are decoded from the network's document.
-const DECODED_MAX: usize = 2 * OPERATIONS_MAX;
-/// Finding a change in the document counts as this many more.
-const LOOKUP_OPERATIONS: usize = 128;
-
-/// Returns the touched paths.
-pub(super) fn check(shared: &Automerge, lineage: &Lineage) -> Result<BTreeSet<Path>, DraftError> {
-    let mut past = DraftPast {
-        shared,
-        lineage,
-        checked: Vec::new(),
-        decoded: HashMap::new(),
-        objects: HashMap::new(),
-        work: 0,
-    };
-    let mut paths = BTreeSet::new();
-
-    for own in &lineage.own {
-        let result = check_content(&mut past, &own.change);
-        if past.work > DECODED_MAX {
-            return Err(DraftError::TooComplex);
-        }
-        result?;
-
-        let change = Arc::new(own.change.decode());
-        for op in &change.operations {
-            paths.extend(past.object(&change, &op.obj).map(|object| object.path_of(&op.key)));
-        }
-        past.checked.push(change);
+/// `decoded` has the draft's own changes.
+pub(super) fn check(
+    lineage: &Lineage,
+    decoded: &[Arc<ExpandedChange>],
+    base: &Base,
+) -> Result<(), Refusal> {
+    let mut past = DraftPast { lineage, base, checked: &[], objects: HashMap::new() };
+    for (position, own) in lineage.own.iter().enumerate() {
+        past.checked = &decoded[..position];
+        check_content(&mut past, &own.change)?;
     }
-    Ok(paths)
+    Ok(())
 }
 
 /// The ancestors of the draft's first unchecked change.
 struct DraftPast<'a> {
-    shared: &'a Automerge,
     lineage: &'a Lineage,
+    base: &'a Base,
     /// The draft's changes before that one.
-    checked: Vec<Arc<ExpandedChange>>,
-    /// The changes of the base that operations have referred to.
-    decoded: HashMap<ChangeHash, Arc<ExpandedChange>>,
+    checked: &'a [Arc<ExpandedChange>],
     objects: HashMap<OpId, Arc<Object>>,
-    /// Counts toward [`DECODED_MAX`].
-    work: usize,
 }
 
 impl DraftPast<'_> {
@@ -73,19 +51,34 @@ impl DraftPast<'_> {
         Found::in_change(self.checked.get(at)?, id)
     }
 
-    fn in_base(&mut self, id: &OpId) -> Option<Found> {
-        // The last member is only a hint for the actor's index.
-        let hash = self.shared.hash_for_opid(&ObjId::Id(id.0, id.1.clone(), 0))?;
-        if self.lineage.newer.contains(&hash) || self.work > DECODED_MAX {
-            return None;
-        }
+    /// An operation with the place and type of a value at the base, which is all that the check reads. The real one would
+    /// have to be collected from the whole document.
+    fn in_base(&self, id: &OpId) -> Option<Found> {
+        let known = self.base.known(id)?;
+        let op = Op {
+            action: known.kind.map_or(OpType::Put(ScalarValue::Null), OpType::Make),
+            obj: known.place.object.clone(),
+            key: match &known.place.key {
+                Some(key) => Key::Map(key.as_ref().into()),
+                None => Key::Seq(ElementId::Head),
+            },
+            pred: Vec::new().into(),
+            insert: known.place.key.is_none(),
+        };
 
-        if !self.decoded.contains_key(&hash) {
-            let change = self.shared.get_change_by_hash(&hash)?;
-            self.work += change.len() + LOOKUP_OPERATIONS;
-            self.decoded.insert(hash, Arc::new(change.decode()));
-        }
-        Found::in_change(&self.decoded[&hash], id)
+        let change = ExpandedChange {
+            operations: vec![op],
+            actor_id: id.actor().clone(),
+            start_op: NonZeroU64::new(id.counter())?,
+            hash: None,
+            seq: 0,
+            time: 0,
+            message: None,
+            deps: Vec::new(),
+            extra_bytes: Vec::new(),
+            author: None,
+        };
+        Found::in_change(&Arc::new(change), id)
     }
 }
 

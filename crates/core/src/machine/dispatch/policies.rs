@@ -40,7 +40,7 @@ impl Handler<EditTerms> for Dispatcher<'_> {
 
 impl Handler<FindDraftEntries> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: FindDraftEntries) -> Handled<FindDraftEntries> {
-        Ok(drafts::find(self.log, self.calendars, &request.policy, &request.salts))
+        Ok(drafts::entries::describe(self.log, self.calendars, &request.policy, &request.search))
     }
 }
 

@@ -22,6 +22,7 @@ use fasti_replication::statement::annotation::Annotation;
 use fasti_replication::statement::{EDIT, RECEIPT, Statement};
 
 pub use self::content::AdoptedPolicy;
+pub(crate) use self::content::adopted;
 pub use self::generation::Generation;
 use crate::model::network_document::NetworkPlan;
 use crate::state::CalendarState;

@@ -46,22 +46,31 @@ pub(crate) fn resolve(
     choice: &Value,
 ) -> Result<Written, CommandError> {
     let conflict = find(tx, id)?;
+    decide(tx, &conflict, choice)
+}
+
+/// Checks a choice for an open conflict, and writes it.
+pub(super) fn decide(
+    tx: &mut Transaction<'_>,
+    conflict: &Conflict,
+    choice: &Value,
+) -> Result<Written, CommandError> {
     let scope = Scope::now(tx.log(), tx.calendars());
-    permissions::check_decision(scope.log, scope.calendars, tx.actor(), &conflict, choice)?;
+    permissions::check_decision(scope.log, scope.calendars, tx.actor(), conflict, choice)?;
 
     // Only an offered choice has a subject: the fields and edits that the conflict is about.
-    let (keep, subject) = match offered(tx, &conflict, choice) {
-        Ok(keep) => (keep, Subject::of(scope, &conflict)),
-        Err(_) if accepts_other_value(scope, &conflict, choice) => (choice.clone(), None),
+    let (keep, subject) = match offered(tx, conflict, choice) {
+        Ok(keep) => (keep, Subject::of(scope, conflict)),
+        Err(_) if accepts_other_value(scope, conflict, choice) => (choice.clone(), None),
         Err(error) => return Err(error),
     };
     let is_choice =
-        subject.as_ref().is_some_and(|subject| choosing::is_free(scope, &conflict, subject));
+        subject.as_ref().is_some_and(|subject| choosing::is_free(scope, conflict, subject));
     let bars_approval =
-        !is_choice && choosing::edits_policy(scope, &conflict, &keep) && is_under_four_eyes(tx);
+        !is_choice && choosing::edits_policy(scope, conflict, &keep) && is_under_four_eyes(tx);
 
     tx.set_resolution(Resolution { conflict: conflict.clone(), is_choice, offered: subject });
-    let mut written = apply(tx, &conflict, &keep)?;
+    let mut written = apply(tx, conflict, &keep)?;
 
     if bars_approval {
         let needs_approval = written.pending || !tx.policy(&written.uid).lifecycle.was_adopted();

@@ -213,8 +213,10 @@ impl Transaction<'_> {
 
         let person = self.actor.name().unwrap_or_default();
         let draft = Draft { statement, person, time: self.time, annotation };
-        let salt =
-            if matches!(statement, Statement::Edit(_)) { self.next_salt.take() } else { None };
+        let salt = match statement {
+            Statement::Edit(_) | Statement::Approval(Approval::Propose(_)) => self.next_salt.take(),
+            _ => None,
+        };
         let entry = match branch {
             None => self.log.append_with_salt(self.calendars, &draft, salt),
             Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch),

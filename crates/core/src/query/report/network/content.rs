@@ -46,7 +46,7 @@ struct Published<'a> {
 }
 
 /// `None` for a draft, a first proposal or an ordinary event.
-pub(super) fn adopted(scope: Scope<'_>, uid: &str) -> Option<AdoptedPolicy> {
+pub(crate) fn adopted(scope: Scope<'_>, uid: &str) -> Option<AdoptedPolicy> {
     let record = PolicyRecord::at(scope, uid, scope.calendars.today());
     let is_revoked = record.stage() == PolicyStage::Revoked;
 

@@ -1,43 +1,79 @@
-//! Finds the log entries that an Automerge draft has already produced, so that submitting it again writes nothing twice.
+//! Writes one policy's part of an Automerge draft, so that the policy has what its user sees, or the response names the field.
 //!
-//! A *draft* is an app's edited clone of the network's Automerge document. Each of its changes has a 16-byte *salt*, and the entry
-//! that applies the change uses that as its own salt.
+//! A *draft* is an app's edited clone of the network's Automerge document, and can be submitted many times. Each of its changes
+//! has a 16-byte *salt*, and the entry that applies the change uses that as its own salt. A *retry* is a submit whose last change
+//! is already written.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`entries`] | Finds the draft's earlier entries, and the values in them that no longer count as written |
+//! | [`replacement`] | Gives a new policy that was never adopted exactly the draft's values |
+//! | [`choices`] | Settles the conflicts whose shown values the draft keeps |
+//! | [`differences`] | Names the draft's values that the policy still lacks |
 
-use std::collections::BTreeMap;
+mod choices;
+mod differences;
+pub(crate) mod entries;
+mod replacement;
 
-use fasti_replication::replica::Replica;
+use fasti_base::error::{CommandError, Written};
+use fasti_policy as policy;
 
-use crate::model::DraftEntries;
-use crate::state::CalendarState;
-use crate::state::rules::history;
+use self::choices::Choices;
+use self::differences::Differences;
+use self::entries::Entries;
+use super::term_edits::{self, Saved};
+use crate::model::{DraftEdit, EditTerms};
+use crate::state::rules::adoption::Scope;
+use crate::write::transaction::Transaction;
 
-/// The accepted edits of a policy that have one of these salts, whichever office wrote them.
-pub(crate) fn find(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &str,
-    salts: &[[u8; 16]],
-) -> DraftEntries {
-    let graph = log.graph();
-    let edits = history::edits(log, calendars, &fasti_policy::uid(policy));
-
-    // Partitioned offices can each write the same draft. The lowest hash wins, so that every office names the same entry.
-    let mut by_salt = BTreeMap::new();
-    for at in edits {
-        let Some(body) = graph.body(at) else { continue };
-        let hash = graph.node(at).hash;
-        let entry = by_salt.entry(body.salt).or_insert(hash);
-        *entry = hash.min(*entry);
+pub(super) fn submit(
+    tx: &mut Transaction<'_>,
+    mut request: EditTerms,
+    draft: &DraftEdit,
+) -> Result<Written, CommandError> {
+    let uid = policy::uid(&request.policy);
+    let entries = Entries::find(Scope::now(tx.log(), tx.calendars()), &uid, &draft.search);
+    if entries.count() != draft.entry_count {
+        return Err(CommandError::AlreadyProcessed);
     }
 
-    let found = salts
-        .iter()
-        .enumerate()
-        .filter_map(|(position, salt)| Some((position, *by_salt.get(salt)?)));
-    DraftEntries { entries: found.collect(), erasures: erasure_count(log, calendars) }
+    // These depend on the policy before the write.
+    let is_ended = replacement::is_ended(tx, &uid, draft, &entries);
+    let replaces = replacement::applies(tx, &request, draft, is_ended);
+    let choices = Choices::check(tx, &uid, &draft.kept);
+    let differences = Differences::expect(tx, &request, draft, &entries, is_ended && !replaces);
+
+    // The first entry gets the salt by which every office recognizes a draft that is submitted again.
+    tx.set_next_salt(draft.search.salts.last().copied());
+    restore_carriage_returns(tx, &mut request);
+    let Saved { mut written, mut outcomes } = if replaces {
+        replacement::write(tx, &request, draft)?
+    } else {
+        term_edits::save(tx, &request)?
+    };
+
+    let chosen = choices.write(tx, &uid);
+    outcomes.extend(differences.outcomes(tx, &uid, &entries, &outcomes));
+    tx.report(outcomes, written.pending, &mut written.warnings);
+    tx.report(chosen, false, &mut written.warnings);
+    Ok(written)
 }
 
-/// The number of erasures and of requests to erase a person.
-pub(super) fn erasure_count(log: &Replica, calendars: &CalendarState) -> u64 {
-    (log.erasures().all().len() + calendars.retention().person_requests().count()) as u64
+/// A draft shows a lone CR as LF. Gives its edited base values their stored line ends, or each would be a colleague's change.
+fn restore_carriage_returns(tx: &Transaction<'_>, request: &mut EditTerms) {
+    let Some(event) = tx.working_copy(&policy::uid(&request.policy)) else { return };
+
+    for (name, stored) in policy::published(event.object()).unwrap_or_default() {
+        let Some(base) = request.base.get_mut(&name) else { continue };
+        let is_edited = request.terms.get(&name) != Some(&*base);
+        let is_shown_as_base = stored.as_str().is_some_and(|text| *base == with_line_feeds(text));
+        if is_edited && is_shown_as_base {
+            *base = stored;
+        }
+    }
+}
+
+fn with_line_feeds(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\n")
 }

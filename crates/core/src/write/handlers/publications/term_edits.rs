@@ -35,18 +35,15 @@ const RESPELLED: &str = "this is another spelling of the field's value, so it ch
 const ALONE: &str = "it applies to no changed field; set it in the same change as the fields";
 
 /// The result of writing an edit's changes.
-struct Saved {
-    written: Written,
-    outcomes: Vec<FieldOutcome>,
+pub(super) struct Saved {
+    pub(super) written: Written,
+    pub(super) outcomes: Vec<FieldOutcome>,
 }
 
-pub(crate) fn edit(
-    tx: &mut Transaction<'_>,
-    mut request: EditTerms,
-) -> Result<Written, CommandError> {
+pub(crate) fn edit(tx: &mut Transaction<'_>, request: EditTerms) -> Result<Written, CommandError> {
     // Values that were read before an erasure could bring erased text back.
     if let Some(known) = request.erasures
-        && known != drafts::erasure_count(tx.log(), tx.calendars())
+        && known != drafts::entries::erasure_count(tx.log(), tx.calendars())
     {
         return Err(CommandError::Unavailable(
             "an erasure has arrived since the edit was read".into(),
@@ -55,65 +52,59 @@ pub(crate) fn edit(
     let uid = policy::uid(&request.policy);
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
 
-    // A draft's entry gets one of its salts, by which every office recognizes a draft that is submitted again.
-    if let Some(draft) = &request.draft {
-        let earlier = drafts::find(tx.log(), tx.calendars(), &request.policy, &draft.salts);
-        if !earlier.entries.is_empty() {
-            return Err(CommandError::AlreadyProcessed);
-        }
-        tx.set_next_salt(draft.salts.last().copied());
-        restore_carriage_returns(tx, &mut request);
+    if let Some(draft) = request.draft.clone() {
+        return drafts::submit(tx, request, &draft);
     }
-
-    let edited = edited_from(request.base.clone(), &request)?;
-    let Saved { mut written, mut outcomes } = if tx.event(&uid).is_ok() {
-        // An author may still call their own policy new, for example after a lost response.
-        if request.is_new && !is_created_by_actor(tx, &uid) {
-            return Err(invalid(ID.name, TAKEN));
-        }
-        update(tx, &request, &edited)?
-    } else if request.is_new {
-        create(tx, &request)?
-    } else {
-        return Err(CommandError::UnknownPolicy(request.policy));
-    };
-
-    let ineffective = ineffective_changes(&edited, &outcomes);
-    outcomes.extend(ineffective);
-    outcomes.extend(edited.refused);
+    let Saved { mut written, outcomes } = save(tx, &request)?;
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok(written)
 }
 
-/// The outcomes of the edited fields that have none in `outcomes`, and of directives that come without any changed field.
-fn ineffective_changes(edited: &Edited, outcomes: &[FieldOutcome]) -> Vec<FieldOutcome> {
+/// Writes the differences between the request's base and its terms. The caller reports the outcomes.
+pub(super) fn save(tx: &mut Transaction<'_>, request: &EditTerms) -> Result<Saved, CommandError> {
+    let uid = policy::uid(&request.policy);
+    let edited = edited_from(request.base.clone(), request)?;
+    let Saved { written, mut outcomes } = if tx.event(&uid).is_ok() {
+        // An author may still call their own policy new, for example after a lost response.
+        if request.is_new && !is_created_by_actor(tx, &uid) {
+            return Err(invalid(ID.name, TAKEN));
+        }
+        update(tx, request, &edited)?
+    } else if request.is_new {
+        create(tx, request)?
+    } else {
+        return Err(CommandError::UnknownPolicy(request.policy.clone()));
+    };
+
+    let ineffective = ineffective_changes(request, &edited, &outcomes);
+    outcomes.extend(ineffective);
+    outcomes.extend(edited.refused);
+    Ok(Saved { written, outcomes })
+}
+
+/// The outcomes of the edited fields that have none in `outcomes`, and of directives that come without any change.
+fn ineffective_changes(
+    request: &EditTerms,
+    edited: &Edited,
+    outcomes: &[FieldOutcome],
+) -> Vec<FieldOutcome> {
     let mut ineffective = Vec::new();
     for path in &edited.paths {
         if !outcomes.iter().any(|outcome| outcome.field == *path) {
             ineffective.push(NotApplied.of(path, Some(RESPELLED)));
         }
     }
+
+    let has_changes = !edited.paths.is_empty() || !outcomes.is_empty();
     for directive in [FROM.name, REVIEW.name] {
-        if edited.paths.is_empty() && edited.record.contains_key(directive) {
+        // A directive stays in a draft after it has applied to an earlier submit.
+        let has_applied =
+            request.draft.is_some() && request.base.get(directive) == request.terms.get(directive);
+        if edited.record.contains_key(directive) && !has_changes && !has_applied {
             ineffective.push(NotApplied.of(directive, Some(ALONE)));
         }
     }
     ineffective
-}
-
-/// A draft shows a lone CR as LF. Gives its edited base values their stored line ends, or each would be a colleague's change.
-fn restore_carriage_returns(tx: &Transaction<'_>, request: &mut EditTerms) {
-    let Some(event) = tx.working_copy(&policy::uid(&request.policy)) else { return };
-    let with_line_feeds = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n");
-
-    for (name, stored) in policy::published(event.object()).unwrap_or_default() {
-        let Some(base) = request.base.get_mut(&name) else { continue };
-        let is_edited = request.terms.get(&name) != Some(&*base);
-        let is_shown_as_base = stored.as_str().is_some_and(|text| *base == with_line_feeds(text));
-        if is_edited && is_shown_as_base {
-            *base = stored;
-        }
-    }
 }
 
 /// The changes that lead from `base` to the request's values.
@@ -229,7 +220,7 @@ fn load_sender(tx: &Transaction<'_>, publication: &mut PolicyEvent, request: &Ed
     Sender { source: None, ..sender }
 }
 
-fn is_created_by_actor(tx: &Transaction<'_>, uid: &str) -> bool {
+pub(super) fn is_created_by_actor(tx: &Transaction<'_>, uid: &str) -> bool {
     let log = tx.log();
     let Some(&first_edit) = history::edits(log, tx.calendars(), uid).first() else { return false };
 

@@ -1,0 +1,217 @@
+//! Sends one policy's edit from a draft to the core, and collects its outcomes.
+
+use fasti_core::command::{EditTerms, Outcome, Reason, WithEffects, Written};
+use fasti_core::internal::{
+    DraftEdit, DraftEntries, DraftSearch, DraftVersion, FindDraftEntries, KeptValue,
+};
+use fasti_core::policy::documents::Document;
+use fasti_core::{CommandError, EntryHash};
+use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
+use serde_json::Value;
+
+use super::outcome::{DraftOutcome, Submitted, path_in_payload};
+use crate::http::problem::Problem;
+use crate::{Client, named_documents};
+
+const REVERTED: &str = "the draft changed this value and changed it back, so nothing was written. If it was submitted to \
+    another office in between, submit it again once the offices are in sync";
+
+/// Writes the policies of one draft.
+pub(super) struct Writer<'a> {
+    pub(super) client: &'a Client,
+    pub(super) draft: &'a CheckedDraft,
+    pub(super) secret: &'a Secret,
+    pub(super) reason: Reason,
+    /// Whether an earlier submit had the same last change.
+    pub(super) is_retry: bool,
+}
+
+/// Why one policy was not written.
+enum Failure {
+    /// The edit is unacceptable, for this reason.
+    Refused(String),
+    Temporary(CommandError),
+}
+
+impl Writer<'_> {
+    /// Writes one policy's edit, and adds its outcomes to `submitted`. Returns whether it wrote an entry. Fails only if the node
+    /// cannot write now.
+    pub(super) async fn write(
+        &self,
+        edit: &PolicyEdit,
+        earlier: &DraftEntries,
+        submitted: &mut Submitted,
+    ) -> Result<bool, CommandError> {
+        let policy = edit.policy.as_str();
+        let first_outcome = submitted.outcomes.len();
+        for refused in &edit.refused {
+            let outcome = DraftOutcome::refused(Some(policy), &refused.field, refused.reason);
+            submitted.outcomes.push(outcome);
+        }
+
+        // Even without new changes, the core compares the policy with the values of earlier submits.
+        let has_work = !edit.is_empty() || !earlier.entries.is_empty();
+        let is_written = edit.is_valid && has_work && self.send(edit, earlier, submitted).await?;
+
+        if edit.is_empty()
+            && !is_written
+            && let Some(entry) = last_entry(earlier)
+        {
+            submitted.outcomes.insert(first_outcome, DraftOutcome::repeated(policy, entry));
+        }
+
+        // Another office may have written the value in between. Nothing tells this one whether it has.
+        for field in edit.reverted.iter().filter(|_| earlier.has_other_offices) {
+            let mut own = submitted.outcomes[first_outcome..].iter();
+            if !own.any(|outcome| outcome.field.as_ref() == Some(field)) {
+                submitted.outcomes.push(DraftOutcome::refused(Some(policy), field, REVERTED));
+            }
+        }
+        Ok(is_written)
+    }
+
+    async fn send(
+        &self,
+        edit: &PolicyEdit,
+        earlier: &DraftEntries,
+        submitted: &mut Submitted,
+    ) -> Result<bool, CommandError> {
+        let policy = edit.policy.as_str();
+        let draft = self.draft_edit(edit, earlier);
+
+        // The response to a write that changes nothing names the policy's last entry. So the new ones are found by their salts.
+        let own_salt = draft.search.salts.last().copied();
+        let salts = own_salt.into_iter().chain(draft.kept.iter().map(|kept| kept.salt)).collect();
+        let search = DraftSearch { salts, base: draft.search.base.clone() };
+        let kept_paths = Vec::from_iter(draft.kept.iter().map(|kept| kept.path.clone()));
+
+        let result = self.ask(request(edit, draft, earlier.erasures)).await;
+        let mut new =
+            self.client.ask(FindDraftEntries { policy: policy.into(), search }).await?.entries;
+        new.retain(|(_, entry)| earlier.entries.iter().all(|(_, old)| old != entry));
+        let entry_at =
+            |position| new.iter().find(|(at, _)| *at == position).map(|(_, entry)| *entry);
+        let entry = entry_at(0);
+
+        match (result, entry) {
+            (Ok(Outcome { answer, outcomes, .. }), _) => {
+                for stated in outcomes {
+                    let outcome = match kept_paths.iter().position(|path| *path == stated.field) {
+                        Some(nth) => {
+                            DraftOutcome::of(policy, stated, entry_at(nth + 1).or(entry), false)
+                        }
+                        None => DraftOutcome::of(policy, stated, entry, answer.pending),
+                    };
+                    submitted.outcomes.push(outcome);
+                }
+                submitted.warnings.extend(answer.warnings);
+                return Ok(entry.is_some());
+            }
+            // A concurrent retry was faster.
+            (Err(_), Some(entry)) if !edit.is_empty() => {
+                submitted.outcomes.push(DraftOutcome::repeated(policy, entry));
+            }
+            (Err(Failure::Refused(reason)), _) => {
+                for field in edit.changed_fields() {
+                    submitted.outcomes.push(DraftOutcome::refused(Some(policy), &field, &reason));
+                }
+                if edit.is_empty() {
+                    submitted.warnings.push(format!("policy {policy:?} was not written: {reason}"));
+                }
+            }
+            (Err(Failure::Temporary(error)), _) => return Err(error),
+        }
+        Ok(false)
+    }
+
+    /// Writes an edit, after checking the files that it attaches.
+    async fn ask(&self, request: EditTerms) -> Result<Outcome<Written>, Failure> {
+        let documents = named_files(&request);
+        named_documents::check(self.client, documents.clone()).await?;
+
+        let outcome = self.client.ask(WithEffects(self.reason.clone().attach(request))).await?;
+        named_documents::finish(self.client, documents).await;
+        Ok(outcome)
+    }
+
+    fn draft_edit(&self, edit: &PolicyEdit, earlier: &DraftEntries) -> DraftEdit {
+        let kept = edit.kept.iter().map(|kept| KeptValue {
+            path: path_in_payload(&kept.field),
+            shown: kept.shown.clone(),
+            rivals: kept.rivals.clone(),
+            salt: self.draft.choice_salt(self.secret, &edit.policy, &kept.field),
+        });
+        let cloned = edit.cloned.clone().map(|cloned| DraftVersion {
+            terms: cloned.terms,
+            amendments: cloned.amendments,
+            is_canceled: cloned.is_canceled,
+        });
+
+        DraftEdit {
+            base_amendments: edit.base_amendments.clone(),
+            amendments: edit.amendments.clone(),
+            cancels: edit.status.map(|status| status == Status::Cancelled),
+            is_canceled: edit.is_canceled,
+            kept: kept.collect(),
+            cloned,
+            search: search(self.draft, self.secret, &edit.policy),
+            entry_count: earlier.entries.len(),
+            is_retry: self.is_retry,
+        }
+    }
+}
+
+/// How the core finds a draft's entries for a policy.
+pub(super) fn search(draft: &CheckedDraft, secret: &Secret, policy: &str) -> DraftSearch {
+    let base = draft.base_entries().iter().copied().map(EntryHash).collect();
+    DraftSearch { salts: draft.salts(secret, policy), base }
+}
+
+/// The entry of the draft's last written change. Of several, every office names the one with the lowest hash.
+fn last_entry(earlier: &DraftEntries) -> Option<EntryHash> {
+    let (last, _) = earlier.entries.last()?;
+    earlier.entries.iter().find(|(position, _)| position == last).map(|(_, entry)| *entry)
+}
+
+fn request(edit: &PolicyEdit, draft: DraftEdit, erasures: u64) -> EditTerms {
+    let mut request = EditTerms::default();
+    request.policy.clone_from(&edit.policy);
+    request.base.clone_from(&edit.base_terms);
+    request.terms.clone_from(&edit.terms);
+    request.is_new = edit.is_new;
+    request.erasures = Some(erasures);
+    request.draft = Some(Box::new(draft));
+    request
+}
+
+/// The files that the terms and amendments of a request name.
+fn named_files(request: &EditTerms) -> Vec<Document> {
+    let amendments = request.draft.iter().flat_map(|draft| draft.amendments.values());
+    let periods = amendments.filter_map(Value::as_object).chain([&request.terms]);
+    periods.flat_map(Document::in_payload).collect()
+}
+
+impl From<Problem> for Failure {
+    fn from(problem: Problem) -> Self {
+        let detail = problem.detail().to_owned();
+        if problem.status().is_server_error() {
+            return Self::Temporary(CommandError::Unavailable(detail));
+        }
+        Self::Refused(detail)
+    }
+}
+
+impl From<CommandError> for Failure {
+    fn from(error: CommandError) -> Self {
+        if matches!(error, CommandError::AlreadyProcessed) {
+            let detail = "another version of this draft was submitted at the same time; retry";
+            return Self::Temporary(CommandError::Unavailable(detail.into()));
+        }
+
+        // The HTTP status tells the two kinds apart. A temporary failure keeps its original error.
+        match Self::from(Problem::from(error.clone())) {
+            Self::Temporary(_) => Self::Temporary(error),
+            refused => refused,
+        }
+    }
+}
