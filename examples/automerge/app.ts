@@ -1,82 +1,120 @@
-// The page: the network's policies, the user's draft of one of them, and the choice of an office.
+// The page: the network's policies, and the user's draft of one of them.
 
+import { IndexedDBStorageAdapter } from '@automerge/automerge-repo-storage-indexeddb';
 import type { EditorView } from '@codemirror/view';
-import { SyncedCalendar } from './calendar';
-import { Draft } from './draft';
+import { type Calendar, type Conflict, connect, type Draft, type ReplacedDraft } from 'fasti-client';
 import { bindForm } from './editor';
-import { changeItems, element, outcomeItems, policyItem } from './views';
+import { changeItems, label, officeMarks, outcomeItems, policyItem, replacedSection } from './views';
 
 const byId = (id: string): HTMLElement => document.getElementById(id)!;
 const form = document.querySelector('form')!;
-const officeChoice = document.querySelector('select')!;
-const calendar = new SyncedCalendar();
+const reasonInput = form.elements.namedItem('reason') as HTMLInputElement;
+
+let calendar: Calendar;
 let open: { draft: Draft; editor: EditorView } | undefined;
+/** The inputs from which each list was last built. */
+const drawn = new Map<string, unknown[]>();
 
 function render(): void {
-  byId('connection').textContent = calendar.isConnected ? 'Connected' : 'Offline';
-  byId('connection').className = calendar.isConnected ? 'mark applied' : 'mark pending';
-  form.hidden = !open;
-  if (!calendar.handle) return;
-
-  byId('replaced').hidden = !open || open.draft.origin.document === calendar.handle.url;
-  const doc = calendar.handle.doc();
-  const ids = Object.keys(doc.policies).sort();
-  byId('policies').replaceChildren(...ids.map((id) => policyItem(id, doc.policies[id], editButton(id))));
-  byId('changes').replaceChildren(...changeItems(doc));
-}
-
-function editButton(policy: string): HTMLButtonElement {
-  const onclick = async (): Promise<void> => {
-    byId('policies').inert = true;
-    const draft = await Draft.create(calendar.handle!, policy).finally(() => (byId('policies').inert = false));
-    byId('outcomes').replaceChildren();
-    openDraft(draft);
-  };
-  return Object.assign(element('button', '', 'Edit'), { ariaLabel: `Edit ${policy}`, disabled: Boolean(open), onclick });
-}
-
-function openDraft(draft: Draft): void {
-  form.reset();
-  open = { draft, editor: bindForm(form, draft) };
-  byId('draft-heading').textContent = `Draft of ${draft.origin.policy}`;
-  byId('saved').textContent = 'Saved in this browser';
-
-  let unsaved = 0;
-  draft.handle.on('change', async () => {
-    unsaved += 1;
-    byId('saved').textContent = 'Saving';
-    await draft.save();
-    unsaved -= 1;
-    if (unsaved === 0) byId('saved').textContent = 'Saved in this browser';
-  });
-  render();
-}
-
-function closeDraft(): void {
-  open?.editor.destroy();
-  open?.draft.discard();
-  open = undefined;
-  byId('refusal').textContent = '';
-  render();
-}
-
-/** The draft stays open unless the office has taken all of it. */
-async function submit(websocket: string): Promise<void> {
-  // This is the `submit` URL that the command prints.
-  const submitUrl = websocket.replace(/^ws/, 'http').replace('/automerge?', '/automerge/submit?');
-  const reason = (form.elements.namedItem('reason') as HTMLInputElement).value;
-  byId('refusal').textContent = '';
-  form.inert = true;
-  try {
-    const submitted = await open!.draft.submit(submitUrl, reason);
-    byId('outcomes').replaceChildren(...outcomeItems(submitted));
-    if (submitted.outcomes.every(({ outcome }) => outcome !== 'not_applied')) closeDraft();
-  } catch (error) {
-    const cause = error instanceof TypeError ? 'the office is unreachable' : (error as Error).message;
-    byId('refusal').textContent = `Your draft is kept. It was not submitted: ${cause}.`;
-  } finally {
-    form.inert = false;
+  if (open && !calendar.drafts.includes(open.draft)) {
+    open.editor.destroy();
+    open = undefined;
   }
+
+  byId('diverged').hidden = !calendar.divergence;
+  form.hidden = !open;
+  if (open) renderDraft(open.draft);
+
+  const { offices, policies, replacedDrafts } = calendar;
+  const isEditing = Boolean(open);
+  const unsent = replacedDrafts.map((replaced) => replaced.unsent);
+  draw('offices', offices.map(({ state }) => state), () => officeMarks(offices));
+  draw('replaced', [isEditing, ...unsent], () => replacedDrafts.map((replaced) => replacedItem(replaced, isEditing)));
+  draw('changes', [policies], () => changeItems(calendar.doc));
+  draw('policies', [policies, isEditing], () => Object.keys(policies).sort().map((id) => listedPolicy(id, isEditing)));
+}
+
+/** Rebuilds a list only if its inputs have changed, because every key causes a render. */
+function draw(id: string, inputs: unknown[], build: () => Node[]): void {
+  const previous = drawn.get(id);
+  if (previous?.length === inputs.length && inputs.every((input, index) => input === previous[index])) return;
+  drawn.set(id, inputs);
+  byId(id).replaceChildren(...build());
+}
+
+function renderDraft(draft: Draft): void {
+  const fields = draft.unsent.map(({ path }) => label(path.join('/')));
+  byId('unsent').textContent = fields.length > 0 ? `To submit: ${fields.join(', ')}` : '';
+  byId('delay').textContent = draft.delay ? `Not submitted yet: ${draft.delay}. This page keeps trying.` : '';
+
+  if (calendar.storageError) byId('saved').textContent = 'This browser cannot save the draft';
+  else byId('saved').textContent = calendar.isSaved ? 'Saved in this browser' : 'Saving';
+}
+
+function listedPolicy(id: string, isEditing: boolean): HTMLElement {
+  return policyItem(id, calendar.policies[id], calendar.conflicts(id), {
+    disabled: isEditing,
+    edit: () => openDraft(calendar.draft(), id),
+    keep: (conflict) => keepShownValue(id, conflict),
+  });
+}
+
+/** Opens a draft that assigns the shown value again. Submitting it settles the conflict. */
+function keepShownValue(id: string, { path, shown }: Conflict): void {
+  const draft = calendar.draft();
+  draft.change(({ policies }) => {
+    const parent = path.slice(0, -1).reduce((map, key) => Reflect.get(map, key), policies[id] as object);
+    Reflect.set(parent, path.at(-1)!, shown);
+  });
+  openDraft(draft, id);
+}
+
+function replacedItem(replaced: ReplacedDraft, isEditing: boolean): HTMLElement {
+  const id = replaced.unsent[0].policy;
+  const restore = (reason: string): void => {
+    const draft = replaced.restore();
+    openDraft(draft, id);
+    reasonInput.value = reason;
+    void submit(draft, reason);
+  };
+  return replacedSection(replaced, {
+    disabled: isEditing,
+    submit: Object.hasOwn(calendar.policies, id) ? restore : undefined,
+    discard: () => confirm('Discard these values?') && replaced.discard(),
+  });
+}
+
+function openDraft(draft: Draft, id: string): void {
+  form.reset();
+  open = { draft, editor: bindForm(form, draft, id) };
+
+  const days = Object.keys(draft.policies[id].amendments).sort().join(', ');
+  byId('draft-heading').textContent = `Draft of ${id}`;
+  byId('amended').textContent = days && `These are the original terms. The amendments from ${days} keep their values.`;
+  byId('refusal').textContent = '';
+  byId('outcomes').replaceChildren();
+  render();
+  form.scrollIntoView({ block: 'nearest' });
+}
+
+async function submit(draft: Draft, reason?: string): Promise<void> {
+  byId('refusal').textContent = '';
+  try {
+    byId('outcomes').replaceChildren(...outcomeItems(await draft.submit(reason || undefined)));
+    // This page has one draft at a time, so it does not keep one that only awaits approval.
+    if (draft.unsent.length === 0) draft.discard();
+  } catch (error) {
+    // A draft that was discarded or replaced has already left the form.
+    if (draft.state === 'open') byId('refusal').textContent = `Your draft is kept. It was not submitted: ${(error as Error).message}.`;
+  }
+}
+
+/** Continues with the draft that an earlier page load has left. */
+function resume(draft: Draft): void {
+  const [edit] = draft.unsent;
+  if (!edit) return draft.discard();
+  openDraft(draft, edit.policy);
+  if (draft.state === 'submitting') void submit(draft);
 }
 
 /** Moves the secret URLs from the address bar to this tab's storage, where a reload finds them. */
@@ -88,37 +126,26 @@ function takeOffices(): string[] {
   return urls.split(',');
 }
 
-/** Lists the offices, and returns the WebSocket URL of the chosen one. */
-function chooseOffice(offices: string[]): string {
-  const hosts = offices.map((url) => new URL(url).host);
-  officeChoice.append(...hosts.map((host) => new Option(host)));
-  officeChoice.selectedIndex = Math.max(0, hosts.indexOf(sessionStorage.getItem('office') ?? ''));
-  officeChoice.onchange = async () => {
-    sessionStorage.setItem('office', officeChoice.value);
-    await open?.draft.save();
-    location.reload();
-  };
-  return offices[officeChoice.selectedIndex];
-}
-
 async function main(): Promise<void> {
-  const websocket = chooseOffice(takeOffices());
+  const offices = takeOffices();
 
-  // One tab at a time uses the draft. Otherwise a tab could discard another one's edits.
-  byId('connection').textContent = 'Waiting for another tab to close';
+  // One tab at a time uses the storage. Otherwise a tab could discard another one's edits.
+  byId('offices').textContent = 'Waiting for another tab to close';
   await new Promise((acquired) => navigator.locks.request('fasti', () => new Promise(() => acquired(undefined))));
+
+  byId('offices').textContent = 'Connecting';
+  calendar = await connect(offices, { storage: new IndexedDBStorageAdapter('fasti') });
+  calendar.subscribe(render);
 
   form.onsubmit = (event) => {
     event.preventDefault();
-    void submit(websocket);
+    void submit(open!.draft, reasonInput.value);
   };
-  byId('discard').onclick = () => confirm('Discard this draft?') && closeDraft();
-  calendar.onChange = render;
+  byId('discard').onclick = () => confirm('Discard this draft?') && open!.draft.discard();
+  byId('reset').onclick = () => calendar.reset();
 
-  const draft = await Draft.load();
-  if (draft) openDraft(draft);
+  if (calendar.drafts.length > 0) resume(calendar.drafts[0]);
   render();
-  await calendar.start(websocket);
 }
 
 addEventListener('hashchange', () => location.reload());

@@ -1,28 +1,24 @@
-// Prints the network's document as one line of JSON, and again after every change.
+// Prints the network's policies as one line of JSON, and again after every change.
 // Set FASTI_AUTOMERGE_URL to the WebSocket URL from `fasti feed automerge --network`.
 
-import { Repo } from '@automerge/automerge-repo';
-import { WebSocketClientAdapter } from '@automerge/automerge-repo-network-websocket';
+import { connect } from 'fasti-client';
 
-const RETRY_MS = 1000;
-const office = new WebSocketClientAdapter(process.env.FASTI_AUTOMERGE_URL, RETRY_MS);
-const repo = new Repo({ network: [office] });
-let calendar;
+const calendar = await connect(process.env.FASTI_AUTOMERGE_URL);
+const printable = (key, value) => (typeof value === 'bigint' ? String(value) : value);
+let printed;
 
 function show() {
-  const printable = (key, value) => (typeof value === 'bigint' ? String(value) : value);
-  console.log(JSON.stringify({ url: calendar.url, document: calendar.doc() }, printable));
+  if (calendar.offices[0].state === 'revoked') {
+    console.error('The URL was revoked.');
+    process.exit(1);
+  }
+  // This script has no user to ask, and no drafts to lose.
+  if (calendar.divergence) void calendar.reset();
+
+  if (calendar.policies === printed) return;
+  printed = calendar.policies;
+  console.log(JSON.stringify({ url: calendar.url, document: { policies: printed } }, printable));
 }
 
-// An office's peer ID starts with the document's URL. That changes after an erasure, so delete the previous copy.
-repo.networkSubsystem.on('peer', async ({ peerId }) => {
-  const found = await repo.find(peerId.split('/')[0]).catch(console.error);
-  if (!found || found === calendar) return;
-  if (calendar) {
-    calendar.off('change', show);
-    repo.delete(calendar.url);
-  }
-  calendar = found;
-  calendar.on('change', show);
-  show();
-});
+calendar.subscribe(show);
+show();

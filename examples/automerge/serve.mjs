@@ -16,6 +16,8 @@ const bundler = await context({
   format: 'esm',
   // Selects the build of Automerge that includes its WebAssembly, so no plugin is needed.
   conditions: ['webpack'],
+  // The client is linked from ../javascript, which has its own copy of Automerge. This bundles only the app's.
+  alias: { '@automerge/automerge': '@automerge/automerge', '@automerge/automerge-repo': '@automerge/automerge-repo' },
   outdir: 'dist',
   write: false,
 });

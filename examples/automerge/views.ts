@@ -1,13 +1,22 @@
-// Turns policies, changes and outcomes into elements.
+// Turns offices, policies, changes and outcomes into elements.
 
-import { getChangesMetaSince, getConflicts } from '@automerge/automerge';
-import type { Doc } from '@automerge/automerge';
-import type { Calendar, Policy } from './calendar';
-import type { Submitted } from './draft';
+import { type Doc, getChangesMetaSince } from '@automerge/automerge';
+import { termsOn } from 'fasti-client';
+import type { Conflict, Json, NetworkDocument, Office, OfficeState, Policy, ReplacedDraft, Submitted } from 'fasti-client';
 
 const CHANGES_SHOWN = 10;
 const OUTCOMES = { applied: 'Applied', pending: 'Awaits approval', conflict: 'Conflict', not_applied: 'Not applied', already_written: 'Already written' };
 const STATUSES = { active: '', cancelled: 'canceled', revoked: 'revoked' };
+const OFFICE_STATES: Record<OfficeState, string> = {
+  connecting: 'Connecting',
+  connected: 'Connected',
+  offline: 'Offline',
+  unavailable: 'Not ready',
+  behind: 'Behind',
+  'other-document': 'Has another document',
+  revoked: 'URL revoked',
+  'wrong-url': 'URL needs --network',
+};
 const LABELS = new Map([
   ['terms/title', 'Title'],
   ['terms/description', 'Text'],
@@ -16,53 +25,117 @@ const LABELS = new Map([
   ['status', 'Status'],
 ]);
 
-export function policyItem(id: string, { terms, amendments, status }: Policy, button: HTMLElement): HTMLElement {
+interface PolicyActions {
+  disabled: boolean;
+  edit(): void;
+  keep(conflict: Conflict): void;
+}
+
+interface ReplacedActions {
+  disabled: boolean;
+  /** Absent if the policy no longer exists. */
+  submit?(reason: string): void;
+  discard(): void;
+}
+
+export function officeMarks(offices: Office[]): HTMLElement[] {
+  return offices.map(({ address, state }) => element('span', `mark ${state}`, `${new URL(address).host}: ${OFFICE_STATES[state]}`));
+}
+
+/** Shows today's terms. */
+export function policyItem(id: string, policy: Policy, conflicts: Conflict[], { disabled, edit, keep }: PolicyActions): HTMLElement {
+  const terms = termsOn(policy, today());
   const days = terms.end_date ? `${terms.start_date} to ${terms.end_date}` : `from ${terms.start_date}`;
-  const amended = Object.keys(amendments).map((day) => `amended from ${day}`);
-  const contested = Object.keys(terms).filter((name) => getConflicts(terms, name));
+  const amended = Object.keys(policy.amendments).sort().map((day) => `amended from ${day}`);
 
   return element(
     'li',
     '',
-    element('header', '', element('h3', '', terms.title), button),
-    element('p', 'detail', [id, days, ...amended, STATUSES[status]].filter(Boolean).join(' · ')),
+    element('header', '', element('h3', '', terms.title), button('Edit', { ariaLabel: `Edit ${id}`, disabled, onclick: edit })),
+    element('p', 'detail', [id, days, ...amended, STATUSES[policy.status]].filter(Boolean).join(' · ')),
     element('p', 'text', terms.description),
-    ...contested.map((name) => element('span', 'mark conflict', `Conflict: ${label(`terms/${name}`)}`)),
+    ...conflicts.map((conflict) => conflictItem(conflict, button('Keep the shown value', { disabled, onclick: () => keep(conflict) }))),
+  );
+}
+
+function conflictItem({ path, shown, others }: Conflict, keep: HTMLElement): HTMLElement {
+  return element(
+    'div',
+    'rival',
+    element('span', 'mark conflict', `Conflict: ${label(path.join('/'))}`),
+    element('p', 'text', `Shown: ${asText(shown)}`),
+    ...others.map((other) => element('p', 'text', `Other value: ${asText(other)}`)),
+    keep,
+  );
+}
+
+/** The values of a draft whose document was replaced. They are sent only if the user confirms them. */
+export function replacedSection({ unsent, reason }: ReplacedDraft, { disabled, submit, discard }: ReplacedActions): HTMLElement {
+  const values = unsent.flatMap(({ path, value }) => [element('h3', '', label(path.join('/'))), element('p', 'text', asText(value))]);
+  const advice = submit
+    ? 'The calendar was replaced, for example after an erasure. Check that your changes contain nothing that was erased.'
+    : 'This policy no longer exists. Copy anything that you still need.';
+  const reasonInput = Object.assign(element('input', ''), { value: reason ?? '' });
+  const reasonField = submit ? [element('label', '', 'Reason ', reasonInput)] : [];
+  const submitButton = submit ? [button('Submit these changes', { disabled, onclick: () => submit(reasonInput.value) }), ' '] : [];
+
+  return element(
+    'section',
+    '',
+    element('h2', '', `Unsent changes to ${unsent[0].policy}`),
+    Object.assign(element('p', 'alert', advice), { role: 'alert' }),
+    ...values,
+    ...reasonField,
+    element('p', '', ...submitButton, button('Discard these changes', { onclick: discard })),
   );
 }
 
 /** The latest changes that users have made. Unlike `getHistory`, this does not decode their operations. */
-export function changeItems(doc: Doc<Calendar>): HTMLElement[] {
+export function changeItems(doc: Doc<NetworkDocument>): HTMLElement[] {
   const changes = getChangesMetaSince(doc, []).filter(({ message }) => message?.includes('"entry"'));
   const latest = changes.sort((a, b) => a.time - b.time).slice(-CHANGES_SHOWN).reverse();
 
   return latest.map(({ message, time }) => {
-    const { person, office, reason, approved } = JSON.parse(message!);
+    // Offices of release 0.7 do not name the policy.
+    const { policy = 'A policy', person, office, reason, approved } = JSON.parse(message!);
     const author = person ? `${person} at ${office}` : office;
     const detail = [new Date(time * 1000).toLocaleString(), reason].filter(Boolean).join(' · ');
-    return element('li', '', element('p', '', `${approved ? 'Approved' : 'Changed'} by ${author}`), element('p', 'detail', detail));
+    return element('li', '', element('p', '', `${policy} ${approved ? 'approved' : 'changed'} by ${author}`), element('p', 'detail', detail));
   });
 }
 
-export function outcomeItems({ outcomes, warnings }: Submitted): HTMLElement[] {
+export function outcomeItems({ outcomes, warnings, isShown }: Submitted): HTMLElement[] {
   const lines = outcomes.map(({ policy, field, outcome, reason }) => {
     const subject = [policy, field && label(field)].filter(Boolean).join(' · ');
     return element('p', '', element('span', `mark ${outcome}`, OUTCOMES[outcome]), reason ? `${subject}: ${reason}` : subject);
   });
   if (lines.length === 0) lines.push(element('p', '', 'The draft changed nothing.'));
+  if (!isShown) lines.push(element('p', 'warning', 'The office has your changes. The list can take a while to show them.'));
   return [...lines, ...warnings.map((warning) => element('p', 'warning', `Warning: ${warning}`))];
 }
 
-function label(field: string): string {
+export function label(field: string): string {
   return LABELS.get(field) ?? field;
 }
 
+function asText(value: Json | undefined): string {
+  if (value === undefined || value === null) return '(none)';
+  if (typeof value !== 'object') return String(value);
+  return JSON.stringify(value, (_, member) => (typeof member === 'bigint' ? String(member) : member));
+}
+
+/** The day in the browser's time zone, as `YYYY-MM-DD`. */
+function today(): string {
+  const now = new Date();
+  return new Date(now.getTime() - now.getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+}
+
+function button(text: string, properties: Partial<HTMLButtonElement>): HTMLButtonElement {
+  return Object.assign(element('button', '', text), properties);
+}
+
 /** Strings become text nodes, so a user's text is never parsed as HTML. */
-export function element<Tag extends keyof HTMLElementTagNameMap>(
-  tag: Tag,
-  className: string,
-  ...children: (Node | string)[]
-): HTMLElementTagNameMap[Tag] {
+function element<Tag extends keyof HTMLElementTagNameMap>(tag: Tag, className: string, ...children: (Node | string)[]): HTMLElementTagNameMap[Tag] {
   const created = Object.assign(document.createElement(tag), { className });
   created.append(...children);
   return created;

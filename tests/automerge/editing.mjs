@@ -3,7 +3,7 @@
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -285,13 +285,4 @@ async function devices(ohio) {
   deepStrictEqual([title, limit, description, note, tags, steps], ['Mine', 2, 'Mine.', 'Mine', ['Mine'], ['Mine']]);
 }
 
-async function readme(ohio) {
-  await ohio.create('YSP-2024', {});
-  const [, code] = readFileSync(`${repository}/README.md`, 'utf8').match(/```js\n(.*?)```/s);
-  const urls = ohio.cli('feed', 'automerge', '--network', '--edit');
-  writeFileSync('readme.mjs', `const { websocket, document, submit } = ${JSON.stringify(urls)};\n${code}`);
-  await import(`${process.cwd()}/readme.mjs`);
-  await becomes(async () => (await ohio.terms('YSP-2024')).start_date, '2024-05-01');
-}
-
-await main({ replication, recovery, isolation, readOnly, typing, devices, readme });
+await main({ replication, recovery, isolation, readOnly, typing, devices });

@@ -1,7 +1,8 @@
 // The scripts' side of tests/tests/interfaces/automerge/editing.rs, which runs the nodes. Standard output carries only requests to it.
 
-import { deepStrictEqual, ok } from 'node:assert';
+import { deepStrictEqual, notStrictEqual, ok } from 'node:assert';
 import { spawnSync } from 'node:child_process';
+import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +12,7 @@ const replies = createInterface({ input: process.stdin })[Symbol.asyncIterator](
 
 export const repository = fileURLToPath(new URL('../..', import.meta.url));
 
-/** Asks for `kill OFFICE`, `start OFFICE`, `upgrade OFFICE`, `partition` or `heal`, and waits until it is done. */
+/** Asks for `kill OFFICE`, `stop OFFICE`, `start OFFICE`, `upgrade OFFICE`, `partition` or `heal`, and waits until it is done. */
 export async function control(request) {
   console.log(request);
   ok(!(await replies.next()).done, `no reply to ${request}`);
@@ -30,6 +31,21 @@ export async function eventually(check) {
 
 export function becomes(read, expected) {
   return eventually(async () => deepStrictEqual(await read(), expected));
+}
+
+/** Runs a page's JavaScript blocks as one module. Returns its exports: the named variables, and the arguments of each `console.log` as `printed`. */
+export function runCodeOf(page, { websocket, document, submit }, exported = []) {
+  const blocks = readFileSync(`${repository}/${page}`, 'utf8').matchAll(/```js\n(.*?)```/gs);
+  const lines = [
+    `const { websocket, document, submit } = ${JSON.stringify({ websocket, document, submit })};`,
+    'export const printed = [];',
+    'const console = { log: (...values) => printed.push(values) };',
+    ...Array.from(blocks, ([, code]) => code),
+    `export { ${exported.join(', ')} };`,
+  ];
+  const file = `${process.cwd()}/${page.replaceAll('/', '-')}.mjs`;
+  writeFileSync(file, lines.join('\n'));
+  return import(file);
 }
 
 /** Runs the scenario that the command line names. Exiting runs the handlers that end its child processes. */
@@ -77,11 +93,11 @@ class Office {
   }
 
   async terms(id) {
-    return (await this.get(`/v1/policies/${id}/terms`)).payload;
+    return (await this.get(`/v1/policies/${encodeURIComponent(id)}/terms`)).payload;
   }
 
   async history(id) {
-    return (await this.get(`/v1/events/policy-${id}/history`)).edits;
+    return (await this.get(`/v1/events/policy-${encodeURIComponent(id)}/history`)).edits;
   }
 
   async download() {
@@ -94,6 +110,28 @@ class Office {
     const { url } = await this.download();
     this.cli('event', 'erase', `policy-${id}`, '--yes');
     await eventually(async () => ok((await this.download()).url !== url));
+  }
+
+  /** Stops the node, replaces its data with a backup, and starts it with the same API token. */
+  async restore(backup) {
+    await control(`stop ${this.name}`);
+    const lost = `${this.dir}.lost`;
+    renameSync(this.dir, lost);
+    this.cli('restore', backup);
+    copyFileSync(`${lost}/http.token`, `${this.dir}/http.token`);
+    await control(`start ${this.name}`);
+  }
+
+  /** The URL of the network's document. */
+  async networkDocument() {
+    return (await this.get('/v1/status')).automerge.document;
+  }
+
+  /** Erases a policy, and waits until that has replaced the network's document. */
+  async eraseFromNetwork(id) {
+    const old = await this.networkDocument();
+    this.cli('event', 'erase', `policy-${id}`, '--yes');
+    await eventually(async () => notStrictEqual((await this.networkDocument()) ?? old, old));
   }
 
   /** The sorted heads of the network's document. */

@@ -1,11 +1,9 @@
 // Scenarios for the network's document with the stock client. They run in a directory below the packages of package.json.
 
 import { deepStrictEqual, match, notStrictEqual, ok, strictEqual } from 'node:assert';
-import { spawn } from 'node:child_process';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { createInterface } from 'node:readline';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { becomes, control, eventually, main, repository } from './harness.mjs';
+import { becomes, control, eventually, main, runCodeOf } from './harness.mjs';
 
 // Packages resolve from the directory of the file that imports them.
 writeFileSync(
@@ -188,37 +186,17 @@ async function crash(ohio) {
   match(refusal.detail, /synced document/);
 }
 
-async function follower(ohio) {
-  await prepare(ohio);
+/** Runs the code of the reference, which needs no other package. */
+async function reference(ohio) {
+  await ohio.create('2016/679', { description: 'Pay 100 dollars.' });
   await ohio.create('GONE', {});
-  copyFileSync(`${repository}/examples/automerge/follow.mjs`, 'follow.mjs');
-  const env = { ...process.env, FASTI_AUTOMERGE_URL: ohio.cli('feed', 'automerge', '--network').websocket };
-  const child = spawn('node', ['follow.mjs'], { env, stdio: ['ignore', 'pipe', 2] });
-  process.on('exit', () => child.kill());
-  let shown;
-  createInterface({ input: child.stdout }).on('line', (line) => (shown = JSON.parse(line)));
+  const urls = ohio.cli('feed', 'automerge', '--network', '--edit');
+  const { printed } = await runCodeOf('docs/reference/network-document.md', urls);
 
-  await becomes(() => Object.keys(shown.document.policies), ['A', 'GONE']);
-  const { url } = shown;
-  ohio.cli('event', 'erase', 'policy-GONE', '--yes');
-  await becomes(() => Object.keys(shown.document.policies), ['A']);
-  notStrictEqual(shown.url, url);
-}
-
-/** Runs the guide's scripts as one program. */
-async function guide(ohio) {
-  await ohio.create('YSP-2024', { description: 'Pay 100 dollars.' });
-  const { websocket, document, submit } = ohio.cli('feed', 'automerge', '--network', '--edit');
-  const blocks = readFileSync(`${repository}/docs/automerge.md`, 'utf8').matchAll(/```js\n(.*?)```/gs);
-  // Standard output carries only requests to the test.
-  const start = `const { websocket, document, submit } = ${JSON.stringify({ websocket, document, submit })};\nconst console = { log() {} };\n`;
-  writeFileSync('guide.mjs', start + Array.from(blocks, ([, code]) => code).join('\n'));
-  await import(`${process.cwd()}/guide.mjs`);
-
-  const terms = await ohio.terms('YSP-2024');
+  const terms = await ohio.terms('2016/679');
   deepStrictEqual([terms.budget, terms.description], [300000, 'Pay 150 dollars.']);
-  strictEqual((await ohio.get('/v1/policies/YSP-2024/terms?on=2090-01-01')).payload.budget, 350000);
-  strictEqual((await ohio.terms('PARK-1')).title, 'Parking');
+  await ohio.eraseFromNetwork('GONE');
+  await becomes(() => printed.at(-1), ['Switch to', await ohio.networkDocument(), 'and delete', urls.document]);
 }
 
-await main({ moving, partition, crash, follower, guide });
+await main({ moving, partition, crash, reference });

@@ -87,8 +87,10 @@ export class Replica extends Observable {
 
   /** Starts to download a fresh copy. If no office serves the current document, it takes one that an office does serve. */
   downloadAgain(): void {
+    const isServed = this.connections.some(({ session }) => serves(session, this.#succession.current));
+    if (this.#download && isServed) return;
+
     const [other] = this.#inState('other-document');
-    const isServed = this.#inState('connected').length > 0;
     if (other && !isServed) this.#succession.adopt(other.address, other.session!.document);
 
     this.#setDownload(new Copy(this.#succession.current!));
@@ -142,7 +144,7 @@ export class Replica extends Observable {
     const target = this.#download ?? this.copy;
     if (!target) return;
 
-    let sources = this.connections.filter(({ session }) => session?.document === target.url && !session.isIncompatible);
+    let sources = this.connections.filter(({ session }) => serves(session, target.url));
     if (this.#download) {
       // Each office would send the whole document.
       const started = sources.filter(({ session }) => session?.sync);
@@ -188,4 +190,8 @@ export class Replica extends Observable {
     const changes = copy.has(theirHeads) ? copy.changesAfter(theirHeads) : [];
     return changes.length > 0 ? { cause: 'missing-changes', changes } : undefined;
   }
+}
+
+function serves(session: Session | undefined, document: string | undefined): boolean {
+  return session !== undefined && session.document === document && !session.isIncompatible;
 }

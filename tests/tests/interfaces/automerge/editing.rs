@@ -57,6 +57,7 @@ fn serve(cluster: &mut Cluster, request: &str) {
     let node = cluster.nodes.iter_mut().find(|node| node.name == office);
     match (action, node) {
         ("kill", Some(node)) => node.kill(),
+        ("stop", Some(node)) => node.stop(),
         ("start", Some(node)) => node.start(),
         ("upgrade", Some(node)) => {
             node.upgrade_to(&fasti_with_faults());
@@ -107,12 +108,6 @@ fn an_edit_through_a_read_only_url_changes_nothing_and_is_reported() {
 
 #[test]
 #[ignore = "needs Node.js and @automerge/automerge-repo"]
-fn the_readmes_javascript_moves_a_date() {
-    run("editing.mjs", "readme", &["Ohio"]);
-}
-
-#[test]
-#[ignore = "needs Node.js and @automerge/automerge-repo"]
 fn two_users_type_into_one_policy_while_their_answers_are_delayed() {
     run("editing.mjs", "typing", &["Ohio"]);
 }
@@ -133,4 +128,11 @@ fn the_app_keeps_every_key_of_two_users_at_two_offices() {
 #[ignore = "needs the 0.5 binary, Node.js and Chromium; run .ci/compat"]
 fn the_app_of_the_previous_release_keeps_offline_edits_across_the_upgrade() {
     run_from(&Release("c7d52bc9".into()).binary(), "app.mjs", "upgrade", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs the 0.7 binary, Node.js and Chromium; run .ci/compat"]
+fn the_app_of_the_previous_release_switches_to_the_new_format_and_edits_it() {
+    let old = Release("0.7.0".into()).binary();
+    run_from(&old, "upgrade-app.mjs", "rollingUpgrade", &["Ohio", "Texas"]);
 }

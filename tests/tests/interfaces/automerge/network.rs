@@ -1,4 +1,5 @@
-//! The network's document on real nodes, with the stock JavaScript client. The scenarios are scripts in `tests/automerge`.
+//! The network's document on real nodes, with the stock JavaScript libraries, the client module and the example app.
+//! The scenarios are scripts in `tests/automerge`.
 
 use super::editing::run;
 
@@ -22,14 +23,146 @@ fn a_client_and_its_draft_survive_a_crash_of_the_node() {
 
 #[test]
 #[ignore = "needs Node.js and @automerge/automerge-repo"]
-fn the_read_only_example_follows_a_new_id() {
-    run("network.mjs", "follower", &["Ohio"]);
+fn the_references_javascript_needs_only_the_stock_libraries() {
+    run("network.mjs", "reference", &["Ohio"]);
 }
 
 #[test]
-#[ignore = "needs Node.js and @automerge/automerge-repo"]
-fn the_guides_javascript_submits_a_draft() {
-    run("network.mjs", "guide", &["Ohio"]);
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_never_returns_to_a_replaced_document() {
+    run("module-following.mjs", "officeBehind", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_stays_on_its_document_without_evidence_of_a_newer_one() {
+    run("module-following.mjs", "unknownOrder", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reports_changes_that_a_restored_office_has_lost() {
+    run("module-following.mjs", "restoredOffice", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reports_an_office_that_was_restored_to_a_replaced_document() {
+    run("module-following.mjs", "restoredBeforeErasure", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reports_no_divergence_in_a_partition_or_restart() {
+    run("module-following.mjs", "noFalseAlarm", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reports_a_revoked_url_and_stops_reconnecting() {
+    run("module-following.mjs", "revokedUrl", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_explains_urls_of_the_wrong_kind() {
+    run("module-following.mjs", "wrongUrls", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_waits_for_an_office_that_imports_or_builds() {
+    run("module-following.mjs", "busyOffice", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_survives_an_update_with_a_shutdown_and_a_crash() {
+    run("module-following.mjs", "shutdownAndCrash", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_refuses_changes_of_its_copy() {
+    run("module-following.mjs", "readOnlyCopy", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_agrees_with_the_api_on_the_terms_of_a_day() {
+    run("module-following.mjs", "termsOfADay", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_shows_a_submits_result_when_it_resolves() {
+    run("module-drafts.mjs", "ownWrites", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_resolves_a_pending_submit_and_keeps_its_draft() {
+    run("module-drafts.mjs", "pendingDraft", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_bounds_its_wait_for_a_result() {
+    run("module-drafts.mjs", "resultNeverArrives", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_retries_a_stored_submit_at_another_office() {
+    run("module-drafts.mjs", "retries", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_survives_damaged_and_unwritable_storage() {
+    run("module-drafts.mjs", "damagedStorage", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_offers_the_unsent_values_of_a_replaced_draft() {
+    run("module-drafts.mjs", "replacement", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_settles_only_the_conflicts_that_its_user_chooses() {
+    run("module-drafts.mjs", "keptConflicts", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reads_whole_strings_and_converts_one_at_its_first_edit() {
+    run("module-drafts.mjs", "wholeStrings", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_installs_from_its_tarball_with_types() {
+    run("module-usage.mjs", "tarball", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_readmes_javascript_moves_a_date() {
+    run("module-usage.mjs", "readmes", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_guides_javascript_edits_settles_and_recovers() {
+    run("module-usage.mjs", "guide", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_read_only_example_follows_a_new_id_until_its_url_is_revoked() {
+    run("module-usage.mjs", "follower", &["Ohio"]);
 }
 
 #[test]
@@ -40,6 +173,24 @@ fn the_app_submits_an_offline_draft_at_another_office_as_one_entry_and_one_deliv
 
 #[test]
 #[ignore = "needs Node.js, Chromium and the example's packages"]
-fn the_app_keeps_a_draft_of_a_replaced_document_and_does_not_resubmit_it() {
+fn the_app_submits_an_offline_draft_after_an_erasure_and_one_confirmation() {
     run("network-app.mjs", "erasure", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and the example's packages"]
+fn the_app_keeps_the_typed_text_of_an_id_with_a_slash() {
+    run("network-app.mjs", "slashInId", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and the example's packages"]
+fn the_app_shows_amended_terms_and_settles_a_conflict() {
+    run("network-app.mjs", "amendmentAndConflict", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and the example's packages"]
+fn the_app_offers_a_fresh_copy_and_reports_a_revoked_url() {
+    run("network-app.mjs", "restoreAndRevocation", &["Ohio"]);
 }

@@ -1,0 +1,256 @@
+// Scenarios in which an app edits and submits drafts with the client module.
+
+import { deepStrictEqual, ok, rejects, strictEqual, throws } from 'node:assert';
+import { once } from 'node:events';
+import { statSync, truncateSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { becomes, control, main } from './harness.mjs';
+import { Automerge, connect, draftOf, editorUrls, hasPolicies, hasStates, NodeFSStorageAdapter, open, storedFiles, storedPolicyIds, summary } from './module.mjs';
+
+const rules = (count) => Array.from({ length: count }, (_, at) => `Rule ${at + 1} applies to all staff.`).join('\n\n');
+const TEXT = `Pay 100 dollars.\n\n${rules(20)}\n\nAsk Ann.`;
+const storedDraftFiles = () => storedFiles().filter((file) => /\/(draft|changes)-/.test(file));
+
+/** Types as an editor's plugin does. */
+function type({ handle, path }, index, text) {
+  for (const [offset, character] of [...text].entries()) handle.change((doc) => Automerge.splice(doc, path, index + offset, 0, character));
+}
+
+/** Starts a reverse proxy that drops the headers for an upgrade, and returns the same URL at that proxy. */
+async function withoutWebSockets(websocket, office) {
+  const proxy = createServer(async (request, response) => {
+    const body = request.method === 'POST' ? await buffer(request) : undefined;
+    const answer = await fetch(office.http + request.url, { method: request.method, body });
+    response.writeHead(answer.status).end(await answer.text());
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  return Object.assign(new URL(websocket), { port: proxy.address().port }).href;
+}
+
+async function ownWrites(ohio) {
+  await ohio.create('A', { isOpen: false });
+  const calendar = await connect(await editorUrls('A', ohio));
+
+  for (const isOpen of [true, false, true, false]) {
+    const draft = draftOf(calendar, 'A', ({ terms }) => (terms.isOpen = isOpen));
+    const submitted = await draft.submit('Act 12');
+    strictEqual(calendar.policies.A.terms.isOpen, isOpen);
+    deepStrictEqual([summary(submitted), submitted.isShown, draft.state], [['terms/isOpen: applied'], true, 'closed']);
+    throws(() => draft.change(() => {}), { code: 'closed' });
+  }
+  deepStrictEqual(calendar.drafts, []);
+
+  // A refused value stays in the draft.
+  const draft = draftOf(calendar, 'A', ({ terms }) => (terms.start_date = '0020-07-01'));
+  deepStrictEqual(summary(await draft.submit()), ['terms/start_date: not_applied']);
+  deepStrictEqual(draft.unsent, [{ policy: 'A', path: ['terms', 'start_date'], value: '0020-07-01' }]);
+  draft.change(({ policies }) => (policies.A.terms.start_date = '2020-07-01'));
+
+  // So does an edit during a submit.
+  const submitting = draft.submit();
+  draft.change(({ policies }) => (policies.A.terms.budget = 5));
+  deepStrictEqual(summary(await submitting), ['terms/start_date: applied']);
+  deepStrictEqual(draft.unsent, [{ policy: 'A', path: ['terms', 'budget'], value: 5 }]);
+  deepStrictEqual(summary(await draft.submit()), ['terms/budget: applied']);
+
+  const tooLarge = calendar.draft();
+  for (const name of ['a', 'b', 'c']) tooLarge.change(({ policies }) => (policies.A.terms[name] = name.repeat(99_000)));
+  await rejects(tooLarge.submit(), { code: 'invalid' });
+  deepStrictEqual([tooLarge.state, tooLarge.unsent.length], ['open', 3]);
+}
+
+async function pendingDraft(ohio) {
+  await ohio.create('A', { budget: 1 });
+  ohio.approve('A');
+  const calendar = await connect(await editorUrls('A', ohio));
+  const draft = draftOf(calendar, 'A', ({ terms }) => Object.assign(terms, { budget: 900, owner: 'Ann' }));
+
+  // `isShown` would be false after a wait for a result that never comes.
+  const submitted = await draft.submit();
+  deepStrictEqual([summary(submitted), submitted.isShown], [['terms/budget: pending', 'terms/owner: pending'], true]);
+  deepStrictEqual([draft.state, draft.unsent, calendar.policies.A.terms.budget], ['open', [], 1]);
+
+  ohio.cli('policy', 'reject', 'A', '--reason', 'Too much');
+  draft.change(({ policies }) => (policies.A.terms.budget = 90));
+  await draft.submit();
+  ohio.approve('A');
+  await becomes(() => [calendar.policies.A.terms.budget, calendar.policies.A.terms.owner], [90, 'Ann']);
+}
+
+async function resultNeverArrives(ohio) {
+  await ohio.create('A', { budget: 1 });
+  const [url] = await editorUrls('A', ohio);
+  await (await open(url)).close();
+  const calendar = await open(await withoutWebSockets(url, ohio));
+
+  const submitted = await draftOf(calendar, 'A', ({ terms }) => (terms.budget = 2)).submit();
+  deepStrictEqual([summary(submitted), submitted.isShown], [['terms/budget: applied'], false]);
+  strictEqual((await ohio.terms('A')).budget, 2);
+}
+
+async function retries(ohio, texas) {
+  await ohio.create('A', { description: TEXT });
+  const urls = await editorUrls('A', ohio, texas);
+  let calendar = await open(urls);
+  let draft = calendar.draft();
+  type(draft.bind('A'), 0, 'Travel\n\n');
+
+  // The copy moves on after the draft's base, and then both offices are down.
+  await texas.update('A', { description: TEXT.replace('Ann', 'Bob') });
+  await becomes(() => calendar.policies.A.terms.description, TEXT.replace('Ann', 'Bob'));
+  for (const office of ['Ohio', 'Texas']) await control(`kill ${office}`);
+  const interrupted = rejects(draft.submit('Act 12'), { code: 'closed' });
+  await becomes(() => draft.delay, 'the office is unreachable');
+  await calendar.close();
+  await interrupted;
+
+  calendar = await open(urls);
+  [draft] = calendar.drafts;
+  deepStrictEqual([draft.state, draft.policies.A.terms.description], ['submitting', `Travel\n\n${TEXT}`]);
+  await control('start Texas');
+  await becomes(() => draft.state, 'closed');
+  strictEqual(calendar.policies.A.terms.description, `Travel\n\n${TEXT.replace('Ann', 'Bob')}`);
+  deepStrictEqual((await texas.history('A')).filter(({ person }) => person === 'ann').map(({ reason }) => reason), ['Act 12']);
+  await becomes(() => calendar.isSaved, true);
+  deepStrictEqual(storedDraftFiles(), []);
+}
+
+async function damagedStorage(ohio) {
+  await ohio.create('A', { description: 'Pay.' });
+  const [url] = await editorUrls('A', ohio);
+  let calendar = await open(url);
+  type(calendar.draft().bind('A'), 3, ' 12');
+  await calendar.close();
+
+  // A crash cuts off the last key, and the copy is damaged too.
+  const cutOff = storedFiles().filter((file) => /\/changes-[^/]*\/3-|\/copy-/.test(file));
+  for (const file of cutOff) truncateSync(file, statSync(file).size >> 1);
+  await ohio.update('A', { title: 'Travel' });
+  calendar = await open(url);
+  await calendar.drafts[0].submit();
+  deepStrictEqual([calendar.policies.A.terms.title, calendar.policies.A.terms.description], ['Travel', 'Pay 1.']);
+
+  // No file can be created below a file.
+  const storage = new NodeFSStorageAdapter('full');
+  calendar = await connect(url, { storage });
+  storage.baseDirectory = 'packages.mjs';
+  deepStrictEqual(summary(await draftOf(calendar, 'A', ({ terms }) => (terms.budget = 1)).submit()), ['terms/budget: applied']);
+  deepStrictEqual([calendar.isSaved, calendar.storageError.code], [false, 'ENOTDIR']);
+}
+
+async function replacement(ohio) {
+  await ohio.create('2016/679', { description: TEXT, owner: 'Ann' });
+  await ohio.create('GONE', { title: 'Secret' });
+  const [url] = await editorUrls('GONE', ohio);
+  let calendar = await open(url);
+  await hasPolicies(calendar, '2016/679', 'GONE');
+  const draft = calendar.draft();
+  const edited = TEXT.replace('100', '150');
+  draft.change(({ policies }) => {
+    policies['2016/679'].terms.description = edited;
+    delete policies['2016/679'].terms.owner;
+    policies.GONE.terms.title = 'Secret plan';
+    policies.NEW = { terms: { title: 'Parking', start_date: '2027-01-01' } };
+  });
+
+  // While the app is closed with its submit unsent, a colleague edits the same text, and a policy is erased.
+  await control('kill Ohio');
+  draft.submit('Act 12').catch(() => {});
+  await calendar.close();
+  await control('start Ohio');
+  await ohio.update('2016/679', { description: TEXT.replace('Ann', 'Bob') });
+  await ohio.eraseFromNetwork('GONE');
+  calendar = await open(url);
+  await rejects(calendar.drafts[0].submit(), { code: 'replaced' });
+  await calendar.close();
+  deepStrictEqual(storedPolicyIds(), ['2016/679']);
+
+  calendar = await open(url);
+  await hasStates(calendar, 'connected');
+  const [replaced] = calendar.replacedDrafts;
+  const erasedEdit = { policy: 'GONE', path: ['terms', 'title'], value: 'Secret plan' };
+  deepStrictEqual(new Set(replaced.unsent), new Set([
+    { policy: '2016/679', path: ['terms', 'description'], value: edited },
+    { policy: '2016/679', path: ['terms', 'owner'], value: undefined },
+    erasedEdit,
+    { policy: 'NEW', path: [], value: { terms: { title: 'Parking', start_date: '2027-01-01' } } },
+  ]));
+  deepStrictEqual([calendar.drafts, replaced.reason], [[], 'Act 12']);
+  strictEqual((await ohio.terms('2016/679')).description, TEXT.replace('Ann', 'Bob'));
+
+  await replaced.restore().submit(replaced.reason);
+  deepStrictEqual(Object.keys(calendar.policies), ['2016/679', 'NEW']);
+  const { description, owner } = await ohio.terms('2016/679');
+  deepStrictEqual([description, owner ?? null], [edited.replace('Ann', 'Bob'), null]);
+  deepStrictEqual(replaced.unsent, [erasedEdit]);
+  replaced.discard();
+  await calendar.close();
+  deepStrictEqual([calendar.replacedDrafts, storedDraftFiles()], [[], []]);
+}
+
+async function keptConflicts(ohio) {
+  await ohio.create('GONE', {});
+  await ohio.create('2016/679', { title: 'Travel', description: 'Pay 5.', budget: 5, limits: { meals: 5 } });
+  const calendar = await connect(await editorUrls('2016/679', ohio));
+  const values = (number) => ({ title: `Trips ${number}`, description: `Pay ${number}.`, budget: number, limits: { meals: number } });
+  const clashing = draftOf(calendar, '2016/679', ({ terms }) => Object.assign(terms, values(7)));
+  await ohio.update('2016/679', values(6));
+  await clashing.submit();
+  const contested = () => calendar.conflicts('2016/679').map(({ path }) => path.join('/'));
+  await becomes(() => calendar.conflicts('2016/679'), [
+    { path: ['terms', 'budget'], shown: 7, others: [6] },
+    { path: ['terms', 'description'], shown: 'Pay 7.', others: ['Pay 6.'] },
+    { path: ['terms', 'limits', 'meals'], shown: 7, others: [6] },
+    { path: ['terms', 'title'], shown: 'Trips 7', others: ['Trips 6'] },
+  ]);
+
+  // Opening an editor and editing another field settles nothing.
+  const other = calendar.draft();
+  other.bind('2016/679').handle.change(() => {});
+  other.change(({ policies }) => (policies['2016/679'].terms.owner = 'Ann'));
+  deepStrictEqual(summary(await other.submit()), ['terms/owner: applied']);
+  strictEqual(contested().length, 4);
+
+  await draftOf(calendar, '2016/679', ({ terms }) => Object.assign(terms, { budget: 7, title: 'Trips 7' })).submit();
+  deepStrictEqual(contested(), ['terms/description', 'terms/limits/meals']);
+
+  // The choice survives a replacement.
+  draftOf(calendar, '2016/679', ({ terms }) => (terms.limits.meals = 7));
+  await ohio.eraseFromNetwork('GONE');
+  await hasPolicies(calendar, '2016/679');
+  await calendar.replacedDrafts[0].restore().submit();
+  deepStrictEqual(contested(), ['terms/description']);
+  strictEqual((await ohio.get('/v1/conflicts')).conflicts.length, 1);
+}
+
+async function wholeStrings(ohio) {
+  // A change stores strings whole once it would exceed 500,000 operations.
+  const description = `Pay 🙂 100 dollars.\n\n${rules(700)}`;
+  const annex = 'Annex text '.repeat(45_000);
+  await ohio.create('2016/679', { annex, description, notes: [description] });
+  const calendar = await connect(await editorUrls('2016/679', ohio));
+  const stored = calendar.doc.policies['2016/679'].terms;
+  ok(Automerge.isImmutableString(stored.description) && Automerge.isImmutableString(stored.notes[0]));
+  const { terms } = calendar.policies['2016/679'];
+  deepStrictEqual([terms.description, terms.notes], [description, [description]]);
+
+  const draft = calendar.draft();
+  const binding = draft.bind('2016/679');
+  draft.change(({ policies }) => {
+    const { terms } = policies['2016/679'];
+    deepStrictEqual([terms.description, terms.notes.includes(description), { ...terms }.description], [description, true, description]);
+    terms.description = description;
+  });
+  deepStrictEqual(draft.unsent, []);
+
+  // Converting the string at each key would exceed a draft's 262,144 operations.
+  const heading = 'Travel and meals of all staff\n\n';
+  type(binding, 0, heading);
+  draft.change(({ policies }) => (policies['2016/679'].terms.description = heading + description.replace('🙂', '🙃')));
+  strictEqual(binding.handle.doc().text, heading + description.replace('🙂', '🙃'));
+  deepStrictEqual(summary(await draft.submit()), ['terms/description: applied']);
+  strictEqual((await ohio.terms('2016/679')).description, heading + description.replace('🙂', '🙃'));
+}
+
+await main({ ownWrites, pendingDraft, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
