@@ -52,7 +52,7 @@ function renderDraft(draft: Draft): void {
 }
 
 function listedPolicy(id: string, isEditing: boolean): HTMLElement {
-  return policyItem(id, calendar.policies[id], calendar.conflicts(id), {
+  return policyItem(calendar, id, {
     disabled: isEditing,
     edit: () => openDraft(calendar.draft(), id),
     keep: (conflict) => keepShownValue(id, conflict),

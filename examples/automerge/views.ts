@@ -2,11 +2,12 @@
 
 import { type Doc, getChangesMetaSince } from '@automerge/automerge';
 import { termsOn } from 'fasti-client';
-import type { Conflict, Json, NetworkDocument, Office, OfficeState, Policy, ReplacedDraft, Submitted } from 'fasti-client';
+import type { Calendar, Conflict, Json, NetworkDocument, Office, OfficeState, ReplacedDraft, Submitted } from 'fasti-client';
 
 const CHANGES_SHOWN = 10;
 const OUTCOMES = { applied: 'Applied', pending: 'Awaits approval', conflict: 'Conflict', not_applied: 'Not applied', already_written: 'Already written' };
 const STATUSES = { active: '', cancelled: 'canceled', revoked: 'revoked' };
+const MIXED = 'Two offices have changed this policy, and have not merged it yet. These values can differ from the result.';
 const OFFICE_STATES: Record<OfficeState, string> = {
   connecting: 'Connecting',
   connected: 'Connected',
@@ -43,16 +44,19 @@ export function officeMarks(offices: Office[]): HTMLElement[] {
 }
 
 /** Shows today's terms. */
-export function policyItem(id: string, policy: Policy, conflicts: Conflict[], { disabled, edit, keep }: PolicyActions): HTMLElement {
+export function policyItem(calendar: Calendar, id: string, { disabled, edit, keep }: PolicyActions): HTMLElement {
+  const policy = calendar.policies[id];
   const terms = termsOn(policy, today());
   const days = terms.end_date ? `${terms.start_date} to ${terms.end_date}` : `from ${terms.start_date}`;
   const amended = Object.keys(policy.amendments).sort().map((day) => `amended from ${day}`);
+  const conflicts = calendar.conflicts(id);
 
   return element(
     'li',
     '',
     element('header', '', element('h3', '', terms.title), button('Edit', { ariaLabel: `Edit ${id}`, disabled, onclick: edit })),
     element('p', 'detail', [id, days, ...amended, STATUSES[policy.status]].filter(Boolean).join(' · ')),
+    element('p', 'warning', calendar.isMixed(id) ? MIXED : ''),
     element('p', 'text', terms.description),
     ...conflicts.map((conflict) => conflictItem(conflict, button('Keep the shown value', { disabled, onclick: () => keep(conflict) }))),
   );

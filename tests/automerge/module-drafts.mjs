@@ -54,6 +54,12 @@ async function ownWrites(ohio) {
   deepStrictEqual(draft.unsent, [{ policy: 'A', path: ['terms', 'budget'], value: 5 }]);
   deepStrictEqual(summary(await draft.submit()), ['terms/budget: applied']);
 
+  // A second submit joins one that has no answer yet.
+  const twice = draftOf(calendar, 'A', ({ terms }) => (terms.budget = 6));
+  const first = twice.submit();
+  twice.change(({ policies }) => (policies.A.terms.owner = 'Ann'));
+  for (const submitted of await Promise.all([first, twice.submit()])) deepStrictEqual(summary(submitted), ['terms/budget: applied', 'terms/owner: applied']);
+
   const tooLarge = calendar.draft();
   for (const name of ['a', 'b', 'c']) tooLarge.change(({ policies }) => (policies.A.terms[name] = name.repeat(99_000)));
   await rejects(tooLarge.submit(), { code: 'invalid' });

@@ -96,6 +96,65 @@ async function restoredBeforeErasure(ohio) {
   await hasStates(calendar, 'connected');
 }
 
+/** The app has never seen the backup's document, so it takes that for a newer one. */
+async function restoredToUnknownDocument(ohio, texas) {
+  for (const id of ['GONE', 'A']) await ohio.create(id, {});
+  const [url] = await editorUrls('A', ohio, texas);
+  ohio.cli('backup', resolve('ohio.backup'));
+  await ohio.eraseFromNetwork('GONE');
+  await becomes(() => texas.networkDocument(), await ohio.networkDocument());
+  const calendar = await connect(url);
+
+  await control('stop Texas');
+  await ohio.restore(resolve('ohio.backup'));
+  await hasPolicies(calendar, 'A', 'GONE');
+  await control('start Texas');
+  await hasPolicies(calendar, 'A');
+  await hasStates(calendar, 'connected');
+}
+
+/** The offices start with release 0.7, whose answers have no heads. */
+async function rollingUpgrade(ohio, texas) {
+  await ohio.create('A', { description: 'Pay 5.', budget: 1 });
+  const calendar = await open(await editorUrls('A', ohio, texas));
+  await hasStates(calendar, 'connected', 'connected');
+  const shown = watch(calendar, () => calendar.url);
+  const { isShown } = await draftOf(calendar, 'A', ({ terms }) => (terms.budget = 2)).submit();
+  deepStrictEqual([isShown, calendar.policies.A.terms.budget], [true, 2]);
+  draftOf(calendar, 'A', ({ terms }) => (terms.description = 'Pay 6.'));
+
+  await control('stop Ohio');
+  await control('upgrade Ohio');
+  await hasStates(calendar, 'connected', 'behind');
+  await calendar.replacedDrafts[0].restore().submit();
+  strictEqual(calendar.policies.A.terms.description, 'Pay 6.');
+
+  await control('stop Texas');
+  await control('upgrade Texas');
+  await hasStates(calendar, 'connected', 'connected');
+  strictEqual(shown.length, 2);
+}
+
+/** In release 0.7's format, Automerge's patch for this merge leaves the text twice in a stock client's objects. */
+async function mergeInFormat1(ohio, texas) {
+  const text = 'Meals cost up to 40 dollars. Ask Ann.';
+  const raised = text.replace('40', '60');
+  await ohio.create('A', { description: text });
+  const [url] = await editorUrls('A', ohio, texas);
+  const calendar = await connect(url);
+
+  // Ohio's edit gets the higher operation IDs, but the merged text is the one from Texas.
+  await control('partition');
+  await ohio.create('B', { description: 'Another policy. '.repeat(30) });
+  await ohio.update('A', { description: raised });
+  await texas.update('A', { description: raised.replace('Ann', 'Bob') });
+  await becomes(() => calendar.policies.A.terms.description, raised);
+  await control('heal');
+
+  await becomes(() => calendar.policies.A.terms.description, raised.replace('Ann', 'Bob'));
+  notStrictEqual(calendar.doc.policies.A.terms.description, calendar.policies.A.terms.description);
+}
+
 /** A second app sees only the office that lacks a change. Its report shows that the first app has had the time for one. */
 async function noFalseAlarm(ohio, texas) {
   await ohio.create('A', { budget: 1 });
@@ -108,6 +167,7 @@ async function noFalseAlarm(ohio, texas) {
   await ohio.update('A', { budget: 2 });
   await texas.update('A', { title: 'Trips' });
   await becomes(() => [calendar.policies.A.terms.budget, calendar.policies.A.terms.title], [2, 'Trips']);
+  ok(calendar.isMixed('A'));
   const both = await open(urls);
   await hasStates(both, 'connected', 'connected');
   await both.close();
@@ -116,6 +176,7 @@ async function noFalseAlarm(ohio, texas) {
 
   await control('heal');
   await becomes(() => onlyTexas.divergence, undefined);
+  await becomes(() => calendar.isMixed('A'), false);
   await control('stop Ohio');
   await hasStates(calendar, 'offline', 'connected');
   await control('start Ohio');
@@ -272,6 +333,9 @@ await main({
   unknownOrder,
   restoredOffice,
   restoredBeforeErasure,
+  restoredToUnknownDocument,
+  rollingUpgrade,
+  mergeInFormat1,
   noFalseAlarm,
   revokedUrl,
   wrongUrls,

@@ -9,7 +9,7 @@ import { loadRecords, newRecord, type OpenRecord, type ReplacedRecord } from './
 import { FastiError } from './error.js';
 import type { Conflict, NetworkDocument, Policies } from './model.js';
 import { Observable, until } from './observable.js';
-import { conflictsOf } from './reading.js';
+import { conflictsOf, isMixed } from './reading.js';
 import { ReplacedDraft } from './replaced-draft.js';
 import { type Divergence, type Office, Replica } from './replica.js';
 import { Store } from './storage.js';
@@ -118,6 +118,11 @@ export class Calendar extends Observable {
   /** The fields of a policy that have several adopted values. */
   conflicts(policy: string): Conflict[] {
     return conflictsOf(this.doc, policy);
+  }
+
+  /** Whether a policy combines edits of offices that are cut off from each other. No office has adopted those values, so tell the user. */
+  isMixed(policy: string): boolean {
+    return isMixed(this.doc, policy);
   }
 
   /** Starts a draft from the current policies. It is stored from its first change on. */

@@ -10,6 +10,8 @@ import type { Replica } from './replica.js';
 /** An office may first have to load a large document. */
 const REQUEST_TIMEOUT_MS = 60_000;
 const RESULT_TIMEOUT_MS = 10_000;
+/** Every office would refuse the same draft. */
+const INVALID_STATUSES = [400, 413, 422];
 
 /** What became of one value of a draft. */
 export interface Outcome {
@@ -63,7 +65,10 @@ export async function deliver(replica: Replica, delivery: Delivery): Promise<Ans
       throw refusal ? new FastiError('forbidden', refusal) : revokedError();
     }
 
-    for (const office of inOrderOfPromise(replica, usable, delivery.document)) {
+    const offices = officesToTry(replica, usable, delivery.document);
+    if (offices.length === 0) delivery.onDelay("no office serves the draft's document");
+
+    for (const office of offices) {
       const response = await send(office, delivery);
       if (!response) {
         delivery.onDelay('the office is unreachable');
@@ -72,11 +77,16 @@ export async function deliver(replica: Replica, delivery: Delivery): Promise<Ans
 
       const detail = String(response.body.detail);
       if (response.status === 200) return response.body as unknown as Answer;
-      else if (isUnknownSecret(response)) office.stop('revoked');
-      else if (response.status === 403) refusals.set(office, detail);
-      else if ([400, 413, 422].includes(response.status)) throw new FastiError('invalid', detail);
-      // Status 410 is retried too, because this office may only be behind. A real replacement aborts the delivery.
-      else delivery.onDelay(detail);
+      if (INVALID_STATUSES.includes(response.status)) throw new FastiError('invalid', detail);
+
+      if (isUnknownSecret(response)) {
+        office.stop('revoked');
+      } else if (response.status === 403) {
+        refusals.set(office, detail);
+      } else {
+        // Status 410 is retried too, because this office may only be behind. A real replacement aborts the delivery.
+        delivery.onDelay(detail);
+      }
     }
 
     const connected = countConnected(replica);
@@ -106,7 +116,7 @@ export function revokedError(): FastiError {
 }
 
 /** Connected offices come first. The others are tried too, because a proxy may block only WebSockets. */
-function inOrderOfPromise(replica: Replica, offices: Connection[], document: string): Connection[] {
+function officesToTry(replica: Replica, offices: Connection[], document: string): Connection[] {
   const candidates = offices.filter(({ session }) => !session || session.document === document);
   const connected = candidates.filter((office) => replica.stateOf(office) === 'connected');
   return [...new Set([...connected, ...candidates])];

@@ -3,7 +3,7 @@
 import * as Automerge from '@automerge/automerge';
 import type { Doc } from './copy.js';
 import { type Answer, deliver, type Submitted, waitForResult } from './delivery.js';
-import { changeLog, deleteDraft, type OpenRecord, type Path, type ReplacedRecord, saveRecord, withPaths } from './draft-record.js';
+import { changeLog, deleteDraft, type OpenRecord, type Path, type ReplacedRecord, saveRecord, type Submission, withPaths } from './draft-record.js';
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
@@ -197,22 +197,24 @@ export class Draft extends Observable {
     const { store, replica } = this.#host;
     const { document, name } = this.#record;
     const all: Answer = { outcomes: [], warnings: [] };
+    let sent: Submission | undefined;
+    const body = (): Uint8Array<ArrayBuffer> => {
+      sent = this.#record.submission;
+      return concat(this.#changes.slice(0, sent?.changeCount));
+    };
     const onDelay = (cause: string): void => {
       this.#delay = cause;
       this.notify();
     };
 
     try {
-      let sent: OpenRecord['submission'];
-      const body = (): Uint8Array<ArrayBuffer> => {
-        sent = this.#record.submission;
-        return concat(this.#changes.slice(0, sent?.changeCount));
-      };
       do {
         // After a crash, the stored draft must have every change that an office has written.
         await store.flush();
-        const { outcomes, warnings, heads } = await deliver(replica, { document, name, body, onDelay, signal: this.#ending.signal });
-        Object.assign(all, { outcomes: [...all.outcomes, ...outcomes], warnings: [...all.warnings, ...warnings], heads });
+        const answer = await deliver(replica, { document, name, body, onDelay, signal: this.#ending.signal });
+        all.outcomes.push(...answer.outcomes);
+        all.warnings.push(...answer.warnings);
+        all.heads = answer.heads;
       } while (sent !== this.#record.submission);
     } catch (error) {
       this.#endSubmission(() => true);

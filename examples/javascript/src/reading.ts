@@ -21,6 +21,10 @@ export function conflictsOf(doc: Doc<NetworkDocument>, id: string): Conflict[] {
   return [...conflictsWithin(terms, ['terms']), ...conflictsWithin(amendments, ['amendments'])];
 }
 
+export function isMixed(doc: Doc<NetworkDocument>, id: string): boolean {
+  return Object.hasOwn(doc.policies, id) && getConflicts(doc.policies[id], 'version') !== undefined;
+}
+
 /** The hashes of the log entries from which a document's changes derive, after the given heads. */
 export function entriesOf(doc: Doc<NetworkDocument>, after: Heads = []): string[] {
   return getChangesMetaSince(doc, after).flatMap(({ message }) => entryOf(message) ?? []);

@@ -14,7 +14,7 @@ pub(super) fn run(script: &str, scenario: &str, offices: &[&str]) {
 }
 
 /// The nodes run `fasti` until the script asks for an upgrade.
-fn run_from(fasti: &Fasti, script: &str, scenario: &str, offices: &[&str]) {
+pub(super) fn run_from(fasti: &Fasti, script: &str, scenario: &str, offices: &[&str]) {
     let mut cluster = Cluster::of(fasti, offices).unwrap();
     // Clients reconnect to the same URL, so the port must survive a restart.
     for node in &mut cluster.nodes {

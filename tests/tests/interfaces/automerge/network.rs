@@ -1,7 +1,8 @@
 //! The network's document on real nodes, with the stock JavaScript libraries, the client module and the example app.
 //! The scenarios are scripts in `tests/automerge`.
 
-use super::editing::run;
+use super::editing::{run, run_from};
+use crate::compatibility::compat::Release;
 
 #[test]
 #[ignore = "needs Node.js and @automerge/automerge-repo"]
@@ -49,6 +50,12 @@ fn the_client_reports_changes_that_a_restored_office_has_lost() {
 #[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_reports_an_office_that_was_restored_to_a_replaced_document() {
     run("module-following.mjs", "restoredBeforeErasure", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_returns_with_a_restored_office_that_catches_up() {
+    run("module-following.mjs", "restoredToUnknownDocument", &["Ohio", "Texas"]);
 }
 
 #[test]
@@ -193,4 +200,18 @@ fn the_app_shows_amended_terms_and_settles_a_conflict() {
 #[ignore = "needs Node.js, Chromium and the example's packages"]
 fn the_app_offers_a_fresh_copy_and_reports_a_revoked_url() {
     run("network-app.mjs", "restoreAndRevocation", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs the 0.7 binary and Node.js; run .ci/compat"]
+fn the_client_follows_an_upgrade_from_the_previous_release() {
+    let old = Release("0.7.0".into()).binary();
+    run_from(&old, "module-following.mjs", "rollingUpgrade", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs the 0.7 binary and Node.js; run .ci/compat"]
+fn the_client_shows_a_merged_text_of_the_previous_release_once() {
+    let old = Release("0.7.0".into()).binary();
+    run_from(&old, "module-following.mjs", "mergeInFormat1", &["Ohio", "Texas"]);
 }
