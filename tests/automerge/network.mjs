@@ -97,13 +97,15 @@ async function moving(ohio, texas) {
   deepStrictEqual(outcomes.map(({ field, outcome }) => [field, outcome]), [['terms/description', 'applied']]);
   await becomes(() => client.policy.terms.description, wording(120));
 
-  // A colleague reverts the edit at the other office, which then recognizes a retry.
+  // A colleague reverts the edit at the other office, which then recognizes a retry, and names the field that differs.
   first.disconnect();
   await becomes(async () => (await texas.terms('A')).description, wording(120));
   await texas.update('A', { description: wording(100) });
   await client.connect(atTexas);
   await becomes(() => client.policy.terms.description, wording(100));
-  deepStrictEqual((await draft.submit(atTexas)).outcomes, [{ policy: 'A', outcome: 'already_written', entry: outcomes[0].entry }]);
+  const [repeated, ...differing] = (await draft.submit(atTexas)).outcomes;
+  deepStrictEqual(repeated, { policy: 'A', outcome: 'already_written', entry: outcomes[0].entry });
+  deepStrictEqual(differing.map(({ field, outcome }) => [field, outcome]), [['terms/description', 'not_applied']]);
   await draft.write(wording(120).replace('Ann', 'Bob'), 'Act 13').submit(atTexas);
   await becomes(() => client.policy.terms.description, wording(100).replace('Ann', 'Bob'));
   for (const office of [ohio, texas]) await client.hasHeadsOf(office);

@@ -212,6 +212,6 @@ fn the_client_follows_an_upgrade_from_the_previous_release() {
 #[test]
 #[ignore = "needs the 0.7 binary and Node.js; run .ci/compat"]
 fn the_client_shows_a_merged_text_of_the_previous_release_once() {
-    let old = Release("0.7.0".into()).binary();
+    let old = Release("0.7.0".into()).binary().with_env("FASTI_FAULTS", "1");
     run_from(&old, "module-following.mjs", "mergeInFormat1", &["Ohio", "Texas"]);
 }
