@@ -203,6 +203,17 @@ fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
     office.publish("A", json!({ "limit": 200, "description": text }));
     assert_eq!(draft.submit(), json!({ "A": "already_written" }));
     assert_eq!(field_conflicts(&office), 0);
+
+    // An edit of the same passage does not.
+    office.publish("A", json!({ "description": text.replace("Lunches", "Dinners") }));
+    let answer = draft.replace(TEXT, "Taxis", "Buses").send().json();
+    assert!(answer["warnings"].to_string().contains("earlier edits"), "{answer}");
+    let expected = json!({ "A": "already_written", "terms/description": "not_applied" });
+    assert_eq!(draft.submit(), expected);
+
+    // A refused change is not written, although the earlier ones are.
+    let blank_title = json!({ "A/terms/title": " " });
+    assert_eq!(draft.set(blank_title).submit(), json!({ "terms/title": "not_applied" }));
 }
 
 #[test]

@@ -53,7 +53,8 @@ impl Writer<'_> {
         let has_work = !edit.is_empty() || !earlier.entries.is_empty();
         let is_written = edit.is_valid && has_work && self.send(edit, earlier, submitted).await?;
 
-        if edit.is_empty()
+        if edit.is_valid
+            && edit.is_empty()
             && !is_written
             && let Some(entry) = last_entry(earlier)
         {

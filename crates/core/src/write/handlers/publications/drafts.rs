@@ -54,7 +54,9 @@ pub(super) fn submit(
     };
 
     let chosen = choices.write(tx, &uid);
-    outcomes.extend(differences.outcomes(tx, &uid, &entries, &outcomes));
+    if let Some(differences) = differences {
+        differences.report(tx, &uid, draft, &mut outcomes);
+    }
     tx.report(outcomes, written.pending, &mut written.warnings);
     tx.report(chosen, false, &mut written.warnings);
     Ok(written)

@@ -8,13 +8,14 @@ use std::collections::BTreeSet;
 use fasti_base::error::Object;
 use fasti_calendar::three_way::respelled;
 use fasti_events::event::{self, Flat, Leaf};
+use fasti_events::merge::Shape;
 use fasti_events::status::Status;
 use fasti_policy::fields::{AMENDMENTS, ID, SUSPENDED, TITLE};
-use fasti_policy::outcomes::OutcomeKind::NotApplied;
+use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use fasti_policy::selection::covers;
 use fasti_policy::term_edits::terms_on;
 use fasti_policy::write_back::record_of;
-use fasti_policy::{self as policy, FieldOutcome, STATUS, carry, paths};
+use fasti_policy::{self as policy, FieldOutcome, STATUS, carry, paths, text};
 use serde_json::{Value, json};
 
 use super::entries::Entries;
@@ -26,9 +27,10 @@ use crate::write::transaction::Transaction;
 
 const WITHDRAWN: &str = "this value was rejected, retracted or discarded after an earlier submit; to propose it again, change the draft and submit it";
 const REPLACED: &str = "the policy has another value, and this submit does not change it; to set it, repeat the edit in a new clone";
+const PARTLY_REPLACED: &str =
+    "this edit was written, but other parts of the value differ from the draft's earlier edits";
 
 /// The draft's values that this submit may not write. All paths are those of a payload.
-#[derive(Default)]
 pub(super) struct Differences {
     /// The values that the user started from.
     cloned: DraftVersion,
@@ -41,17 +43,16 @@ pub(super) struct Differences {
 }
 
 impl Differences {
-    /// Call it before the write.
+    /// Call it before the write. `None` for a draft's first submit of an existing policy, in which every change gets an outcome.
     pub(super) fn expect(
         tx: &Transaction<'_>,
         request: &EditTerms,
         draft: &DraftEdit,
         entries: &Entries,
         is_ended: bool,
-    ) -> Self {
-        // In a draft's first submit of an existing policy, every change gets an outcome anyway.
+    ) -> Option<Self> {
         if entries.count() == 0 && !request.is_new {
-            return Self::default();
+            return None;
         }
 
         let cloned = draft.cloned.clone().unwrap_or_default();
@@ -74,40 +75,43 @@ impl Differences {
         // An undated stay is stored as an amendment.
         let incomparable = [ID.name, SUSPENDED.name];
         paths.retain(|path| !paths::is_directive(path) && !incomparable.contains(&path.as_str()));
-        Self { cloned, wanted, paths, withdrawn, is_ended }
+        Some(Self { cloned, wanted, paths, withdrawn, is_ended })
     }
 
-    /// The outcomes of the values that the policy lacks after the write, unless `reported` has their fields.
-    pub(super) fn outcomes(
+    /// Adds the values that the policy lacks after the write to its `outcomes`.
+    pub(super) fn report(
         &self,
         tx: &Transaction<'_>,
         uid: &str,
-        entries: &Entries,
-        reported: &[FieldOutcome],
-    ) -> Vec<FieldOutcome> {
-        if self.paths.is_empty() {
-            return Vec::new();
-        }
+        draft: &DraftEdit,
+        outcomes: &mut Vec<FieldOutcome>,
+    ) {
+        let entries = Entries::find(Scope::now(tx.log(), tx.calendars()), uid, &draft.search);
         let working = working_values(tx, uid);
+        let mut added = Vec::new();
 
-        let mut outcomes = Vec::new();
         for path in &self.paths {
-            let is_reported = reported
-                .iter()
-                .any(|outcome| covers(&outcome.field, path) || covers(path, &outcome.field));
-            if is_reported {
+            let current = comparable(tx, path, working.get(path));
+            if !self.is_ended && self.is_in(tx, &entries, path, &current) {
                 continue;
             }
 
-            let current = comparable(tx, path, working.get(path));
-            if self.is_ended || !self.is_in(tx, entries, path, &current) {
-                let is_withdrawn = self.is_ended || self.withdrawn.contains(path);
-                outcomes.push(
-                    NotApplied.of(path, Some(if is_withdrawn { WITHDRAWN } else { REPLACED })),
-                );
+            let overlaps = |field: &str| covers(field, path) || covers(path, field);
+            match outcomes.iter_mut().find(|outcome| overlaps(&outcome.field)) {
+                // The user edits one passage, and a colleague has replaced another that the draft wrote earlier.
+                Some(outcome)
+                    if outcome.outcome == Applied && parts_shape(path, &current).is_some() =>
+                {
+                    outcome.reason.get_or_insert_with(|| PARTLY_REPLACED.into());
+                }
+                Some(_) => {}
+                None if self.is_ended || self.withdrawn.contains(path) => {
+                    added.push(NotApplied.of(path, Some(WITHDRAWN)));
+                }
+                None => added.push(NotApplied.of(path, Some(REPLACED))),
             }
         }
-        outcomes
+        outcomes.extend(added);
     }
 
     /// Whether a field's current value has the user's change. A text or list may have colleagues' changes too.
@@ -117,15 +121,15 @@ impl Differences {
             return true;
         }
 
-        let (_, name) = paths::split(path);
-        let Some(shape) = carry::shape(name) else { return false };
-        if !shape.has_parts(&wanted) && !shape.has_parts(current) {
+        let Some(shape) = parts_shape(path, current) else { return false };
+
+        // The merge of two versions of the draft keeps a passage that the later one has taken back.
+        let scope = Scope::now(tx.log(), tx.calendars());
+        if entries.have_diverged(scope, path) {
             return false;
         }
-
-        // The draft's own entry can have a merge, which merging the draft again need not reproduce.
-        let stored = entries.last_value(Scope::now(tx.log(), tx.calendars()), path);
-        if stored.is_some() && comparable(tx, path, stored.as_ref()) == *current {
+        // The draft's own entries can have merges, which merging the whole draft again need not reproduce.
+        if entries.are_only_writers(scope, path) {
             return true;
         }
 
@@ -142,6 +146,12 @@ impl Differences {
         let terms = day.map_or_else(|| terms.clone(), |day| terms_on(day, terms, amendments));
         paths::flatten(terms).ok()?.remove(name)
     }
+}
+
+/// How a value merges, if it has parts.
+fn parts_shape(path: &str, value: &Value) -> Option<Shape> {
+    let (_, name) = paths::split(path);
+    carry::shape(name).filter(|shape| name == text::FIELD || shape.has_parts(value))
 }
 
 fn flatten(version: &DraftVersion) -> Flat {

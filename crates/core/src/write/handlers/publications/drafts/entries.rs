@@ -9,7 +9,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_events::event::Leaf;
 use fasti_policy::paths;
 use fasti_policy::selection::{covers, key_of};
 use fasti_replication::log::graph::Index;
@@ -17,7 +16,6 @@ use fasti_replication::replica::Replica;
 
 use crate::model::{DraftEntries, DraftSearch, WrittenField};
 use crate::state::CalendarState;
-use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::documents::footprints::Footprint;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -96,13 +94,18 @@ impl Entries {
         self.all.iter().any(|entry| scope.precedes(at, entry.at))
     }
 
-    /// The value that the last of them stored for a path in a payload.
-    pub(super) fn last_value(&self, scope: Scope<'_>, path: &str) -> Option<Leaf> {
-        let edits = self.all.iter().rev().filter_map(|entry| edit_of(scope.log.graph(), entry.at));
-        let mut fields = edits.flat_map(|edit| edit.fields);
-        let (_, leaf) =
-            fields.find(|(stored, _)| paths::of_stored(stored).is_some_and(|name| name == path))?;
-        leaf
+    /// Whether they wrote a path in a payload, and no other edit has written it since the first of them did.
+    pub(super) fn are_only_writers(&self, scope: Scope<'_>, path: &str) -> bool {
+        let Some(&first) = self.writers_of(scope, path).first() else { return false };
+        let later = scope.edits_after(&self.uid, &[first.at], |edit| writes(edit, path));
+        later.into_iter().all(|at| self.contains(at))
+    }
+
+    /// Whether partitioned offices wrote different versions of the draft to a path in a payload.
+    pub(super) fn have_diverged(&self, scope: Scope<'_>, path: &str) -> bool {
+        self.writers_of(scope, path).windows(2).any(|pair| {
+            pair[0].position != pair[1].position && !scope.precedes(pair[0].at, pair[1].at)
+        })
     }
 
     /// The fields whose last written values are withdrawn.
@@ -148,6 +151,17 @@ impl Entries {
         fields
     }
 
+    fn contains(&self, at: Index) -> bool {
+        self.all.iter().any(|entry| entry.at == at)
+    }
+
+    fn writers_of(&self, scope: Scope<'_>, path: &str) -> Vec<Entry> {
+        let footprints = scope.footprints(&self.uid);
+        let mut writers = self.all.clone();
+        writers.retain(|entry| footprints.of(entry.at).is_some_and(|edit| writes(edit, path)));
+        writers
+    }
+
     /// By stored path, the entries that write it.
     fn writers(&self, scope: Scope<'_>) -> BTreeMap<String, Vec<Entry>> {
         let footprints = scope.footprints(&self.uid);
@@ -178,7 +192,7 @@ impl Entries {
         let writes_part =
             |other: &Footprint| other.paths().filter_map(key_of).any(|part| overlap(&part, key));
         let mut later = scope.edits_after(&self.uid, &[edit], writes_part);
-        later.retain(|at| *at > edit && self.all.iter().all(|own| own.at != *at));
+        later.retain(|at| *at > edit && !self.contains(*at));
         later.sort_unstable();
 
         for at in later.into_iter().take(LATER_EDITS_MAX) {
@@ -197,6 +211,11 @@ impl Entries {
         let changes = record.pending().changes.iter();
         changes.map(|change| (change.key.clone(), change.edits.clone())).collect()
     }
+}
+
+/// Whether an edit writes a path in a payload.
+fn writes(edit: &Footprint, path: &str) -> bool {
+    edit.paths().any(|stored| paths::of_stored(stored).is_some_and(|name| name == path))
 }
 
 /// Whether two keys name the same part, or an amendment and one of its fields.
