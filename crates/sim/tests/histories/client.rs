@@ -178,23 +178,31 @@ impl Client {
     }
 }
 
-/// Makes one change of a policy's terms in a draft, if it has that policy.
+/// Makes one change of a policy's terms in a draft. It only adds a policy that the draft lacks.
 pub(crate) fn edit_terms(copy: &mut AutoCommit, policy: &str, operations: &[Operation]) {
     let mut editor = Editor { copy, uses_text: true, splices: Some(true) };
     for operation in operations {
         let terms = Content::of(editor.copy).json["policies"][policy]["terms"].take();
         let path_of = |path: &str| format!("policies/{policy}/terms/{path}");
         match operation {
+            Operation::Add(new) if terms.is_null() => {
+                editor.set(&format!("policies/{policy}"), &json!({ "terms": new }));
+            }
+            Operation::Add(_) => {}
             _ if terms.is_null() => {}
             Operation::Set(path, value) => editor.set(&path_of(path), value),
             Operation::Revise(name, revisions) => {
                 editor.revise(&path_of(name), &terms[name], revisions);
             }
-            Operation::Add(_) | Operation::SetReadOnly(..) => {
-                panic!("{operation:?} is no edit of terms")
-            }
+            Operation::SetReadOnly(..) => panic!("{operation:?} is no edit of terms"),
         }
     }
+    copy.commit_with(CommitOptions::default().with_time(0));
+}
+
+/// Assigns a value to a path in a draft, and never splices it.
+pub(crate) fn assign(copy: &mut AutoCommit, path: &str, value: &Value) {
+    Editor { copy, uses_text: true, splices: None }.set(path, value);
     copy.commit_with(CommitOptions::default().with_time(0));
 }
 

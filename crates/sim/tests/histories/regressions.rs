@@ -4,13 +4,13 @@ use serde_json::json;
 
 use super::oracles::{Fault, copies, meetings};
 use super::passages::TEXT;
-use super::run::run;
+use super::run::{ANSWERED, run};
 use super::sample::{approve, bob, decide, publish, replace, start, update, webhook};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
-    Actor, BookingRoute, Connection, Crash, DayBooking, Edit, Ending, Fidelity, Filter, Format,
-    Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Revision, Session, Step, User, Version,
-    Writer, ZONE,
+    Actor, BookingRoute, Connection, Crash, DayBooking, DraftStep, Edit, Ending, Fidelity, Filter,
+    Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Revision, Session, Step, User,
+    Version, Writer, ZONE,
 };
 use super::{known, long_text};
 
@@ -637,6 +637,60 @@ fn assert_survives_crashes(office: Office, steps: &[Step]) {
             return assert!(commits > 2, "the step has only {commits} commits");
         }
     }
+}
+
+#[test]
+fn a_revert_at_a_partitioned_office_is_named_and_written_by_the_next_submit() {
+    let user = User::Bob;
+    let edit = |path, value: i64| {
+        let operations = vec![Operation::set(path, value)];
+        Step::Draft(DraftStep::Edit { user, policy: "A", operations })
+    };
+    let submit = |office| Step::Draft(DraftStep::Submit(bob(office)));
+
+    let answers = draft_answers(&[
+        Step::Isolate(Denver),
+        edit("limit", 200),
+        submit(Denver),
+        edit("limit", 1),
+        edit("limits/meals", 5),
+        submit(Boston),
+        Step::Check,
+        submit(Core),
+        submit(Denver),
+    ]);
+    assert_eq!(answers, ["applied", "applied, not_applied", "applied", "already_written"]);
+}
+
+#[test]
+fn a_passage_that_returns_after_a_partition_is_named() {
+    let edit = |text: &str| {
+        let operations = vec![Operation::set(TEXT, text)];
+        Step::Draft(DraftStep::Edit { user: User::Bob, policy: "A", operations })
+    };
+    let submit = |office| Step::Draft(DraftStep::Submit(bob(office)));
+
+    let answers = draft_answers(&[
+        Step::Isolate(Denver),
+        edit("First. Two. Three."),
+        submit(Denver),
+        edit("One. Two. Third."),
+        submit(Boston),
+        Step::Check,
+        submit(Core),
+    ]);
+    assert_eq!(answers, ["applied", "applied", "already_written, not_applied"]);
+}
+
+/// The outcomes of each submit of Bob's draft of a published policy. The history must pass.
+#[track_caller]
+fn draft_answers(steps: &[Step]) -> Vec<String> {
+    let fork = Step::Draft(DraftStep::Fork(bob(Denver)));
+    let result = run(&[&[Step::ActivateLevel4, start(), Step::Check, fork], steps].concat(), None);
+    assert_eq!(result.findings.found, []);
+
+    let notes = result.responses.iter().flatten().map(|(_, notes)| notes);
+    notes.filter_map(|notes| Some(notes.split_once(ANSWERED)?.1.trim().to_owned())).collect()
 }
 
 fn edit_by(by: Actor, fields: serde_json::Value) -> Step {

@@ -1,15 +1,21 @@
 //! Histories in which users submit drafts of the network's Automerge document.
 
+use serde_json::json;
+
 use super::{Activity, Generator};
 use crate::histories::oracles::answers::REVIEW;
 use crate::histories::passages::{LIST, TEXT};
-use crate::histories::step::{Actor, DraftStep, Operation, Step, User, Writer};
+use crate::histories::step::{Actor, DraftStep, Operation, POLICIES, Step, User, Writer};
 
 const ACTIVITIES: &[(u64, Activity)] = &[
     (6, Generator::submit_new_draft),
     (4, Generator::continue_draft),
     (4, Generator::retry_draft),
     (4, Generator::disconnect),
+    (3, Generator::resubmit_after_ending),
+    (2, Generator::propose_policy_again),
+    (2, Generator::revert_at_another_office),
+    (3, Generator::keep_shown_value),
     (3, Generator::decide),
     (2, Generator::correct),
     (2, Generator::amend),
@@ -66,6 +72,102 @@ impl Generator {
     fn retry_draft(&mut self) {
         let author = self.draft_author();
         self.steps.push(Step::Draft(DraftStep::Submit(author)));
+    }
+
+    /// The user may first retry, as after a timeout.
+    fn resubmit_after_ending(&mut self) {
+        let author = self.draft_author();
+        let policy = self.policy();
+        let paths = [self.pick(&PATHS), self.pick(&PATHS)];
+        let operations = self.operations(&paths, &[Operation::set(REVIEW, "proposal")]);
+        self.submit_fork(author, policy, operations);
+        self.end_proposal(author, policy);
+
+        let author = Actor(self.office(), author.1);
+        if self.rng.chance(0.5) {
+            self.steps.push(Step::Draft(DraftStep::Submit(author)));
+        }
+        let corrected = [self.pick(&paths)];
+        let operations = self.operations(&corrected, &[]);
+        self.steps.push(Step::Draft(DraftStep::Edit { user: author.1, policy, operations }));
+        self.steps.push(Step::Draft(DraftStep::Submit(author)));
+        self.maybe_approve(policy);
+    }
+
+    /// The second attempt is from a new fork, and has other fields.
+    fn propose_policy_again(&mut self) {
+        let author = self.draft_author();
+        let policy = POLICIES[POLICIES.len() - 1];
+
+        for attempt in 0..2 {
+            let optional = self.pick(&["limit", TEXT, "fasti:implement_by"]);
+            let mut terms = self.fields(&["title", optional]);
+            terms.insert("start_date".into(), json!(self.day(-6, 1).to_string()));
+            terms.insert(REVIEW.into(), json!("proposal"));
+            self.submit_fork(author, policy, vec![Operation::Add(terms)]);
+            if attempt == 0 {
+                self.end_proposal(author, policy);
+            }
+        }
+    }
+
+    fn revert_at_another_office(&mut self) {
+        let author = self.draft_author();
+        let Actor(office, user) = author;
+        let policy = self.policy();
+        let name = self.pick(&["title", "limit", TEXT, LIST]);
+        self.steps.extend([Step::Check, Step::Isolate(office)]);
+        let operations = self.operations(&[name], &[]);
+        self.submit_fork(author, policy, operations);
+
+        self.steps.push(Step::Draft(DraftStep::Revert { user, policy, name }));
+        if self.rng.chance(0.6) {
+            let operations = self.operations(&["limits/meals"], &[]);
+            self.steps.push(Step::Draft(DraftStep::Edit { user, policy, operations }));
+        }
+        let submit = Step::Draft(DraftStep::Submit(Actor(self.office(), user)));
+        self.steps.extend([submit.clone(), Step::Check, submit]);
+    }
+
+    /// One user's stale draft causes a conflict, and a user at any office settles it.
+    fn keep_shown_value(&mut self) {
+        let policy = self.policy();
+        let path = self.pick(&["title", "limit", "limits/meals", TEXT]);
+        let authors = AUTHORS.map(|user| Actor(self.office(), user));
+        self.steps.extend(authors.map(|author| Step::Draft(DraftStep::Fork(author))));
+        for author in authors {
+            let value = self.value(if path == "limits/meals" { "limit" } else { path });
+            let operations = vec![Operation::set(path, value)];
+            self.steps.push(Step::Draft(DraftStep::Edit { user: author.1, policy, operations }));
+            self.steps.push(Step::Draft(DraftStep::Submit(author)));
+        }
+
+        let chooser = self.draft_author();
+        self.steps.push(Step::Draft(DraftStep::Fork(chooser)));
+        self.steps.push(Step::Draft(DraftStep::Keep { user: chooser.1, policy, path }));
+        if self.rng.chance(0.2) {
+            self.correct();
+        }
+        let office = self.office();
+        self.steps.push(Step::Draft(DraftStep::Submit(Actor(office, chooser.1))));
+    }
+
+    fn submit_fork(&mut self, author: Actor, policy: &'static str, operations: Vec<Operation>) {
+        let edit = DraftStep::Edit { user: author.1, policy, operations };
+        self.steps
+            .extend([DraftStep::Fork(author), edit, DraftStep::Submit(author)].map(Step::Draft));
+    }
+
+    fn end_proposal(&mut self, author: Actor, policy: &'static str) {
+        let step = match self.rng.below(5) {
+            0 => Step::Decide { by: author, policy, action: "retract", body: json!({}) },
+            1 => Step::Undo { by: author, steps: 1 },
+            _ => {
+                let body = json!({ "reason": "No funds" });
+                Step::Decide { by: self.approver(), policy, action: "reject", body }
+            }
+        };
+        self.steps.push(step);
     }
 
     /// Returns the edited policy.

@@ -1,23 +1,22 @@
-//! Steps of drafts of the network's Automerge document, and the rules for their answers.
+//! Steps of drafts of the network's Automerge document. [`answers`] has the rules for their answers.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod answers;
+
+use std::collections::BTreeMap;
 
 use automerge::{ActorId, AutoCommit, ChangeHash, ReadDoc as _};
 use serde_json::Value;
 
+use self::answers::Part;
 use super::{ANSWERED, Run};
 use crate::histories::client::{self, Content};
-use crate::histories::oracles::answers::REVIEW;
-use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::{Fault, Rule};
-use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
-use crate::histories::step::{Actor, DraftStep, Fields, Operation, POLICIES, User, policy_uid};
-use crate::histories::stored::Terms;
+use crate::histories::passages::WorkingCopies;
+use crate::histories::step::{Actor, DraftStep, Operation, POLICIES, User, policy_uid};
+use crate::histories::stored::at;
 use crate::histories::world::{Response, items, text};
 
-const INPUT: &str = "a draft";
 const STATUS: Fault = Fault(Rule::WritesReadBack, "a draft's status");
-const OUTCOMES: Fault = Fault(Rule::WritesReadBack, "a draft's outcomes");
 const RETRY: Fault = Fault(Rule::TrafficStops, "a draft's retry");
 
 /// A user's fork, and what they know of its submits.
@@ -26,33 +25,47 @@ pub(super) struct Draft {
     document: String,
     name: String,
     base: Vec<ChangeHash>,
-    /// The policies at the fork.
-    forked: Value,
-    /// By policy: each entry that a submit has written, with the draft's terms at that time.
-    written: BTreeMap<&'static str, Vec<(String, Value)>>,
+    /// The policies at the fork, and after each change.
+    versions: Vec<Value>,
+    /// By policy, the submits that have written an entry.
+    written: BTreeMap<&'static str, Vec<Submit>>,
+    /// By policy and path, the conflicts' values that the user has kept, each with the number of versions before that.
+    kept: BTreeMap<(&'static str, &'static str), usize>,
 }
 
-/// One policy of a draft, at the office that is about to get it.
-struct Unwritten {
-    policy: &'static str,
-    /// The draft's terms at its last submit that this office has, or else at the fork.
-    base: Value,
-    terms: Value,
-    is_partly_written: bool,
-    has_pending: bool,
+/// A submit that wrote a policy.
+#[derive(Clone)]
+struct Submit {
+    entry: String,
+    /// The index of the draft's version at that time.
+    version: usize,
+    is_pending: bool,
+    /// Whether its office lacked the entry of an earlier submit.
+    is_partitioned: bool,
 }
 
-impl Unwritten {
-    fn changed(&self) -> BTreeSet<&str> {
-        let all = [&self.base, &self.terms].into_iter().filter_map(Value::as_object);
-        let names = all.flat_map(Fields::keys).map(String::as_str);
-        let stated = |terms: &Value, name: &str| match &terms[name] {
-            value if name == "description" && value == "" => Value::Null,
-            value => value.clone(),
-        };
-        names
-            .filter(|name| *name != REVIEW && stated(&self.base, name) != stated(&self.terms, name))
-            .collect()
+impl Draft {
+    /// Adds the version after an edit, unless that made no change.
+    fn edit(&mut self, edit: impl FnOnce(&mut AutoCommit)) {
+        let heads = self.copy.get_heads();
+        edit(&mut self.copy);
+        if self.copy.get_heads() != heads {
+            self.versions.push(Content::of(&self.copy).json["policies"].take());
+        }
+    }
+
+    fn revert(&mut self, policy: &str, name: &str) {
+        let forked = self.versions[0][policy]["terms"][name].clone();
+        self.edit(|copy| client::edit_terms(copy, policy, &[Operation::set(name, forked)]));
+    }
+
+    fn keep(&mut self, policy: &'static str, path: &'static str) {
+        let content = Content::of(&self.copy);
+        let full_path = format!("policies/{policy}/terms/{path}");
+        if content.conflicts.contains(&format!("/{full_path}")) {
+            self.kept.insert((policy, path), self.versions.len());
+            self.edit(|copy| client::assign(copy, &full_path, at(&content.json, &full_path)));
+        }
     }
 }
 
@@ -60,8 +73,14 @@ impl Run {
     pub(super) fn perform_draft_step(&mut self, step: &DraftStep) {
         match step {
             DraftStep::Fork(by) => self.fork(*by),
-            DraftStep::Edit { user, policy, operations } => {
-                self.edit_draft(*user, policy, operations);
+            DraftStep::Edit { user, policy, operations } => self.with_draft(*user, |draft| {
+                draft.edit(|copy| client::edit_terms(copy, policy, operations));
+            }),
+            DraftStep::Revert { user, policy, name } => {
+                self.with_draft(*user, |draft| draft.revert(policy, name));
+            }
+            DraftStep::Keep { user, policy, path } => {
+                self.with_draft(*user, |draft| draft.keep(policy, path));
             }
             DraftStep::Submit(by) => {
                 let Some(mut draft) = self.drafts.remove(&by.1) else { return };
@@ -84,7 +103,8 @@ impl Run {
         let mut copy = copy.with_actor(ActorId::from(number.to_be_bytes()));
         let draft = Draft {
             base: copy.get_heads(),
-            forked: Content::of(&copy).json["policies"].take(),
+            versions: vec![Content::of(&copy).json["policies"].take()],
+            kept: BTreeMap::new(),
             name: format!("{number:032}"),
             written: BTreeMap::new(),
             copy,
@@ -93,9 +113,9 @@ impl Run {
         self.drafts.insert(by.1, draft);
     }
 
-    fn edit_draft(&mut self, user: User, policy: &str, operations: &[Operation]) {
+    fn with_draft(&mut self, user: User, edit: impl FnOnce(&mut Draft)) {
         if let Some(draft) = self.drafts.get_mut(&user) {
-            client::edit_terms(&mut draft.copy, policy, operations);
+            edit(draft);
         }
     }
 
@@ -108,10 +128,10 @@ impl Run {
             (true, false) if draft.copy.get_heads() != draft.base => 409,
             (true, _) => 200,
         };
-        let parts = POLICIES.map(|policy| self.unwritten(by, draft, policy));
+        let parts = POLICIES.map(|policy| self.part(by, draft, policy));
         for part in &parts {
-            let sent =
-                part.changed().into_iter().map(|name| (name.into(), part.terms[name].clone()));
+            let sent = part.ever_changed().into_iter();
+            let sent = sent.map(|name| (name.into(), part.terms()[name].clone()));
             self.note_sent(part.policy, &sent.collect());
         }
         let before = WorkingCopies::read(&mut self.world, by.0);
@@ -125,16 +145,26 @@ impl Run {
         }
 
         let outcomes = items(&response.json["outcomes"]).to_vec();
+        if parts.iter().any(Part::is_retry) && !parts.iter().any(Part::was_partitioned) {
+            self.check_retry(&parts, &outcomes);
+        }
+        self.check_heads(by, &response.json, &parts);
+
         for part in &parts {
             let own =
                 Vec::from_iter(outcomes.iter().filter(|outcome| outcome["policy"] == part.policy));
-            self.check_outcomes(by, part, &own, &before);
+            self.check_answer(by, part, &own, &before);
+
             let new_entry = own
                 .iter()
                 .find(|outcome| outcome["field"].is_string() && outcome["entry"].is_string());
-            let written =
-                new_entry.map(|outcome| (text(&outcome["entry"]).to_owned(), part.terms.clone()));
-            draft.written.entry(part.policy).or_default().extend(written);
+            let submit = new_entry.map(|outcome| Submit {
+                entry: text(&outcome["entry"]).to_owned(),
+                version: draft.versions.len() - 1,
+                is_pending: own.iter().any(|outcome| outcome["pending"] == true),
+                is_partitioned: !part.elsewhere.is_empty(),
+            });
+            draft.written.entry(part.policy).or_default().extend(submit);
         }
 
         let entries = self.world.network.entries();
@@ -157,87 +187,21 @@ impl Run {
         self.world.request(by, &line, &[], draft.copy.save_after(&draft.base))
     }
 
-    fn unwritten(&mut self, by: Actor, draft: &Draft, policy: &'static str) -> Unwritten {
+    fn part(&mut self, by: Actor, draft: &Draft, policy: &'static str) -> Part {
         let history =
             self.world.find(by, &format!("/v1/events/{}/history?limit=1000", policy_uid(policy)));
-        let has_arrived =
-            |entry: &str| items(&history["edits"]).iter().any(|edit| edit["entry"] == entry);
-        let submits = draft.written.get(policy).into_iter().flatten();
-        let last = submits.rev().find(|(entry, _)| has_arrived(entry));
+        let history = history.to_string();
+        let submits = draft.written.get(policy).into_iter().flatten().cloned();
+        let (arrived, elsewhere) = submits.partition(|submit| history.contains(&submit.entry));
 
-        Unwritten {
+        let kept = draft.kept.iter().filter(|((other, _), _)| *other == policy);
+        Part {
             policy,
-            base: last.map_or(&draft.forked[policy]["terms"], |(_, terms)| terms).clone(),
-            terms: Content::of(&draft.copy).json["policies"][policy]["terms"].take(),
-            is_partly_written: last.is_some(),
+            versions: draft.versions.iter().map(|all| all[policy]["terms"].clone()).collect(),
+            arrived,
+            elsewhere,
+            kept: kept.map(|((_, path), version)| (*path, *version)).collect(),
             has_pending: self.world.find(by, &format!("/v1/policies/{policy}"))["changed"] == true,
-        }
-    }
-
-    /// Exactly the unwritten fields have outcomes, and the working copy has each value that was written.
-    fn check_outcomes(
-        &mut self,
-        by: Actor,
-        part: &Unwritten,
-        outcomes: &[&Value],
-        before: &WorkingCopies,
-    ) {
-        let policy = part.policy;
-        let changed = part.changed();
-        let is_repeat = outcomes.iter().any(|outcome| outcome["outcome"] == "already_written");
-        let is_unchanged = changed.is_empty() && part.base[REVIEW] == part.terms[REVIEW];
-        self.findings.compare(
-            OUTCOMES,
-            "already_written",
-            is_unchanged && part.is_partly_written,
-            is_repeat,
-        );
-
-        let name_of = |outcome: &Value| {
-            text(&outcome["field"]).split('/').nth(1).unwrap_or(REVIEW).to_owned()
-        };
-        let written =
-            Vec::from_iter(outcomes.iter().filter(|outcome| outcome["outcome"] != "not_applied"));
-        // A refusal of the whole policy may name only its cause.
-        if written.iter().any(|outcome| outcome["field"].is_string()) {
-            let mut named = BTreeSet::from_iter(outcomes.iter().map(|outcome| name_of(outcome)));
-            named.remove(REVIEW);
-            let expected = changed.iter().map(ToString::to_string).collect();
-            self.findings.compare_sets(OUTCOMES, "The fields", &expected, &named);
-        }
-
-        let stored = Terms::of(&self.world.find(by, &format!("/v1/events/{}", policy_uid(policy))));
-        let after = WorkingCopies::read(&mut self.world, by.0);
-        self.written.check(&after, &mut self.findings);
-
-        for outcome in written {
-            let Some(path) = text(&outcome["field"]).strip_prefix("terms/") else { continue };
-            let Some(name) = FIELDS.into_iter().find(|name| *name == path) else {
-                let value = part.terms.pointer(&format!("/{path}")).cloned().unwrap_or_default();
-                self.findings.compare(
-                    Fault(Rule::WritesReadBack, INPUT),
-                    path,
-                    value,
-                    stored.on(ORIGINAL, path),
-                );
-                continue;
-            };
-
-            let save = Save {
-                input: INPUT,
-                name,
-                base: &passages::split(&part.base[name]),
-                sent: &passages::split(&part.terms[name]),
-                outcome: text(&outcome["outcome"]),
-                level: self.world.level(by.0),
-                // A change that takes effect at once must not put a pending passage in force.
-                merges: outcome["pending"] == true || !part.has_pending,
-                knows_rival: false,
-            };
-            save.check(
-                [before, &after].map(|copies| copies.field(policy, name)),
-                &mut self.findings,
-            );
         }
     }
 }

@@ -13,6 +13,18 @@ pub(crate) enum DraftStep {
         policy: &'static str,
         operations: Vec<Operation>,
     },
+    /// The user gives a term the value that it had at the fork.
+    Revert {
+        user: User,
+        policy: &'static str,
+        name: &'static str,
+    },
+    /// The user assigns a term's shown value, if it has a conflict.
+    Keep {
+        user: User,
+        policy: &'static str,
+        path: &'static str,
+    },
     /// The user keeps the draft, so a later submit can be a retry.
     Submit(Actor),
 }
@@ -23,6 +35,12 @@ impl fmt::Display for DraftStep {
             Self::Fork(by) => write!(f, "{by} starts a draft"),
             Self::Edit { user, policy, operations } => {
                 write!(f, "{user:?} edits {policy} in their draft: {operations:?}")
+            }
+            Self::Revert { user, policy, name } => {
+                write!(f, "{user:?} reverts {name} of {policy} in their draft")
+            }
+            Self::Keep { user, policy, path } => {
+                write!(f, "{user:?} keeps the shown {path} of {policy} in their draft")
             }
             Self::Submit(by) => write!(f, "{by} submits their draft"),
         }
