@@ -4532,10 +4532,18 @@ export interface components {
         };
         /** @description The result of submitting a draft. */
         Submitted: {
-            /** @description One for each changed value, or one for a policy whose changes were already written. */
+            /**
+             * @description One for each changed value, one for a policy whose changes were already written, and one for each earlier change that
+             *     the policy lacks.
+             */
             outcomes: components["schemas"]["DraftOutcome"][];
             /** @description Surprising effects and probable mistakes. */
             warnings: string[];
+            /**
+             * @description The heads that this office serves after the write, in hex. A copy that contains them shows the result. Absent while
+             *     changes are held back, or if the office cannot serve the document.
+             */
+            heads?: string[] | null;
         };
         /** @description A subscription and its delivery status. */
         Subscription: {
