@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use ureq::http::Request;
 
 use crate::automerge_edits::{office, terms};
+use crate::common::editor::Editor;
 use crate::common::socket::Client;
 use crate::common::user::User;
 use crate::common::{Got, agent, ask, description};
@@ -1034,6 +1035,11 @@ fn a_description_must_be_a_string_in_a_draft_and_gets_a_warning_in_a_publication
         let warnings = office.ok("POST /v1/publish", body)["warnings"].to_string();
         assert!(warnings.contains("is not a string"), "{warnings}");
     }
+
+    let mut editor = Editor::new(&office);
+    let change = editor.set(json!({ "description": { "en": "Pay 5." } }));
+    let warnings = editor.answer(change)["warnings"].to_string();
+    assert!(warnings.contains("is not a string"), "{warnings}");
 }
 
 #[test]

@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
-use fasti_events::event::{self, FieldEdits};
+use fasti_events::event::{self, FieldEdits, Leaf};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -23,7 +23,23 @@ use super::display::label;
 use super::duties::Request;
 use super::fields::{DUE, END, FROM, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
 use super::timeline::Timeline;
-use super::{PolicyEvent, carry, parse_day, parts};
+use super::{PolicyEvent, carry, parse_day, parts, text};
+
+/// Warns if edits of a policy write a description that is not a string, in any period.
+pub fn on_text_type(edits: &FieldEdits) -> Option<String> {
+    let is_other_type = |path: &str, leaf: &Leaf| {
+        let Some((_, name)) = locate(path) else { return false };
+        match name.strip_prefix(text::FIELD) {
+            Some("") => leaf.as_str().is_none() && *leaf != amendments::null(),
+            Some(member) => member.starts_with('/'),
+            None => false,
+        }
+    };
+
+    let mut values = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
+    let warning = "\"description\" is not a string, so it was stored as a custom field in place of the policy's text";
+    values.any(|(path, leaf)| is_other_type(path, leaf)).then(|| warning.to_owned())
+}
 
 /// Warns if a publication's undated stay is not in the working copy `after`.
 pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<String> {

@@ -9,8 +9,6 @@ use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::policy_terms::Policy;
 use serde_json::{Value, json};
 
-use super::amendments;
-
 /// The name in both the event and the payload.
 pub const FIELD: &str = "description";
 /// The field path of the text's copy in the payload.
@@ -73,23 +71,6 @@ pub(super) fn publish(event: Option<&Object>, payload: &mut Object, patch: &mut 
         }
         _ => {}
     }
-}
-
-/// The warning for edits of a policy that write a description which is not a string, in any period.
-pub fn type_warning(edits: &FieldEdits) -> Option<String> {
-    let is_other_type = |(path, leaf): (&String, &Option<Leaf>)| {
-        let Some(((_, name), leaf)) = amendments::locate(path).zip(leaf.as_ref()) else {
-            return false;
-        };
-        match name.strip_prefix(FIELD) {
-            Some("") => leaf.as_str().is_none() && *leaf != amendments::null(),
-            Some(member) => member.starts_with('/'),
-            None => false,
-        }
-    };
-    edits.iter().any(is_other_type).then(|| {
-        format!("{FIELD:?} is not a string, so it was stored as a custom field in place of the policy's text")
-    })
 }
 
 /// Makes a merge patch that removes the text under one name remove it under both.

@@ -34,7 +34,11 @@ impl Handler<PolicyEvent> for Dispatcher<'_> {
 
 impl Handler<EditTerms> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: EditTerms) -> Handled<EditTerms> {
-        term_edits::edit(&mut self.transaction(actor), request)
+        let tx = &mut self.transaction(actor);
+        match request.draft.clone() {
+            Some(draft) => drafts::submit(tx, request, &draft),
+            None => term_edits::edit(tx, &request),
+        }
     }
 }
 

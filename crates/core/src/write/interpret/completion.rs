@@ -18,7 +18,7 @@ use fasti_events::place::{REMOVED, is_calendar};
 use fasti_events::policy_terms::Policy;
 use fasti_events::status::Status;
 use fasti_events::{responses, schedule_input, series_edit};
-use fasti_policy::{advice, marks, text};
+use fasti_policy::{advice, marks};
 use fasti_replication::replica::Branch;
 use fasti_replication::statement::annotation::ANNOTATIONS;
 
@@ -166,7 +166,7 @@ fn complete(
     warnings.extend(schedule_input::warnings(&after, edits));
     warnings.extend(series_edit::warn_of_orphans(target.fields(), edits));
     if after.contains_key(Policy::FIELD) {
-        warnings.extend(text::type_warning(edits));
+        warnings.extend(advice::on_text_type(edits));
     }
 
     if let Some(policy) = target.current().filter(|current| current.event.policy().is_some()) {

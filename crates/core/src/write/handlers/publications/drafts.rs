@@ -27,11 +27,13 @@ use crate::model::{DraftEdit, EditTerms};
 use crate::state::rules::adoption::Scope;
 use crate::write::transaction::Transaction;
 
-pub(super) fn submit(
+/// Applies an edit with its `draft`.
+pub(crate) fn submit(
     tx: &mut Transaction<'_>,
     mut request: EditTerms,
     draft: &DraftEdit,
 ) -> Result<Written, CommandError> {
+    term_edits::check(tx, &request)?;
     let uid = policy::uid(&request.policy);
     let entries = Entries::find(Scope::now(tx.log(), tx.calendars()), &uid, &draft.search);
     if entries.count() != draft.entry_count {

@@ -17,11 +17,13 @@ use fasti_policy::sender_time::{Sender, Sent};
 use fasti_policy::term_edits::{Edited, pending_merge_warning, shown_amendments, terms_on};
 use fasti_policy::write_back::{Base, Salt};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, paths};
+use fasti_replication::replica::Replica;
 
 use super::write_back::{self, Origin};
-use super::{drafts, seen_values, sender};
+use super::{seen_values, sender};
 use crate::model::{DraftEdit, EditTerms};
 use crate::query::views::terms::stated;
+use crate::state::CalendarState;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;
 use crate::write::handlers::events;
@@ -40,24 +42,30 @@ pub(super) struct Saved {
     pub(super) outcomes: Vec<FieldOutcome>,
 }
 
-pub(crate) fn edit(tx: &mut Transaction<'_>, request: EditTerms) -> Result<Written, CommandError> {
+/// Applies an edit that is not a draft's.
+pub(crate) fn edit(tx: &mut Transaction<'_>, request: &EditTerms) -> Result<Written, CommandError> {
+    check(tx, request)?;
+    let Saved { mut written, outcomes } = save(tx, request)?;
+    tx.report(outcomes, written.pending, &mut written.warnings);
+    Ok(written)
+}
+
+/// Refuses an edit of a policy that the actor may not see, or from before an erasure.
+pub(super) fn check(tx: &Transaction<'_>, request: &EditTerms) -> Result<(), CommandError> {
     // Values that were read before an erasure could bring erased text back.
     if let Some(known) = request.erasures
-        && known != drafts::entries::erasure_count(tx.log(), tx.calendars())
+        && known != erasure_count(tx.log(), tx.calendars())
     {
         return Err(CommandError::Unavailable(
             "an erasure has arrived since the edit was read".into(),
         ));
     }
-    let uid = policy::uid(&request.policy);
-    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &policy::uid(&request.policy))
+}
 
-    if let Some(draft) = request.draft.clone() {
-        return drafts::submit(tx, request, &draft);
-    }
-    let Saved { mut written, outcomes } = save(tx, &request)?;
-    tx.report(outcomes, written.pending, &mut written.warnings);
-    Ok(written)
+/// The number of erasures and of requests to erase a person.
+pub(super) fn erasure_count(log: &Replica, calendars: &CalendarState) -> u64 {
+    (log.erasures().all().len() + calendars.retention().person_requests().count()) as u64
 }
 
 /// Writes the differences between the request's base and its terms. The caller reports the outcomes.

@@ -19,6 +19,7 @@ use crate::state::CalendarState;
 use crate::state::calendars::documents::footprints::Footprint;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
+use crate::write::handlers::publications::term_edits::erasure_count;
 
 /// The limit on other users' edits of one part that are examined for its withdrawal. Each costs two earlier records.
 const LATER_EDITS_MAX: usize = 16;
@@ -57,14 +58,6 @@ pub(crate) fn describe(
         erasures: erasure_count(log, calendars),
         has_other_offices: log.roster().members().len() > 1,
     }
-}
-
-/// The number of erasures and of requests to erase a person.
-pub(in crate::write::handlers::publications) fn erasure_count(
-    log: &Replica,
-    calendars: &CalendarState,
-) -> u64 {
-    (log.erasures().all().len() + calendars.retention().person_requests().count()) as u64
 }
 
 impl Entries {
