@@ -170,7 +170,7 @@ impl Policy {
 }
 
 /// The text after some edits, each of which raises one number.
-fn text(edits: impl Iterator<Item = usize>) -> String {
+pub(crate) fn text(edits: impl Iterator<Item = usize>) -> String {
     let mut days = [10; SENTENCES];
     for edit in edits {
         days[edit * 37 % SENTENCES] += 1;
