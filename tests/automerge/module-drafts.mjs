@@ -1,6 +1,6 @@
 // Scenarios in which an app edits and submits drafts with the client module.
 
-import { deepStrictEqual, ok, rejects, strictEqual, throws } from 'node:assert';
+import { deepStrictEqual, match, ok, rejects, strictEqual, throws } from 'node:assert';
 import { once } from 'node:events';
 import { statSync, truncateSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -259,4 +259,30 @@ async function wholeStrings(ohio) {
   strictEqual((await ohio.terms('2016/679')).description, heading + description.replace('🙂', '🙃'));
 }
 
-await main({ ownWrites, pendingDraft, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
+async function reverts(ohio, texas) {
+  await ohio.create('A', { title: 'Meals', limit: 100, description: TEXT });
+  const calendar = await connect(await editorUrls('A', ohio, texas));
+  await hasStates(calendar, 'connected', 'connected');
+
+  // No office has seen a typo that its user takes back.
+  const typed = draftOf(calendar, 'A', ({ terms }) => (terms.title = 'Mealsx'));
+  typed.change(({ policies }) => Object.assign(policies.A.terms, { title: 'Meals', fee: 3 }));
+  deepStrictEqual(summary(await typed.submit()), ['terms/fee: applied']);
+  strictEqual(typed.state, 'closed');
+  await becomes(async () => (await texas.terms('A')).fee, 3);
+
+  // Ohio writes a proposal, which Texas does not get. Ann then takes back the limit and one of two new sentences.
+  await control('partition');
+  const proposed = { limit: 200, description: `First. ${TEXT} Last.`, 'fasti:review': 'proposal' };
+  const draft = draftOf(calendar, 'A', ({ terms }) => Object.assign(terms, proposed));
+  await draft.submit();
+  await control('kill Ohio');
+  draft.change(({ policies }) => Object.assign(policies.A.terms, { limit: 100, description: `First. ${TEXT}` }));
+
+  const { outcomes } = await draft.submit();
+  const outcomeOf = (name) => outcomes.find(({ field }) => field === `terms/${name}`);
+  strictEqual(outcomeOf('limit').outcome, 'not_applied');
+  match(outcomeOf('description').reason, /another office may have written an earlier value/);
+}
+
+await main({ ownWrites, reverts, pendingDraft, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });

@@ -12,6 +12,7 @@ mod writer;
 
 use std::collections::BTreeMap;
 
+use automerge::ChangeHash;
 use fasti_core::CommandError;
 use fasti_core::command::Reason;
 use fasti_core::internal::{DraftEntries, FindDraftEntries};
@@ -55,6 +56,8 @@ pub(crate) struct Submission<'a> {
     pub(crate) document: &'a str,
     pub(crate) draft: &'a str,
     pub(crate) changes: &'a [u8],
+    /// The heads with which the app has sent the draft to other offices. `None` if it does not say.
+    pub(crate) sent_elsewhere: Option<Vec<ChangeHash>>,
 }
 
 /// Writes a draft of the network's document as the operator.
@@ -70,7 +73,7 @@ pub async fn submit_draft(
     draft: &str,
     changes: &[u8],
 ) -> Result<Submitted, SubmitError> {
-    let submission = Submission { document, draft, changes };
+    let submission = Submission { document, draft, changes, sent_elsewhere: None };
     submit(&Client::new(node, Viewer::Office), &submission, &mut Vec::new()).await
 }
 
@@ -89,7 +92,10 @@ pub(crate) async fn submit(
     if source.document.id().await? != id {
         return Err(SubmitError::Replaced);
     }
-    let draft = source.read(move |served| draft.check(served.automerge)).await?;
+    let mut draft = source.read(move |served| draft.check(served.automerge)).await?;
+    if let Some(heads) = &submission.sent_elsewhere {
+        draft.set_sent_elsewhere(heads);
+    }
 
     let mut submitted = Submitted::default();
     for key in draft.other_keys() {

@@ -72,6 +72,8 @@ pub struct CheckedDraft {
     message: String,
     policies: BTreeMap<String, Vec<Touch>>,
     other_keys: BTreeSet<String>,
+    /// See [`Self::set_sent_elsewhere`].
+    sent: Option<BTreeSet<usize>>,
 }
 
 impl Secret {
@@ -145,6 +147,7 @@ impl Draft {
             message: decoded.last().and_then(|head| head.message.clone()).unwrap_or_default(),
             policies,
             other_keys,
+            sent: None,
         })
     }
 }
@@ -163,6 +166,12 @@ impl CheckedDraft {
     /// The message of its head, or an empty string.
     pub fn message(&self) -> &str {
         &self.message
+    }
+
+    /// Names the heads with which it was sent to other offices. Otherwise any of its changes may have been one.
+    pub fn set_sent_elsewhere(&mut self, heads: &[ChangeHash]) {
+        let position = |head| self.hashes.iter().position(|hash| hash == head);
+        self.sent = Some(heads.iter().filter_map(position).collect());
     }
 
     /// The number of its changes.
@@ -200,7 +209,8 @@ impl CheckedDraft {
 
         let edit_of = |(id, touches): (&String, &Vec<Touch>)| {
             let progress = progress.get(id).unwrap_or(&unwritten);
-            Versions { id, head, versions: &self.versions, touches, progress }.compare()
+            let sent = self.sent.as_ref();
+            Versions { id, head, versions: &self.versions, touches, progress, sent }.compare()
         };
         self.policies.iter().map(edit_of).collect()
     }

@@ -10,6 +10,8 @@ import type { Replica } from './replica.js';
 /** An office may first have to load a large document. */
 const REQUEST_TIMEOUT_MS = 60_000;
 const RESULT_TIMEOUT_MS = 10_000;
+/** More heads could exceed a proxy's limit on a URL. */
+const HEADS_MAX = 32;
 /** Every office would refuse the same draft. */
 const INVALID_STATUSES = [400, 413, 422];
 
@@ -47,11 +49,18 @@ export interface Delivery {
   document: string;
   /** The secret by which any office recognizes a retry. */
   name: string;
-  /** Called for each attempt. */
-  body(): Uint8Array<ArrayBuffer>;
+  /** Called for each attempt, with the office's address. */
+  prepare(office: string): Promise<Attempt>;
   /** Called with the cause of each failure that is retried. */
   onDelay(cause: string): void;
   signal: AbortSignal;
+}
+
+/** @internal */
+export interface Attempt {
+  body: Uint8Array<ArrayBuffer>;
+  /** The heads with which the draft has gone to other offices. */
+  elsewhere: Heads;
 }
 
 /** @internal Retries at every office until one accepts the draft. Throws if none ever can. */
@@ -127,12 +136,15 @@ function countConnected(replica: Replica): number {
 }
 
 /** `undefined` if the office does not answer. */
-async function send(office: Connection, { document, name, body, signal }: Delivery): Promise<JsonResponse | undefined> {
+async function send(office: Connection, { document, name, prepare, signal }: Delivery): Promise<JsonResponse | undefined> {
+  const { body, elsewhere } = await prepare(office.address);
   const url = office.submitUrl();
   url.searchParams.set('document', document);
   url.searchParams.set('draft', name);
+  // Without the list, the office assumes that any change may have gone elsewhere.
+  if (elsewhere.length <= HEADS_MAX) url.searchParams.set('elsewhere', elsewhere.join(','));
 
-  const response = await post(url, body(), REQUEST_TIMEOUT_MS, signal).catch(() => undefined);
+  const response = await post(url, body, REQUEST_TIMEOUT_MS, signal).catch(() => undefined);
   signal.throwIfAborted();
   return response;
 }

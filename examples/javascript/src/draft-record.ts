@@ -28,6 +28,8 @@ export interface OpenRecord {
   submission?: Submission;
   /** Whether an office has answered an earlier one. */
   wasAnswered: boolean;
+  /** By office address, the heads with which it was sent there. That office may have written them. */
+  sent: Record<string, Heads>;
 }
 
 export interface Submission {
@@ -53,7 +55,7 @@ export type DraftRecord = OpenRecord | ReplacedRecord;
 
 export function newRecord(copy: Copy, base: Heads): OpenRecord {
   const name = generateAutomergeUrl().replace('automerge:', '');
-  return { kind: 'open', name, created: Date.now(), document: copy.url, base, checkpoint: copy.checkpoint, edited: [], wasAnswered: false };
+  return { kind: 'open', name, created: Date.now(), document: copy.url, base, checkpoint: copy.checkpoint, edited: [], wasAnswered: false, sent: {} };
 }
 
 /** The stored records, oldest first. */

@@ -2,7 +2,7 @@
 
 import * as Automerge from '@automerge/automerge';
 import type { Doc } from './copy.js';
-import { type Answer, deliver, type Submitted, waitForResult } from './delivery.js';
+import { type Answer, type Attempt, deliver, type Submitted, waitForResult } from './delivery.js';
 import { changeLog, deleteDraft, type OpenRecord, type Path, type ReplacedRecord, saveRecord, type Submission, withPaths } from './draft-record.js';
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
@@ -198,9 +198,9 @@ export class Draft extends Observable {
     const { document, name } = this.#record;
     const all: Answer = { outcomes: [], warnings: [] };
     let sent: Submission | undefined;
-    const body = (): Uint8Array<ArrayBuffer> => {
+    const prepare = (office: string): Promise<Attempt> => {
       sent = this.#record.submission;
-      return concat(this.#changes.slice(0, sent?.changeCount));
+      return this.#prepareAttempt(office);
     };
     const onDelay = (cause: string): void => {
       this.#delay = cause;
@@ -209,9 +209,9 @@ export class Draft extends Observable {
 
     try {
       do {
-        // After a crash, the stored draft must have every change that an office has written.
+        // Meanwhile, `submit` adds the submission's last change.
         await store.flush();
-        const answer = await deliver(replica, { document, name, body, onDelay, signal: this.#ending.signal });
+        const answer = await deliver(replica, { document, name, prepare, onDelay, signal: this.#ending.signal });
         all.outcomes.push(...answer.outcomes);
         all.warnings.push(...answer.warnings);
         all.heads = answer.heads;
@@ -226,6 +226,19 @@ export class Draft extends Observable {
     this.#record.wasAnswered = true;
     this.#endSubmission(([id]) => refused.some(({ policy }) => policy === id));
     return all;
+  }
+
+  async #prepareAttempt(office: string): Promise<Attempt> {
+    this.#ending.signal.throwIfAborted();
+    const changes = this.#changes.slice(0, this.#record.submission!.changeCount);
+    const head = Automerge.decodeChange(changes.at(-1)!).hash;
+
+    const { [office]: own = [], ...others } = this.#record.sent;
+    if (!own.includes(head)) this.#updateRecord({ sent: { ...others, [office]: [...own, head] } });
+
+    // After a crash, the stored draft must have every change that an office has written.
+    await this.#host.store.flush();
+    return { body: concat(changes), elsewhere: [...new Set(Object.values(others).flat())] };
   }
 
   #endSubmission(staysUnsent: (path: Path) => boolean): void {

@@ -16,6 +16,9 @@ use crate::{Client, named_documents};
 const REVERTED: &str = "the draft changed this value and changed it back, so nothing was written. If it was submitted to \
     another office in between, submit it again once the offices are in sync";
 
+const OVERTAKEN: &str = "another office may have written an earlier value of this draft, and the merge can keep parts of that. \
+    Submit it again once the offices are in sync";
+
 /// Writes the policies of one draft.
 pub(super) struct Writer<'a> {
     pub(super) client: &'a Client,
@@ -61,12 +64,8 @@ impl Writer<'_> {
             submitted.outcomes.insert(first_outcome, DraftOutcome::repeated(policy, entry));
         }
 
-        // Another office may have written the value in between. Nothing tells this one whether it has.
-        for field in edit.reverted.iter().filter(|_| earlier.has_other_offices) {
-            let mut own = submitted.outcomes[first_outcome..].iter();
-            if !own.any(|outcome| outcome.field.as_ref() == Some(field)) {
-                submitted.outcomes.push(DraftOutcome::refused(Some(policy), field, REVERTED));
-            }
+        if earlier.has_other_offices {
+            name_reverted(edit, &mut submitted.outcomes, first_outcome);
         }
         Ok(is_written)
     }
@@ -172,6 +171,18 @@ pub(super) fn search(draft: &CheckedDraft, secret: &Secret, policy: &str) -> Dra
 fn last_entry(earlier: &DraftEntries) -> Option<EntryHash> {
     let (last, _) = earlier.entries.last()?;
     earlier.entries.iter().find(|(position, _)| position == last).map(|(_, entry)| *entry)
+}
+
+/// Names the fields whose earlier values another office may have written. The policy's outcomes begin at `first`.
+fn name_reverted(edit: &PolicyEdit, outcomes: &mut Vec<DraftOutcome>, first: usize) {
+    let is_kept = |field: &String| edit.kept.iter().any(|kept| kept.field == *field);
+    for field in edit.reverted.iter().filter(|field| !is_kept(field)) {
+        match outcomes[first..].iter_mut().find(|outcome| outcome.field.as_ref() == Some(field)) {
+            Some(outcome) if outcome.reason.is_none() => outcome.reason = Some(OVERTAKEN.into()),
+            Some(_) => {}
+            None => outcomes.push(DraftOutcome::refused(Some(&edit.policy), field, REVERTED)),
+        }
+    }
 }
 
 fn request(edit: &PolicyEdit, draft: DraftEdit, erasures: u64) -> EditTerms {

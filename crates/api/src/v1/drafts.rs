@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use automerge::ChangeHash;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
@@ -43,6 +44,9 @@ pub(crate) struct SubmitQuery {
     /// a draft, and keep it secret.
     #[schemars(required)]
     draft: Option<String>,
+    /// The heads with which this draft was sent to other offices, in hex and separated by commas, or empty if there are none. Without
+    /// it, any field that the draft has changed and changed back is `not_applied`.
+    elsewhere: Option<String>,
 }
 
 /// The unread body. It may have any media type, so that a browser needs no preflight.
@@ -167,6 +171,8 @@ async fn write(
         ));
     };
 
+    let sent_elsewhere = query.elsewhere.as_deref().map(parse_heads).transpose()?;
+
     let changes = body::read(content, MESSAGE_BYTES_MAX).await?;
     if may_be_revoked {
         restored::wait(app).await?;
@@ -175,8 +181,15 @@ async fn write(
     let user = Url::editor(app, secret)?;
 
     let client = Client::new(&app.node, user.as_ref().clone().into());
-    let submission = Submission { document, draft, changes: &changes };
+    let submission = Submission { document, draft, changes: &changes, sent_elsewhere };
     drafts::submit(&client, &submission, written).await.map_err(problem)
+}
+
+fn parse_heads(list: &str) -> Result<Vec<ChangeHash>, Problem> {
+    let heads: Result<_, _> = list.split_terminator(',').map(str::parse).collect();
+    heads.map_err(|_| {
+        Problem::malformed("elsewhere: expected change hashes in hex, separated by commas")
+    })
 }
 
 fn problem(error: SubmitError) -> Problem {

@@ -66,7 +66,7 @@ pub struct PolicyEdit {
     pub is_canceled: bool,
     /// The conflicts whose shown values it assigns.
     pub kept: Vec<Kept>,
-    /// The paths in the policy of the fields that it changes, and changes back.
+    /// The paths in the policy of the fields that had a value in between which another office may have written.
     pub reverted: Vec<String>,
     /// The changes that cannot be written. The other members lack them.
     pub refused: Vec<Refused>,
@@ -119,6 +119,8 @@ pub(super) struct Versions<'a> {
     pub(super) versions: &'a [Ancestors],
     pub(super) touches: &'a [Touch],
     pub(super) progress: &'a Progress,
+    /// See [`Span::sent`].
+    pub(super) sent: Option<&'a BTreeSet<usize>>,
 }
 
 impl PolicyEdit {
@@ -288,7 +290,13 @@ impl Versions<'_> {
 
     fn span_after<'s>(&'s self, version: &'s Ancestors) -> Span<'s> {
         let before = Fork { version, ..self.head };
-        Span { before, after: self.head, versions: self.versions, touches: self.touches }
+        Span {
+            before,
+            after: self.head,
+            versions: self.versions,
+            touches: self.touches,
+            sent: self.sent,
+        }
     }
 }
 

@@ -50,6 +50,8 @@ pub(super) struct Span<'a> {
     /// By position, the version that ends with that change.
     pub(super) versions: &'a [Ancestors],
     pub(super) touches: &'a [Touch],
+    /// The positions at which the draft went to other offices. `None` if it can have gone there at any.
+    pub(super) sent: Option<&'a BTreeSet<usize>>,
 }
 
 /// All touches of a draft that has passed its check, sorted by path.
@@ -85,7 +87,9 @@ impl Span<'_> {
         conflicts.filter_map(|touch| self.kept_by(touch)).collect()
     }
 
-    /// The paths in the policy of the fields that had another value in between.
+    /// The paths in the policy of the fields that had another value in between, which another office may have written.
+    ///
+    /// Nearly every edited text has had other values, so without [`Self::sent`], only the fields that end as they began count.
     pub(super) fn reverted(&self) -> BTreeSet<String> {
         let mut reverted = BTreeSet::new();
         let mut reads_left = READS_MAX;
@@ -97,9 +101,12 @@ impl Span<'_> {
             let is_inside = |position: &usize| {
                 !self.before.version.contains(*position) && position + 1 < self.versions.len()
             };
-            let positions: BTreeSet<usize> = touched.filter(is_inside).collect();
+            let mut positions: BTreeSet<usize> = touched.filter(is_inside).collect();
             if positions.is_empty() {
                 continue;
+            }
+            if let Some(sent) = self.sent {
+                positions = sent.iter().copied().filter(is_inside).collect();
             }
 
             let field = field_of(path);
@@ -107,7 +114,8 @@ impl Span<'_> {
             let after = value(self.after, path);
             for position in positions {
                 let has_members = before.is_object() || after.is_object();
-                let is_undecided = before == after && !reverted.contains(&field);
+                let is_undecided =
+                    self.can_be_reverted(&before, &after) && !reverted.contains(&field);
                 if !has_members && !is_undecided {
                     break;
                 }
@@ -118,10 +126,34 @@ impl Span<'_> {
 
                 reads_left -= 1;
                 let between = value(self.at(position), path);
-                add_reverted(&field, [&before, &between, &after], &mut reverted);
+                self.add_reverted(&field, [&before, &between, &after], &mut reverted);
             }
         }
         reverted
+    }
+
+    fn can_be_reverted(&self, before: &Value, after: &Value) -> bool {
+        self.sent.is_some() || before == after
+    }
+
+    /// Adds the innermost fields in which the second of three successive values differs from the others.
+    fn add_reverted(&self, field: &str, values: [&Value; 3], reverted: &mut BTreeSet<String>) {
+        let [before, between, after] = values;
+        let are_objects = values.iter().all(|value| value.is_object() || value.is_null());
+        if !are_objects {
+            let had_other_value = between != before && between != after;
+            if had_other_value && self.can_be_reverted(before, after) {
+                reverted.insert(field.to_owned());
+            }
+            return;
+        }
+
+        let maps = [between, after].into_iter().filter_map(Value::as_object);
+        for key in BTreeSet::from_iter(maps.flat_map(|map| map.keys())) {
+            let separator = if field.is_empty() { "" } else { "/" };
+            let member = format!("{field}{separator}{}", json::escape(key));
+            self.add_reverted(&member, values.map(|value| &value[key]), reverted);
+        }
     }
 
     fn kept_by(&self, touch: &Touch) -> Option<Kept> {
@@ -168,23 +200,4 @@ fn field_of(path: &Path) -> String {
 /// Null if there is no value, or it is not JSON.
 fn value(version: Fork<'_>, path: &Path) -> Value {
     version.read(path).and_then(Result::ok).unwrap_or_default()
-}
-
-/// Adds the innermost fields in which only the second of three successive values differs.
-fn add_reverted(field: &str, values: [&Value; 3], reverted: &mut BTreeSet<String>) {
-    let [before, between, after] = values;
-    let are_objects = values.iter().all(|value| value.is_object() || value.is_null());
-    if !are_objects {
-        if before == after && between != after {
-            reverted.insert(field.to_owned());
-        }
-        return;
-    }
-
-    let keys = [between, after].into_iter().filter_map(Value::as_object).flat_map(|map| map.keys());
-    for key in BTreeSet::from_iter(keys) {
-        let separator = if field.is_empty() { "" } else { "/" };
-        let member = format!("{field}{separator}{}", json::escape(key));
-        add_reverted(&member, values.map(|value| &value[key]), reverted);
-    }
 }

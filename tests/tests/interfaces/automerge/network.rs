@@ -114,6 +114,12 @@ fn the_client_resolves_a_pending_submit_and_keeps_its_draft() {
 
 #[test]
 #[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_learns_of_a_revert_only_if_another_office_may_have_the_value() {
+    run("module-drafts.mjs", "reverts", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_bounds_its_wait_for_a_result() {
     run("module-drafts.mjs", "resultNeverArrives", &["Ohio"]);
 }
