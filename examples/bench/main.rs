@@ -17,6 +17,7 @@ mod cpu;
 mod decades;
 mod deliver;
 mod document;
+mod draft_age;
 mod editors;
 mod floor;
 mod follower;
@@ -24,6 +25,7 @@ mod growth;
 mod in_process;
 mod journal;
 mod large;
+mod large_document;
 mod lists;
 mod machine;
 mod memory;
@@ -73,7 +75,10 @@ struct Args {
     /// Policies in the overview of amendments, and in the Automerge document
     #[arg(long, value_name = "N", default_value = "5000")]
     policies: usize,
-    /// Edits of the old policy in age
+    /// Policies of 20 kB in large-document
+    #[arg(long, value_name = "N", default_value = "2000", value_parser = clap::value_parser!(u64).range(1..))]
+    long_policies: u64,
+    /// Edits of the old policy in age and draft-age
     #[arg(long, value_name = "N", default_value = "3000")]
     age: usize,
     /// The same for the other binary, which may be too slow for more
@@ -163,6 +168,8 @@ enum What {
     Amendments,
     /// CPU time and disk for a policy of 20 kB after 30 and 3,000 edits; with --beside, in alternating rounds
     Age,
+    /// CPU time of submitting a draft after 30 and 3,000 edits; with --beside, in alternating rounds
+    DraftAge,
     /// CPU time and memory of the list and the schedule with 10,000 policies; with --beside, in alternating rounds
     Size,
     /// Lists and reports of 2,000 policies and an agenda of 3,000 meetings; with --beside, in alternating requests
@@ -171,6 +178,9 @@ enum What {
     Automerge,
     /// The network's document with 500 and 5,000 policies of ten edits each: memory, a rebuild, a first sync and drafts
     NetworkDocument,
+    /// The network's document with 2,000 policies of 20 kB in three versions: a download, a first sync and drafts in JavaScript;
+    /// needs `.ci/setup automerge-example`
+    LargeDocument,
     /// An Automerge client's edit at another office, and memory with 32 editors and 5,000 policies
     Editors,
     /// Memory with 1,000 policies that each have a 2 MB document: idle, and with 20 readers of the report
@@ -217,6 +227,12 @@ fn compare(args: &Args) -> anyhow::Result<Value> {
             own["age"] = age;
         }
     }
+    if args.wants(What::DraftAge) {
+        let drafts = draft_age::measure(&versions, args.age).context("draft-age")?;
+        for (own, drafts) in figures.iter_mut().zip(drafts) {
+            own["draft_age"] = drafts;
+        }
+    }
     if args.wants(What::Size) {
         let sizes = size::measure(&versions, args.size, args.keep.as_deref()).context("size")?;
         for (own, size) in figures.iter_mut().zip(sizes) {
@@ -232,6 +248,11 @@ fn compare(args: &Args) -> anyhow::Result<Value> {
             sizes.map(|size| network_document::measure(&versions[0], versions.get(1), size as u64));
         figures[0]["network_document"] =
             sizes.collect::<anyhow::Result<_>>().context("network-document")?;
+    }
+    if args.wants(What::LargeDocument) {
+        figures[0]["large_document"] =
+            large_document::measure(&versions[0], versions.get(1), args.long_policies)
+                .context("large-document")?;
     }
     if args.wants(What::NatsLatency) {
         let sizes = args.receivers().into_iter().map(|count| nats::latency(&versions, count));

@@ -139,7 +139,7 @@ fn draft(document: &mut AutoCommit, number: u64) -> anyhow::Result<Vec<u8>> {
     Ok(draft.save_after(&base))
 }
 
-fn editing_url(node: &Node) -> anyhow::Result<Value> {
+pub(crate) fn editing_url(node: &Node) -> anyhow::Result<Value> {
     node.api().send("POST", "/v1/automerge/urls?network=true&edit=true", &Value::Null)
 }
 
@@ -161,7 +161,7 @@ fn cost(node: &Node, work: impl Fn() -> anyhow::Result<()>) -> anyhow::Result<Va
     }))
 }
 
-fn restart(node: &mut Node) -> anyhow::Result<()> {
+pub(crate) fn restart(node: &mut Node) -> anyhow::Result<()> {
     node.stop()?;
     node.start()
 }
@@ -171,7 +171,7 @@ fn idle_megabytes(node: &Node) -> anyhow::Result<u64> {
     Ok(memory(node)?.0 / 1_000_000)
 }
 
-fn wait_until_idle(node: &Node) -> anyhow::Result<()> {
+pub(crate) fn wait_until_idle(node: &Node) -> anyhow::Result<()> {
     let began = Instant::now();
     loop {
         let before = cpu_seconds(node)?;
@@ -183,6 +183,6 @@ fn wait_until_idle(node: &Node) -> anyhow::Result<()> {
     }
 }
 
-fn cpu_seconds(node: &Node) -> anyhow::Result<f64> {
+pub(crate) fn cpu_seconds(node: &Node) -> anyhow::Result<f64> {
     Ok(node.usage().context("the node is not running")?.0)
 }
