@@ -682,6 +682,32 @@ fn a_passage_that_returns_after_a_partition_is_named() {
     assert_eq!(answers, ["applied", "applied", "already_written, not_applied"]);
 }
 
+#[test]
+fn a_draft_settles_two_offices_days_by_keeping_both() {
+    let fork = Step::Draft(DraftStep::Fork(bob(Core)));
+    let keep = |path| Step::Draft(DraftStep::Keep { user: User::Bob, policy: "A", path });
+    let submit = Step::Draft(DraftStep::Submit(bob(Boston)));
+
+    let answers = draft_answers(&[
+        Step::Isolate(Denver),
+        edit_by(bob(Denver), json!({ "start_date": "2090-03-02", "end_date": "2090-06-02" })),
+        edit_by(bob(Boston), json!({ "start_date": "2090-03-03", "end_date": "2090-06-03" })),
+        Step::Check,
+        fork.clone(),
+        keep("start_date"),
+        submit.clone(),
+        keep("end_date"),
+        submit.clone(),
+        Step::Check,
+        // No conflict is left to keep.
+        fork,
+        keep("start_date"),
+        keep("end_date"),
+        submit,
+    ]);
+    assert_eq!(answers, ["not_applied", "applied, applied", ""]);
+}
+
 /// The outcomes of each submit of Bob's draft of a published policy. The history must pass.
 #[track_caller]
 fn draft_answers(steps: &[Step]) -> Vec<String> {
