@@ -6,6 +6,7 @@ import { WebSocketClientAdapter } from '@automerge/automerge-repo-network-websoc
 import { connect } from 'fasti-client';
 
 const { task, http, token, url, policyCount } = JSON.parse(process.env.FASTI_BENCH_TASK);
+const headers = { authorization: `Bearer ${token}` };
 const seconds = {};
 
 async function timed(name, work) {
@@ -31,9 +32,19 @@ async function addSentence(calendar, id) {
   if (calendar.policies[id].terms.description !== text) throw new Error(`the draft was answered with ${JSON.stringify(answer)}`);
 }
 
+/** Another program rewrites one word in every tenth policy. */
+async function editMany(calendar) {
+  const ids = Object.keys(calendar.policies).filter((id) => id.endsWith('0'));
+  const edited = (id) => ({ policy_id: id, description: calendar.policies[id].terms.description.replace('Then', 'First') });
+  const body = JSON.stringify(ids.map((id) => ({ type: 'policy_update', payload: edited(id) })));
+  await fetch(`${http}/v1/publish`, { method: 'POST', headers: { ...headers, 'content-type': 'application/json' }, body });
+
+  const showsAll = () => ids.every((id) => calendar.policies[id].terms.description.startsWith('First'));
+  if (!showsAll()) await new Promise((shown) => calendar.subscribe(() => showsAll() && shown()));
+}
+
 const tasks = {
   async download() {
-    const headers = { authorization: `Bearer ${token}` };
     const bytes = await timed('request', async () => (await fetch(`${http}/v1/automerge/network`, { headers })).arrayBuffer());
     requireAll((await timed('load', () => Automerge.load(new Uint8Array(bytes)))).policies);
     return { document_mb: Math.round(bytes.byteLength / 1e6) };
@@ -53,6 +64,7 @@ const tasks = {
     requireAll(calendar.policies);
     await timed('draft_of_text', () => addSentence(calendar, 'YSP-0'));
     await timed('draft_of_whole_string', () => addSentence(calendar, `YSP-${policyCount - 1}`));
+    await timed('many_edits', () => editMany(calendar));
   },
 };
 

@@ -11,13 +11,14 @@
 //! |---|---|
 //! | `timing` | When an update begins |
 //! | `derivation`, `round` | From the log to stored changes |
-//! | `loaded` | From stored changes to an Automerge document |
+//! | `loaded`, `slabs` | From stored changes to an Automerge document |
 //! | `log` | The adapters for `fasti_document::network` |
 
 mod derivation;
 mod loaded;
 mod log;
 mod round;
+mod slabs;
 mod timing;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

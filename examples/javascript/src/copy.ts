@@ -7,6 +7,7 @@
 import * as Automerge from '@automerge/automerge';
 import type { NetworkDocument, Policies } from './model.js';
 import { policiesOf } from './reading.js';
+import { divideSlabs, LARGE_UPDATE_BYTES } from './slabs.js';
 import { type Chunk, concat, type Log, type Store } from './storage.js';
 
 export type Doc = Automerge.Doc<NetworkDocument>;
@@ -92,6 +93,7 @@ export class Copy {
     this.#doc = doc;
     if (Automerge.equals(before, this.heads)) return nextSync;
 
+    if (message.length >= LARGE_UPDATE_BYTES) divideSlabs(this.#doc);
     this.readOnly = this.#seal();
     this.#policies = undefined;
     this.#log?.append(Automerge.saveSince(this.#doc, before));
@@ -117,9 +119,12 @@ export class Copy {
     for (const [index, { position, bytes }] of chunks.entries()) {
       batch.push(bytes);
       const isCheckpoint = checkpoints.includes(position);
-      if (!isCheckpoint && index < chunks.length - 1) continue;
+      const isLarge = bytes.length >= LARGE_UPDATE_BYTES;
+      const isLast = index === chunks.length - 1;
+      if (!isCheckpoint && !isLarge && !isLast) continue;
 
       this.#doc = Automerge.loadIncremental(this.#doc, concat(batch));
+      if (isLarge) divideSlabs(this.#doc);
       batch = [];
       if (isCheckpoint) this.#restoredBases.set(position, Automerge.clone(this.#doc));
     }

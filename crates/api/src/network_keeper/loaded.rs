@@ -9,6 +9,7 @@ use fasti_document::Error;
 use fasti_document::network::{Release, RowBatch, RowSource as _, read_change};
 
 use super::log::StoredRows;
+use super::slabs;
 
 /// The key of a saved document, which loads several times faster than its changes apply.
 const SAVED: &[u8] = b"saved";
@@ -17,6 +18,10 @@ const SAVED: &[u8] = b"saved";
 /// So a batch has this many operations, or a fraction of the document's if that is more.
 const BATCH_OPERATIONS_MIN: u64 = 50_000;
 const BATCHES_PER_DOCUMENT: u64 = 16;
+/// Whole strings have many bytes in few operations.
+const BATCH_BYTES_MAX: usize = 16 << 20;
+/// A smaller batch leaves no [slab](slabs) that is worth dividing.
+const LARGE_BATCH_BYTES: usize = 128 << 10;
 
 pub(super) struct Loaded {
     pub(super) automerge: Automerge,
@@ -31,6 +36,7 @@ impl Loaded {
         let mut automerge = Automerge::new();
         if let Some(bytes) = rows.row(SAVED)? {
             automerge = Automerge::load(&bytes)?;
+            slabs::divide(&mut automerge)?;
         }
         let change_count = automerge::ReadDoc::stats(&automerge).num_changes as u32;
         let mut loaded = Self { automerge, change_count, saved: None };
@@ -77,14 +83,22 @@ impl Loaded {
     ) -> Result<u64, Error> {
         let mut batch = Vec::new();
         let mut operations = 0;
-        while self.change_count < change_count && operations < operations_max {
+        let mut bytes = 0;
+        while self.change_count < change_count
+            && operations < operations_max
+            && bytes < BATCH_BYTES_MAX
+        {
             let change = read_change(rows, self.change_count)?;
             operations += change.len() as u64;
+            bytes += change.raw_bytes().len();
             batch.push(change);
             self.change_count += 1;
         }
 
         self.automerge.apply_changes(batch)?;
+        if bytes >= LARGE_BATCH_BYTES {
+            slabs::divide(&mut self.automerge)?;
+        }
         Ok(operations)
     }
 }
