@@ -6,3 +6,4 @@ pub(crate) mod client;
 pub(crate) mod errors;
 pub(crate) mod print;
 pub(crate) mod response;
+pub(crate) mod streams;

@@ -27,6 +27,9 @@ fn an_export_shows_rooms_names_private_text_and_imports_as_no_edit() {
 
     let all = warns(core, &["event", "export"], "3 private or confidential events");
     assert_eq!(all.matches("Text of").count(), 4);
+    let piped =
+        warns(core, &["event", "export", "--output", "-"], "3 private or confidential events");
+    assert_eq!(piped.matches("Text of").count(), 4);
     warns(core, &["event", "export", "--calendar", "council"], "2 private or confidential events");
     let file = cluster.root().join("export.ics");
     for (dir, flags) in [(core, &["--omit-private"][..]), (denver, &[])] {

@@ -739,7 +739,7 @@ pub struct ExportArgs {
     /// Filter by calendar
     #[arg(long)]
     pub calendar: Option<String>,
-    /// The file to write [default: standard output]
+    /// The file to write, or - for standard output [default: -]
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
     /// The output format

@@ -40,7 +40,7 @@ pub enum DocumentCall {
         /// The day whose terms have the name [default: today]
         #[arg(long, value_parser = day, value_name = "DATE")]
         on: Option<Date>,
-        /// The file to create [default: the document's name]
+        /// The file to create, or - for standard output [default: the document's name]
         #[arg(long, short, value_name = "FILE")]
         output: Option<PathBuf>,
     },

@@ -21,6 +21,7 @@ use crate::args::{DocumentArgs, DocumentCall};
 use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table};
 use crate::cli::response::WorkingCopy;
+use crate::cli::streams;
 
 const FIELD: &str = "fasti:documents";
 
@@ -30,6 +31,10 @@ pub(super) fn call(client: &Client, call: DocumentCall, json: bool) -> anyhow::R
         DocumentCall::Upload { file } => ("stored", upload(client, &file)?),
         DocumentCall::Download { policy, document, on, output } => {
             let document = find(client, &policy, &document, on)?;
+            if output.as_deref().is_some_and(streams::is_standard) {
+                streams::write_binary("a document", content_of(client, &document)?)?;
+                return Ok(String::new());
+            }
             download(client, &document, output)?;
             ("saved", document)
         }
@@ -278,14 +283,16 @@ fn upload(client: &Client, file: &Path) -> anyhow::Result<Document> {
     read(&client.upload(&format!("/v1/documents?name={}", path_segment(&name)), content)?)
 }
 
+fn content_of(client: &Client, document: &Document) -> anyhow::Result<impl io::Read> {
+    client.stream(&format!("/v1/documents/{}", document.sha256))?.context("the node has stopped")
+}
+
 fn download(client: &Client, document: &Document, output: Option<PathBuf>) -> anyhow::Result<()> {
     // Another office chose the name.
     let name = Document::file_name(&document.name)?;
     let path = output.unwrap_or_else(|| name.trim_start_matches('.').into());
     ensure!(!path.exists(), "{} exists; choose another file with --output", path.display());
-    let mut content = client
-        .stream(&format!("/v1/documents/{}", document.sha256))?
-        .context("the node has stopped")?;
+    let mut content = content_of(client, document)?;
     let saving = Unfinished::begin(&path).and_then(|file| {
         io::copy(&mut content, &mut file.as_file())?;
         file.finish(&path, false)

@@ -6,7 +6,7 @@
 mod output;
 mod reading;
 
-use std::io::{IsTerminal as _, Read as _, Write as _};
+use std::io::{IsTerminal as _, Read as _};
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
@@ -21,6 +21,7 @@ use serde_json::json;
 use crate::args::{FileFormatArgs, ImportArgs, PolicyImportArgs, SourceArgs, Zone};
 use crate::cli::client::{Client, Problem, Refused, read};
 use crate::cli::print::{self, clean};
+use crate::cli::streams;
 
 /// The largest file, and the most that an archive may unpack to: several hundred thousand events.
 const FILE_BYTES_MAX: u64 = 256 << 20;
@@ -141,15 +142,8 @@ pub(crate) fn export_policies(client: &Client, file: &Path, json: bool) -> anyho
         .stream("/v1/export/policies")?
         .context("no node is running; start it with `fasti run`")?
         .read_to_end(&mut bytes)?;
-    if file == Path::new("-") {
-        let mut output = std::io::stdout().lock();
-        if output.is_terminal() {
-            bail!(
-                "a workbook is binary; redirect standard output, or choose a file with --output FILE"
-            );
-        }
-        output.write_all(&bytes)?;
-        output.flush()?;
+    if streams::is_standard(file) {
+        streams::write_binary("a workbook", bytes.as_slice())?;
         return Ok(String::new());
     }
     let name = file.display().to_string();
@@ -487,7 +481,7 @@ impl Drop for Progress {
 
 fn read_file(file: &Path) -> anyhow::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = if file == Path::new("-") {
+    let read = if streams::is_standard(file) {
         std::io::stdin().take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)
     } else {
         let open = std::fs::File::open(file);

@@ -11,7 +11,7 @@ use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
 
 use crate::args::{Cli, ManArgs};
-use crate::cli::print;
+use crate::cli::{print, streams};
 
 /// A shell's script.
 pub(crate) fn completions(shell: Shell) -> anyhow::Result<String> {
@@ -24,6 +24,9 @@ pub(crate) fn completions(shell: Shell) -> anyhow::Result<String> {
 pub(crate) fn man(args: &ManArgs, json: bool) -> anyhow::Result<String> {
     match &args.output {
         None => page(find(&args.call)?),
+        Some(folder) if streams::is_standard(folder) => {
+            anyhow::bail!("--output takes a directory; to print one page, leave it out")
+        }
         Some(folder) => {
             let pages = write_all(folder)
                 .with_context(|| format!("cannot write the man pages to {}", folder.display()))?;

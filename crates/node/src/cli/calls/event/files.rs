@@ -1,9 +1,9 @@
 //! `fasti event export`: writes events as iCalendar or as an Automerge document.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal as _, Write as _};
+use std::io::IsTerminal as _;
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use fasti_calendar::ical;
 use fasti_core::command::Object;
 use serde::Deserialize;
@@ -14,8 +14,8 @@ use crate::args::{ExportArgs, ExportFormat};
 use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
 use crate::cli::client::{Client, parameters};
-use crate::cli::print;
 use crate::cli::response::{EventFields, ListedEvent};
+use crate::cli::{print, streams};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
     let Selected { events, private, reviewed } = select(client, args)?;
@@ -45,14 +45,11 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         }
     };
 
-    let Some(file) = &args.output else {
-        if std::io::stdout().is_terminal() {
-            if args.format == ExportFormat::Automerge {
-                bail!("an Automerge document is binary; choose a file with --output FILE");
-            }
+    let Some(file) = args.output.as_ref().filter(|file| !streams::is_standard(file)) else {
+        if args.format == ExportFormat::Ics && std::io::stdout().is_terminal() {
             return Ok(print::composed(&String::from_utf8_lossy(&bytes)));
         }
-        std::io::stdout().write_all(&bytes)?;
+        streams::write_binary("an Automerge document", bytes.as_slice())?;
         return Ok(String::new());
     };
     std::fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
