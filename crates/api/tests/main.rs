@@ -3,6 +3,7 @@
 
 mod common;
 
+mod acts;
 mod api;
 mod automerge_access;
 mod automerge_edits;

@@ -95,7 +95,7 @@ fn a_resend_names_the_approved_or_pending_change_that_it_undoes() {
 }
 
 #[test]
-fn own_values_new_fields_and_preconditions_get_no_warning() {
+fn own_values_new_fields_proposals_and_preconditions_get_no_warning() {
     for level in [3, 4] {
         let node = TestNode::start();
         let office = Office::new(&node, level);
@@ -103,15 +103,12 @@ fn own_values_new_fields_and_preconditions_get_no_warning() {
         let reject = || kim.ok("POST /v1/policies/A/reject", json!({ "reason": "No" }));
         assert_eq!(update(ann, json!({ "end_date": "2090-12-31", "note": "New" })), "");
         office.approve();
-        // Approving a value is not writing it, and neither is restoring it by a rejection.
-        assert_eq!(update(kim, json!({ "note": "Mine" })), "if approved, change: note");
-        reject();
-        assert_eq!(update(kim, json!({ "note": "Mine" })), "if approved, change: note");
-        reject();
-        assert_eq!(
-            update(ann, json!({ "note": "Newer", "limit": 60 })),
-            "if approved, change: limit"
-        );
+        // Proposing a new value is no overwriting, even for a second time.
+        for _ in 0..2 {
+            assert_eq!(update(kim, json!({ "note": "Mine" })), "");
+            reject();
+        }
+        assert_eq!(update(ann, json!({ "note": "Newer", "limit": 60 })), "");
         reject();
         assert_eq!(update(core, json!({ "limit": 55, "start_date": "2020-03-01" })), "");
 
@@ -129,4 +126,21 @@ fn a_publisher_warns_of_an_approved_value_behind_a_pending_one() {
     office.approve();
     update(&office.operator, json!({ "limit": 50 }));
     assert_eq!(office.resend(), "change: limit");
+}
+
+#[test]
+fn a_proposal_warns_only_if_it_resends_its_authors_outdated_value() {
+    let node = TestNode::start();
+    let office = Office::new(&node, 4);
+    let Office { operator, ann, .. } = &office;
+    let approved = |user: &User<'_>, payload: Value| {
+        assert_eq!(update(user, payload), "");
+        office.approve();
+    };
+    approved(ann, json!({ "limit": 60, "note": "Old" }));
+    approved(operator, json!({ "limit": 75 }));
+    approved(operator, json!({ "fasti:from": "2020-07-01", "note": "New" }));
+
+    let resend = update(ann, json!({ "limit": 60, "note": "Old" }));
+    assert_eq!(resend, "if approved, change: limit, note from 2020-07-01");
 }

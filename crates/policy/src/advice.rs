@@ -23,7 +23,7 @@ use super::display::label;
 use super::duties::Request;
 use super::fields::{DUE, END, FROM, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
 use super::timeline::Timeline;
-use super::{PolicyEvent, carry, parse_day, parts, text};
+use super::{PolicyEvent, PolicyKind, STATUS, carry, parse_day, parts, text};
 
 /// Warns if edits of a policy write a description that is not a string, in any period.
 pub fn on_text_type(edits: &FieldEdits) -> Option<String> {
@@ -39,6 +39,25 @@ pub fn on_text_type(edits: &FieldEdits) -> Option<String> {
     let mut values = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
     let warning = "\"description\" is not a string, so it was stored as a custom field in place of the policy's text";
     values.any(|(path, leaf)| is_other_type(path, leaf)).then(|| warning.to_owned())
+}
+
+/// Warns that a payload's `fasti:status` has no effect. A cancellation already says what any status could ask for.
+pub fn on_status(kind: PolicyKind, status: Option<&Value>) -> Option<String> {
+    let status = status.filter(|status| !status.is_null())?;
+    (kind != PolicyKind::Cancel).then(|| ignored_status(status.as_str().unwrap_or_default()))
+}
+
+/// The text of [`on_status`], which names the request that leads to a status.
+pub fn ignored_status(status: &str) -> String {
+    let remedy = match status {
+        "cancelled" | "canceled" => "to cancel the policy, publish policy_cancel",
+        "suspended" => "to suspend the policy, set fasti:suspended",
+        "superseded" => "to supersede the policy, name it in its successor's fasti:replaces",
+        "not_applicable" => "to change the policy's offices, set fasti:offices",
+        "proposed" | "draft" => "to ask for approval, set fasti:review",
+        _ => "the publication's type starts, ends or cancels a policy",
+    };
+    format!("{STATUS:?}: ignored, because only Fasti sets it; {remedy}")
 }
 
 /// Warns if a publication's undated stay is not in the working copy `after`.

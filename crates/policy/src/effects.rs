@@ -4,6 +4,7 @@
 //! an office sign off the terms. A [`Comparison`] lists the effects, and warns of those that the request did not ask for.
 
 mod offices;
+pub mod succession;
 mod surprises;
 mod terms;
 

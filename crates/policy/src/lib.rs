@@ -137,6 +137,8 @@ pub use self::skips::skip_meetings;
 pub use self::standing_words::StandingWords;
 pub use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;
+#[doc(hidden)]
+pub use self::timeline::lists_office;
 
 /// The ID of the calendar that holds policies.
 pub const POLICIES: &str = "policies";
@@ -235,7 +237,6 @@ impl PolicyEvent {
     /// # Errors
     /// [`CommandError::Invalid`] naming the field.
     pub fn new(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
-        payload.shift_remove(STATUS);
         payload.shift_remove(fields::REQUEST.name);
         match payload.get(BASE) {
             None | Some(Value::Null) => {
@@ -249,11 +250,15 @@ impl PolicyEvent {
             Some(_) => return Err(invalid(BASE, "expected the string that was delivered")),
         }
 
+        let status = payload.shift_remove(STATUS);
         let misses = fields::near_misses(&payload);
         if is(Mutation::DropTitleWithWarning) && !misses.is_empty() {
             payload.shift_remove(fields::TITLE.name);
         }
         let mut parsed = Self::parse(kind, payload);
+        if let Ok(event) = &mut parsed {
+            event.warnings.extend(advice::on_status(kind, status.as_ref()));
+        }
         for (found, expected) in misses {
             match &mut parsed {
                 Ok(event) => event.warnings.push(format!(

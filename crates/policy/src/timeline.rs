@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use fasti_base::error::Object;
-use fasti_base::ids::OfficeIdentity;
+use fasti_base::ids::{OfficeId, OfficeIdentity};
 use fasti_events::policy_terms::{Policy, office_keys};
 use fasti_events::schedule::Schedule;
 use jiff::civil::Date;
@@ -424,6 +424,22 @@ impl Timeline {
         days.extend(self.successors.iter().flat_map(|later| later.timeline.standing_days()));
         days
     }
+}
+
+/// Whether a policy's audience or stay names an office, by its first key, on this day or a later one.
+pub fn lists_office(policy: &Object, office: OfficeId, day: Date) -> bool {
+    let timeline = Timeline::of(policy);
+    let office = OfficeIdentity::from_first_key(office);
+    let day = day.max(timeline.first);
+    if timeline.last.is_some_and(|last| last < day) {
+        return false;
+    }
+
+    [&timeline.audiences, &timeline.stays].into_iter().any(|by_day| {
+        let current = by_day.range(..=day).next_back();
+        let mut lists = current.into_iter().chain(by_day.range(day..));
+        lists.any(|(_, offices)| offices.as_ref().is_some_and(|offices| offices.contains(&office)))
+    })
 }
 
 /// Whether the list that applies on a day has an office. `None` before the first list.

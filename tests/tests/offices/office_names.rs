@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use fasti_tests::{Cluster, Dav, Node, Said, fasti, refuses, says, tests_dir, warns};
+use fasti_tests::{Cluster, Dav, Node, Said, fasti, refuses, says, tests_dir, wait_for, warns};
 use serde_json::json;
 
 fn words(line: &str) -> Vec<&str> {
@@ -119,4 +119,33 @@ fn a_command_at_the_wrong_office_says_so() {
         let Said { out, err, .. } = fasti().says(core.dir(), &words(line)).unwrap();
         assert!(format!("{out}{err}").contains("at this office"), "{line}: {out}{err}");
     }
+}
+
+#[test]
+fn a_removed_offices_name_does_not_bring_back_its_policies() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Erie", "Akron"]).unwrap();
+    let [core, _, akron] = &cluster.nodes[..] else { unreachable!() };
+    for line in [
+        "policy publish policy_start --policy Listed --start 2020-01-01 --offices Core,Erie",
+        "policy publish policy_start --policy Ended --start 2020-01-01 --end 2020-12-31 --offices Erie",
+        "policy publish policy_start --policy Everywhere --start 2020-01-01",
+        "member remove Erie --yes",
+    ] {
+        run(core, line);
+    }
+
+    let warning =
+        "these policies list the removed office \"Erie\", which is not this one: \"Listed\";";
+    warns(core.dir(), &words("member invite --office Erie"), warning);
+    warns(core.dir(), &words("member edit Akron --name Erie"), warning);
+    wait_for("the new name", || {
+        let terms = akron.call(&words("policy terms Listed")).unwrap_or_default();
+        Ok(terms.contains("not applicable at Erie") && terms.contains("Erie (removed)"))
+    })
+    .unwrap();
+
+    run(core, "policy publish policy_update --policy Listed --from 2021-01-01 --offices Core,Erie");
+    assert!(run(core, "policy terms Listed --office Erie").contains("in force at Erie"));
+    let invited = core.api().send("POST", "/v1/invite", &json!({ "name": "Erie" })).unwrap();
+    assert!(!invited["warnings"].to_string().contains("removed"), "{invited}");
 }

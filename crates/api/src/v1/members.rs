@@ -17,6 +17,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::documents::status::{self as documents, DocumentStatus};
+use super::offices::reused_name_warning;
 use super::reach::{self, PolicyReach};
 use super::topology::{self, Topology};
 use crate::Backups;
@@ -110,7 +111,8 @@ pub(crate) async fn edit(
     if let Some(own) = app.handle.ask(Offices).await?.iter().find(|own| own.has_key(&office)) {
         members.retain(|other| !own.has_key(&other.office));
     }
-    let warnings = if is_renamed { duplicate_warning(&members, &member.name) } else { None };
+    let warnings =
+        if is_renamed { name_warnings(&app, &members, &member.name).await? } else { Vec::new() };
 
     let roles: Vec<String> = member.roles.iter().map(ToString::to_string).collect();
     let done = audit::did(format!(
@@ -118,7 +120,17 @@ pub(crate) async fn edit(
         member.name,
         roles.join(",")
     ));
-    Ok((done, Json(EditedMember { member, warnings: warnings.into_iter().collect() })))
+    Ok((done, Json(EditedMember { member, warnings })))
+}
+
+/// The warnings about a name that another office has or had.
+async fn name_warnings(
+    app: &AppState,
+    others: &[MemberStatus],
+    name: &str,
+) -> Result<Vec<String>, CommandError> {
+    let reused = reused_name_warning(app, name).await?;
+    Ok(duplicate_warning(others, name).into_iter().chain(reused).collect())
 }
 
 fn duplicate_warning(others: &[MemberStatus], name: &str) -> Option<String> {
@@ -334,13 +346,10 @@ pub(crate) async fn invite(
 
     let done =
         audit::did(format!("invited office {name:?} with the roles {}", serde_json::json!(roles)));
-    let warning = duplicate_warning(&app.handle.ask(DescribeMembers).await?, &name);
+    let members = app.handle.ask(DescribeMembers).await?;
+    let warnings = name_warnings(&app, &members, &name).await?;
     let network = app.handle.ask(Invite { ticket: id, name: name.clone(), roles, expires }).await?;
 
-    let invitation = Invitation {
-        ticket: ticket(network).to_text(),
-        expires,
-        warnings: Vec::from_iter(warning),
-    };
+    let invitation = Invitation { ticket: ticket(network).to_text(), expires, warnings };
     Ok((done, Created(Json(invitation))))
 }

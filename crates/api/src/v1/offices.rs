@@ -6,10 +6,10 @@
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    AsOf, DescribeMembers, OfficeView, Offices, PolicyRange, ReadScope, ReplaceKey, ReportDetail,
-    Resources, Subscriptions,
+    AsOf, Compliance, DescribeMembers, OfficeView, Offices, PolicyRange, PolicyView, ReadScope,
+    ReplaceKey, ReportDetail, Resources, Subscriptions,
 };
-use fasti_core::policy::Standing;
+use fasti_core::policy::{Standing, lists_office};
 use fasti_core::statement::KeyRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,9 @@ use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 
 const PREVIEWED_POLICIES_MAX: usize = 1000;
+
+/// The number of policies that a warning names.
+const NAMED_POLICIES_MAX: usize = 10;
 
 const ANY_KEY: &str = "Any current or earlier key of the office, as 64 hex digits.";
 
@@ -121,11 +124,78 @@ pub(crate) async fn preview_removal(
     Ok(Json(preview))
 }
 
-/// Counts the office's sign-offs and lists the policies that bind it, from the batches of a compliance report.
+/// Counts the office's sign-offs and lists the policies that bind it.
 async fn add_policies(
     app: &AppState,
     office: &OfficeView,
     preview: &mut RemovalPreview,
+) -> Result<(), CommandError> {
+    each_policy(app, |policy, compliance| {
+        let Some(row) = compliance.offices.iter().find(|row| office.has_key(&row.office)) else {
+            return;
+        };
+        preview.sign_offs +=
+            row.sign_offs.iter().filter(|record| record.retracted.is_none()).count();
+
+        let is_affected =
+            matches!(row.standing, Standing::Upcoming | Standing::InForce | Standing::Suspended);
+        if !is_affected {
+            return;
+        }
+        if preview.policies.len() < PREVIEWED_POLICIES_MAX {
+            preview
+                .policies
+                .push(AffectedPolicy { policy: policy.policy, title: compliance.title });
+        } else {
+            preview.more_policies += 1;
+        }
+    })
+    .await
+}
+
+/// Warns if policies list a removed office that had this name. They list its key, so they do not mean the name's new holder.
+pub(super) async fn reused_name_warning(
+    app: &AppState,
+    name: &str,
+) -> Result<Option<String>, CommandError> {
+    let mut removed = app.handle.ask(Offices).await?;
+    removed.retain(|office| !office.member && office.name.to_lowercase() == name.to_lowercase());
+    if removed.is_empty() {
+        return Ok(None);
+    }
+
+    let mut policies = Vec::new();
+    let mut omitted = 0_usize;
+    each_policy(app, |policy, compliance| {
+        let Ok(today) = compliance.day.parse() else { return };
+        let is_over = matches!(compliance.standing, Standing::Cancelled | Standing::Superseded);
+        let is_listed = |office: &OfficeView| lists_office(&policy.content, office.id, today);
+        if is_over || !removed.iter().any(is_listed) {
+            return;
+        }
+        if policies.len() < NAMED_POLICIES_MAX {
+            policies.push(format!("{:?}", policy.policy));
+        } else {
+            omitted += 1;
+        }
+    })
+    .await?;
+
+    if omitted > 0 {
+        policies.push(format!("and {omitted} more"));
+    }
+    Ok((!policies.is_empty()).then(|| {
+        format!(
+            "these policies list the removed office {name:?}, which is not this one: {}; add this office to them once it is a member; to bring back the removed office instead, use `fasti member replace-key`",
+            policies.join(", ")
+        )
+    }))
+}
+
+/// Visits each policy in the batches of a compliance report.
+async fn each_policy(
+    app: &AppState,
+    mut visit: impl FnMut(PolicyView, Compliance),
 ) -> Result<(), CommandError> {
     let mut next = Some(String::new());
     // Each batch passes the log's heads to the next, so that all describe the same state.
@@ -138,28 +208,8 @@ async fn add_policies(
         let batch = reading.await?;
 
         for (reported, compliance) in batch.report.policies.into_iter().zip(batch.compliance) {
-            let Some(compliance) = compliance else { continue };
-            let Some(row) = compliance.offices.iter().find(|row| office.has_key(&row.office))
-            else {
-                continue;
-            };
-            preview.sign_offs +=
-                row.sign_offs.iter().filter(|record| record.retracted.is_none()).count();
-
-            let is_affected = matches!(
-                row.standing,
-                Standing::Upcoming | Standing::InForce | Standing::Suspended
-            );
-            if !is_affected {
-                continue;
-            }
-            if preview.policies.len() < PREVIEWED_POLICIES_MAX {
-                preview.policies.push(AffectedPolicy {
-                    policy: reported.policy.policy,
-                    title: compliance.title,
-                });
-            } else {
-                preview.more_policies += 1;
+            if let Some(compliance) = compliance {
+                visit(reported.policy, compliance);
             }
         }
 

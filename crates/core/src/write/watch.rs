@@ -8,6 +8,7 @@
 //! gets a warning. A request has a *base* if its author has seen the values that it replaces, as an ETag shows.
 
 mod overwrites;
+mod succession;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,6 +21,7 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 
 use self::overwrites::Writer;
+use self::succession::Act;
 use crate::model::command::ReasonOutcome;
 use crate::state::CalendarState;
 use crate::state::approvals::Approval;
@@ -62,6 +64,8 @@ struct Touched {
     /// Whether a statement affects this policy indirectly, through a policy that supersedes it. Its effects are listed
     /// last.
     is_predecessor: bool,
+    /// Whether the command approves it.
+    is_approved: bool,
 }
 
 /// The policies that an approval statement or an erasure names, by UID.
@@ -132,6 +136,7 @@ impl Watch {
             let Some(touched) = self.touch_stored(log, calendars, uid) else { continue };
             touched.named.get_or_insert_with(|| named.clone());
             touched.after = None;
+            touched.is_approved |= matches!(statement, Statement::Approval(Approval::Approve(_)));
         }
 
         let successors = &subjects | &superseded;
@@ -194,6 +199,7 @@ impl Watch {
             named: None,
             writer: None,
             is_predecessor: false,
+            is_approved: false,
         };
         Some(self.touched.entry(uid.to_owned()).or_insert_with(first))
     }
@@ -232,6 +238,11 @@ impl Touched {
         let (effects, surprises) =
             Snapshot::compare([before.as_ref(), after.as_ref()], &named, calendars.today());
         warnings.extend(surprises);
+
+        if let (Some(before), Some(after)) = (&before, &after) {
+            let act = Act { log, calendars, uid, before, after, is_approval: self.is_approved };
+            warnings.extend(act.warnings());
+        }
         effects
     }
 }

@@ -291,7 +291,7 @@ fn a_pending_change_has_the_effects_of_its_approval() {
     assert_eq!(network.approve("A", &[]), (vec![], vec![]));
     let (effects, warnings) = told(network.ask(network.erie, publication(json!({"limit": 60}))));
     assert_eq!(effects, ["All offices, all days: limit: 50 -> 60 (if approved)"]);
-    assert_warns(&warnings, &[&["if approved, this overwrites", "made at Core: limit"]]);
+    assert_warns(&warnings, &[]);
     let reject = Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
     assert_eq!(network.ask(network.core, reject).effects, Effects::default());
 

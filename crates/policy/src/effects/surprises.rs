@@ -36,6 +36,8 @@ pub struct Named {
     covers_all: bool,
     /// Whether it is a whole record with an undated stay, which takes the place of the one that applies today.
     repeats_stay: bool,
+    /// Whether it has a last day without a first day, and so is no whole record.
+    has_only_last_day: bool,
     /// The parts whose overwriting has another warning.
     reported: BTreeSet<String>,
 }
@@ -48,6 +50,7 @@ impl Named {
         has_base: true,
         covers_all: true,
         repeats_stay: false,
+        has_only_last_day: false,
         reported: BTreeSet::new(),
     };
 
@@ -64,7 +67,8 @@ impl Named {
             None => {}
         }
         let repeats_stay = publication.start.is_some() && from.is_none() && has_stay;
-        Self { from, amendments, has_base, repeats_stay, ..Self::default() }
+        let has_only_last_day = publication.start.is_none() && publication.end.is_some();
+        Self { from, amendments, has_base, repeats_stay, has_only_last_day, ..Self::default() }
     }
 
     /// For a whole event, or a merge patch for one.
@@ -108,9 +112,11 @@ pub(super) fn find(
     let mut warnings =
         Vec::from_iter(standings.filter_map(|(change, at)| check.standing(after, change, at)));
     warnings.extend(offices.duties.iter().filter_map(|(change, at)| check.duty(change, at)));
+    warnings.extend(after.and_then(|after| check.early_cancellation(after)));
     if !named.covers_all
         && let Some(after) = after
     {
+        warnings.extend(check.canceled_days(after));
         warnings.extend(check.deadlines(after));
         warnings.extend(check.early_deadlines(after));
         warnings.extend(check.meetings(after));
@@ -180,6 +186,46 @@ impl Check<'_> {
         let is_removed = self.named.amendments.contains(&from) && amendment(after, from).is_none();
         let was_only_stay = amendment(self.before, from).is_some_and(|fields| fields.len() == 1);
         is_removed && was_only_stay
+    }
+
+    /// A cancellation applies from today, even if it comes with a later last day. A whole record that repeats the stored
+    /// last day does not ask to wait for it.
+    fn early_cancellation(&self, after: &Facts) -> Option<String> {
+        let old = &self.before.timeline;
+        let new = &after.timeline;
+        let last = new.last.filter(|last| *last >= self.today)?;
+
+        let cancels = !old.is_canceled(self.today) && new.is_canceled(self.today);
+        let names_last_day = self.named.has_only_last_day || old.last != new.last;
+        (self.before.has_applied && cancels && names_last_day).then(|| {
+            format!(
+                "this cancels {:?} from today, not after its last day, {last}; to keep it until then, publish policy_end instead, or policy_start to reinstate it",
+                after.id
+            )
+        })
+    }
+
+    /// New days or a new amendment do not reinstate a canceled policy. A correction of only its past is no surprise.
+    fn canceled_days(&self, after: &Facts) -> Option<String> {
+        let old = &self.before.timeline;
+        let new = &after.timeline;
+        let stays_canceled = old.is_canceled(self.today) && new.is_canceled(self.today);
+        let has_days_left = new.last.is_none_or(|last| last >= self.today);
+        if !stays_canceled || !has_days_left {
+            return None;
+        }
+
+        let has_new_days = old.first != new.first || old.last != new.last;
+        let change = if has_new_days {
+            "its new days bind".to_owned()
+        } else {
+            let mut added = new.amendments.difference(&old.amendments);
+            format!("the amendment from {} binds", added.find(|day| new.is_canceled(**day))?)
+        };
+        Some(format!(
+            "{:?} stays canceled, so {change} no office from today on; to reinstate it, publish policy_start",
+            after.id
+        ))
     }
 
     /// Warns if a change discards an office's sign-off, or the record that it was not on time.

@@ -121,6 +121,11 @@ impl Base {
         Self { is_ended, ..Self::of_values(salt, values, &Object::new(), amendments::ORIGINAL) }
     }
 
+    /// Whether the record says that the policy does not apply, because it is canceled, suspended or the like.
+    pub fn is_ended(&self) -> bool {
+        self.is_ended
+    }
+
     /// Whether both describe the same record.
     pub fn matches(&self, other: &Self) -> bool {
         self.fields == other.fields

@@ -67,3 +67,14 @@ fn a_client_corrects_its_pending_value_in_a_canceled_and_revoked_policy() {
     let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
     assert!(notes.contains("outcomes: pending"), "{notes}");
 }
+
+#[test]
+fn days_and_a_status_that_do_not_count_are_announced() {
+    let history = [
+        start(),
+        publish("policy_update", &json!({ "fasti:status": "cancelled" })),
+        publish("policy_cancel", &json!({ "end_date": "2090-06-30" })),
+        publish("policy_update", &json!({ "start_date": "2090-04-10" })),
+    ];
+    assert_eq!(run(&history, None).findings.found, []);
+}

@@ -47,3 +47,22 @@ fn an_effective_webhook_follows_calendars_for_a_policy_that_was_canceled_on_all_
     ];
     assert_eq!(run(&history, None).findings.found, []);
 }
+
+#[test]
+fn an_act_that_leaves_neither_or_both_of_a_succession_in_force_is_announced() {
+    let by = Actor(Denver, User::Ann);
+    let fields = json!({ "title": "Trips", "start_date": "2090-03-10" });
+    let fields = fields.as_object().unwrap().clone();
+    let succession = [
+        start(),
+        Step::Publish { by: Actor(Core, User::Bob), policy: "B", kind: "policy_start", fields },
+        Step::Check,
+        approve(),
+        Step::Decide { by, policy: "B", action: "approve", body: json!({ "supersedes": ["A"] }) },
+    ];
+    let revoke = Step::Decide { by, policy: "B", action: "revoke", body: json!({}) };
+    for act in [revoke, approve()] {
+        let history = [&succession[..], &[act]].concat();
+        assert_eq!(run(&history, None).findings.found, []);
+    }
+}

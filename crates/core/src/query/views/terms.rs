@@ -23,9 +23,9 @@ use crate::state::approvals;
 use crate::state::present::Audience;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
-use crate::state::rules::history;
 use crate::state::rules::record::pending::Change;
 use crate::state::rules::record::{PolicyRecord, approval};
+use crate::state::rules::{history, office_names};
 
 /// `now` is a Unix time in milliseconds.
 pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
@@ -165,6 +165,11 @@ pub(crate) fn view(
         ));
     }
 
+    // Otherwise a new office with a removed one's name would read that it is listed, and that the policy does not apply to it.
+    let shown = display::with_office_names(stated(record), |key| {
+        office_names::distinct_name(scope.log, key)
+    });
+
     TermsView {
         policy: id.to_owned(),
         office: scope.log.current_name(&office.first_key()),
@@ -173,7 +178,7 @@ pub(crate) fn view(
         stage: Some(record.stage()),
         standing: record.timeline().standing(office, day),
         disputed: record.reviewed().is_some_and(|view| view.disputed),
-        fields: fields_on(record, day, &payload),
+        fields: fields_as_shown(shown, day, &payload),
         adopted_later: adopted_later.map(|adopted| adopted.to_string()),
         notes,
         payload,
@@ -251,7 +256,12 @@ pub(crate) fn zone_name(scope: Scope<'_>) -> String {
 
 /// A day's [`payload`] as text.
 pub(crate) fn fields_on(record: &PolicyRecord<'_>, day: Date, payload: &Object) -> Vec<FieldView> {
-    match record.scope.displayed(stated(record)) {
+    fields_as_shown(record.scope.displayed(stated(record)), day, payload)
+}
+
+/// `shown` is the policy with the names under which its offices are displayed.
+fn fields_as_shown(shown: Cow<'_, Object>, day: Date, payload: &Object) -> Vec<FieldView> {
+    match shown {
         Cow::Borrowed(_) => fields(payload),
         // An office in the terms was renamed. The payload keeps the stored name, and the text shows the current one.
         Cow::Owned(renamed) => {

@@ -88,6 +88,18 @@ fn warning(log: &Replica, name: &str) -> Option<String> {
     }
 }
 
+/// An office's current name, by its first key. A removed office is marked if a member now has its name.
+pub(crate) fn distinct_name(log: &Replica, office: &OfficeId) -> Option<String> {
+    let name = Some(log.current_name(office)).filter(|name| !name.is_empty())?;
+    let roster = log.roster();
+    if roster.member(&roster.current_key(office)).is_some() {
+        return Some(name);
+    }
+
+    let has_namesake = roster.members_in_use().any(|(_, member)| member.name == name);
+    Some(if has_namesake { format!("{name} (removed)") } else { name })
+}
+
 /// Whether a new audience or stay equals the stored one, or lists the same offices under a former name.
 pub(crate) fn is_repeat(log: &Replica, stored: &Value, new: &Value) -> bool {
     let has_former_name = |office: &Value| {

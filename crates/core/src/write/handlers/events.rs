@@ -158,8 +158,23 @@ pub(super) fn apply(
         let edit = edit.filter(|at| is_new || !history::only_sets_type(tx.log(), *at));
         written = note_pending(tx, Written { warnings, ..written }, edit);
     }
+    if is_new && let Some(id) = policies::id_of(tx.log(), tx.calendars(), uid) {
+        written.warnings.extend(spelling_warning(tx, id));
+    }
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok(written)
+}
+
+/// Warns if a new policy's ID differs from another's only in letter case. An imported file's reader has the same text for two
+/// such rows, so its report lists it once.
+pub(super) fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
+    let log = tx.log();
+    let calendars = tx.calendars();
+    calendars.projection().policy_spellings(id).iter().find_map(|uid| {
+        let other = policies::id_of(log, calendars, uid).filter(|other| *other != id)?;
+        meetings::check_visible(log, calendars, tx.actor(), uid).ok()?;
+        Some(format!("{id:?} and {other:?} differ only in letter case, and are two policies"))
+    })
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.

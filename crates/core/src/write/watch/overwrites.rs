@@ -4,11 +4,14 @@
 //! example, Ann raises a policy's limit, and a program then publishes its whole record with the old limit. The write
 //! succeeds, but its response warns that it overwrote another user's change.
 //!
+//! A change that awaits approval replaces no adopted value yet, and asking to replace one is its purpose. So it gets the warning
+//! only if it is a *resend*: it brings back a value that its author had sent before the other user's change.
+//!
 //! A policy has two versions here. The *adopted* one is in force, and the *working copy* also has the *pending* changes, which
 //! await approval. [`Writer::overwrites`] takes three steps:
 //!
 //! 1. List the values that the request replaced in either version.
-//! 2. Keep those that another user wrote ([`authors`]).
+//! 2. Keep those that another user wrote ([`authors`]), unless the request only proposes a new value for them.
 //! 3. Write one warning for each office and kind of loss.
 
 mod authors;
@@ -69,6 +72,15 @@ struct Replaced {
     /// `None` if the field was absent.
     value: Option<Leaf>,
     loss: Loss,
+    replacement: Replacement,
+}
+
+/// What takes the place of a replaced value.
+enum Replacement {
+    /// A value, or `None` to remove the field.
+    Value(Option<Leaf>),
+    /// The undated stay of a whole record, which ends the stay that applies today.
+    RepeatedStay,
 }
 
 /// The overwritten changes that share a warning. Warnings are listed in the order of these fields.
@@ -110,7 +122,8 @@ impl Writer {
         let mut labels: BTreeMap<Group, BTreeSet<String>> = BTreeMap::new();
         let mut parts = BTreeSet::new();
 
-        for Replaced { path, value, loss } in self.replaced(scope, before, after, named) {
+        let replaced = self.replaced(scope, before, after, named);
+        for Replaced { path, value, loss, replacement } in replaced {
             let text = value.as_ref().and_then(Leaf::as_str);
             let is_default_title = path == TITLE.name && text == Some(id);
             if is_default_title || is(Mutation::OverwriteSilently) {
@@ -121,6 +134,16 @@ impl Writer {
                 earlier.get_or_init(|| EarlierEdits::list(scope, uid, &self.actor, self.first_new));
             let Some(edit) = earlier.by_other_user(&path, value.as_ref()) else { continue };
             let Some(part) = selection::key_of(&path) else { continue };
+            if loss == Loss::IfApproved
+                && let Replacement::Value(new) = &replacement
+            {
+                let mut paths = [path.clone()].into_iter().chain(original_path(before, &path));
+                let is_resend =
+                    paths.any(|path| earlier.was_sent_before(edit, &path, new.as_ref()));
+                if !is_resend {
+                    continue;
+                }
+            }
 
             let office = scope.log.current_name(&scope.log.origin_of(edit).first_key());
             labels.entry(Group { loss, office }).or_default().insert(label(&part, path, text));
@@ -169,11 +192,13 @@ impl Writer {
 
             // A stay from today replaces no stored value, but ends the stay that began earlier.
             let ends_stay = named.repeats_stay() && path == todays_stay && old.is_none();
+            let mut replacement = Replacement::Value(new_working.get(&path).cloned());
             if ends_stay && let Some(day) = current_stay_day {
                 path = amendments::path_in(day, SUSPENDED.name);
+                replacement = Replacement::RepeatedStay;
             }
             let value = old_working.get(&path).cloned();
-            replaced.push(Replaced { path, value, loss });
+            replaced.push(Replaced { path, value, loss, replacement });
         }
 
         // The working copy does not show an adopted value that has a pending change.
@@ -181,7 +206,8 @@ impl Writer {
             let Some(adopted) = old_adopted.get(&path) else { continue };
             if old_working.get(&path) != Some(adopted) {
                 let value = Some(adopted.clone());
-                replaced.push(Replaced { path, value, loss: Loss::Immediate });
+                let replacement = Replacement::Value(new_adopted.get(&path).cloned());
+                replaced.push(Replaced { path, value, loss: Loss::Immediate, replacement });
             }
         }
         replaced
@@ -218,6 +244,13 @@ fn label(part: &str, path: String, overwritten: Option<&str>) -> String {
         Some(Status::CANCELED) => "Cancellation".to_owned(),
         _ => "Reinstatement".to_owned(),
     }
+}
+
+/// For a field of an amendment, its path in the original terms. A resend of those corrects the amendment that is in force.
+fn original_path(policy: &Snapshot, path: &str) -> Option<String> {
+    let (_, name) = amendments::locate(path).filter(|(day, _)| *day != amendments::ORIGINAL)?;
+    let mut paths = fields_of(&policy.adopted).into_keys();
+    paths.find(|other| amendments::locate(other) == Some((amendments::ORIGINAL, name)))
 }
 
 fn fields_of(version: &Facts) -> Flat {

@@ -1,4 +1,5 @@
-//! A write without a base says if it overwrites another user's change, and only then.
+//! A write without a base says if it overwrites another user's change, and only then. A proposal overwrites no adopted
+//! value, unless it resends its author's own earlier one.
 
 use std::collections::BTreeMap;
 
@@ -55,6 +56,21 @@ impl LastValues {
             {
                 findings.add(FALSE_ALARM, response.overwrites());
             }
+            // A user without an earlier edit resends nothing, except that a whole record repeats a stay.
+            let overwrites = response.overwrites();
+            let is_about_proposal =
+                |line: &str| line.starts_with("if approved") && !line.contains("Suspended");
+            if !earlier.iter().any(|edit| is_own(edit)) && overwrites.lines().any(is_about_proposal)
+            {
+                findings.add(FALSE_ALARM, overwrites);
+            }
+
+            let view = world.find(by.0.operator(), &format!("/v1/policies/{policy}"));
+            let is_adopted = |path: &str, value: &Value| {
+                let mut versions = items(&view["approved"]).iter().chain([&view["adopted"]]);
+                versions
+                    .any(|version| version["content"].pointer(&format!("/{path}")) == Some(value))
+            };
             // A rejection can bring back the user's own earlier value.
             let has_rejection = earlier.iter().any(|edit| edit["decision"] == "rejected");
             for (path, old) in replaced.into_iter().filter(|_| !is_warned) {
@@ -65,7 +81,10 @@ impl LastValues {
                             own["entry"] == *entry && value != old && !has_rejection
                         })
                     });
-                if is_foreign {
+                let is_resend =
+                    self.0.get(&key(path)).is_some_and(|(value, _)| after.get(path) == Some(value));
+                let is_proposal = is_adopted(path, old) && !is_resend;
+                if is_foreign && !is_proposal {
                     findings.add(SILENT, format!("{path}: {old} -> {:?}", after.get(path)));
                 }
             }

@@ -40,6 +40,11 @@ pub(crate) fn unless_announced(
             "a sign-off stops counting" => says("stops a sign-off"),
             "a dated write changes earlier deadlines" => says("deadlines are never dated"),
             "an amendment is overwritten" => says("in the existing amendment"),
+            "a cancellation does not wait for its last day" => says("not after its last day"),
+            "a policy with new days stays canceled" => says("stays canceled"),
+            "a status is ignored" => says("\"fasti:status\": ignored"),
+            "neither a policy nor its predecessor is in force" => says("leaves neither"),
+            "both a policy and its successor are in force" => says("puts both"),
             _ => false,
         };
         if !is_announced {
@@ -69,6 +74,8 @@ impl Write<'_> {
             self.check_standings(office, findings);
         }
         self.check_calendar(findings);
+        self.check_cancellation(findings);
+        succession(self.policy, self.before, self.after, findings);
         marks(self.policy, self.before, self.after, findings);
     }
 
@@ -99,6 +106,39 @@ impl Write<'_> {
                 fault("a stay is lifted"),
                 format!("{policy} is in force at {office} again from {day}"),
             );
+        }
+    }
+
+    /// A request that names days or a status expects them to count.
+    fn check_cancellation(&self, findings: &mut Findings) {
+        let today = self.before.today;
+        let is_canceled = |snapshot: &Snapshot| {
+            let mut offices = Office::ALL.into_iter();
+            offices.any(|office| snapshot.row(self.policy, office)["standing"] == "cancelled")
+        };
+        let new_day = |name: &str| {
+            let sent = self.fields.get(name).filter(|sent| self.old_terms.get(name) != Some(*sent));
+            // A newer change can win over it.
+            let adopted = &self.after.policies.get(self.policy)?["compliance"]["content"];
+            let stored = &adopted["fasti:policy"][name.trim_end_matches("_date")];
+            day(sent.filter(|sent| *sent == stored)?)
+        };
+        let mut add = |effect| findings.add(fault(effect), format!("{:?}", self.fields));
+
+        if !is_canceled(self.after) {
+            if self.fields.get("fasti:status").is_some_and(|status| status == "cancelled") {
+                add("a status is ignored");
+            }
+            return;
+        }
+        let has_future_last_day = new_day("end_date") >= Some(today);
+        let has_future_first_day = new_day("start_date") >= Some(today);
+        match is_canceled(self.before) {
+            false if has_future_last_day => add("a cancellation does not wait for its last day"),
+            true if has_future_first_day || has_future_last_day => {
+                add("a policy with new days stays canceled");
+            }
+            _ => {}
         }
     }
 
@@ -140,6 +180,35 @@ impl Write<'_> {
             _ => false,
         };
         subject < self.before.today && !self.fields.iter().any(names)
+    }
+}
+
+/// An act on a policy leaves exactly one of it and its predecessor or successor in force.
+pub(crate) fn succession(
+    policy: &str,
+    before: &Snapshot,
+    after: &Snapshot,
+    findings: &mut Findings,
+) {
+    let successor_of = |id: &str| before.policies.get(id)?["superseded_by"].as_str();
+    for office in Office::ALL {
+        let was = |id: &str, standing: &str| before.row(id, office)["standing"] == standing;
+        let is = |id: &str, standing: &str| after.row(id, office)["standing"] == standing;
+
+        let is_canceled = was(policy, "in_force") && is(policy, "cancelled");
+        let stays_superseded =
+            |id: &String| successor_of(id) == Some(policy) && is(id, "superseded");
+        let is_any_in_force = after.policies.keys().any(|id| is(id, "in_force"));
+        if is_canceled && !is_any_in_force && after.policies.keys().any(stays_superseded) {
+            let effect = "neither a policy nor its predecessor is in force";
+            findings.add(fault(effect), format!("{policy} at {office}"));
+        }
+
+        let returns = was(policy, "superseded") && is(policy, "in_force");
+        if returns && successor_of(policy).is_some_and(|successor| is(successor, "in_force")) {
+            let effect = "both a policy and its successor are in force";
+            findings.add(fault(effect), format!("{policy} at {office}"));
+        }
     }
 }
 

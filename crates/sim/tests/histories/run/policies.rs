@@ -338,6 +338,9 @@ impl Run {
             effects::comparison(policy, &compared.json, &response.json, &mut self.findings);
         }
         read_back::decision(&mut self.world, by, policy, action, &after, &mut self.findings);
+        surprises::unless_announced(&response, &mut self.findings, |found| {
+            surprises::succession(policy, &before, &after, found);
+        });
         match action {
             "approve" => surprises::unless_announced(&response, &mut self.findings, |found| {
                 surprises::marks(policy, &before, &after, found);

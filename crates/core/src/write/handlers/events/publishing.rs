@@ -10,11 +10,11 @@ use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
 use fasti_policy::write_back::record_of;
 use fasti_policy::{
-    FieldOutcome, OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes,
-    paths,
+    FieldOutcome, OutcomeKind, PolicyEvent, Standing, advice, amendments, dating, name_in_payload,
+    outcomes, paths,
 };
 
-use super::write;
+use super::{spelling_warning, write};
 use crate::state::rules::office_names;
 use crate::write::handlers::adoption::repeats::sent_value;
 use crate::write::handlers::adoption::{publisher, submission};
@@ -37,7 +37,7 @@ pub(in crate::write::handlers) fn publish_as(
     change: Change<'_>,
 ) -> Result<Written, CommandError> {
     let uid = publication.uid();
-    let mut warnings = publication.warnings.clone();
+    let mut warnings = parsing_warnings(tx, publication);
     warnings.extend(office_names::warnings(tx.log(), &publication.terms));
     warnings.extend(advice_before(tx, publication));
 
@@ -46,6 +46,9 @@ pub(in crate::write::handlers) fn publish_as(
         && [SUSPENDED, FROM].iter().any(|term| publication.terms.contains_key(term.member));
     let written = match change {
         Change::Publish(fields) if publisher::adopts(tx, publication) => {
+            if tx.event(&uid).is_err() {
+                warnings.extend(spelling_warning(tx, &publication.policy));
+            }
             publisher::adopt(tx, publication, || Change::Publish(fields))
         }
         Change::WriteBack(fields) if publisher::adopts(tx, publication) => {
@@ -67,6 +70,31 @@ pub(in crate::write::handlers) fn publish_as(
         submission::submit(tx, &uid, true)?;
     }
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
+}
+
+/// The publication's own warnings, except about a `fasti:status` that the sender may only have received.
+fn parsing_warnings(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<String> {
+    let mut warnings = publication.warnings.clone();
+    if !warnings.is_empty() {
+        for status in delivered_statuses(tx, &publication.uid()) {
+            let about_repeat = advice::ignored_status(status);
+            warnings.retain(|warning| *warning != about_repeat);
+        }
+    }
+    warnings
+}
+
+/// A policy's status at this office, and `proposed`, which a system's record can still have after the approval.
+fn delivered_statuses(tx: &Transaction<'_>, uid: &str) -> Vec<&'static str> {
+    let Some(record) = tx.policy(uid).existing() else { return Vec::new() };
+    let current = match record.timeline().nearest_standing(&tx.log().origin(), record.today) {
+        Standing::Cancelled => Some("cancelled"),
+        Standing::Suspended => Some("suspended"),
+        Standing::Superseded => Some("superseded"),
+        Standing::NotApplicable => Some("not_applicable"),
+        Standing::InForce | Standing::Upcoming | Standing::Ended | Standing::Draft => None,
+    };
+    current.into_iter().chain(["proposed"]).collect()
 }
 
 /// Makes an error name the field as the publisher sent it, instead of by its stored path.

@@ -17,7 +17,7 @@ use fasti_events::event::{FieldEdits, Flat};
 use fasti_events::overwrite;
 use fasti_policy::sender_time::{OUTDATED, Sender};
 use fasti_policy::write_back::{Base, Merged, MergedValue, Salt, merge};
-use fasti_policy::{FieldOutcome, OutcomeKind, PolicyEvent, paths};
+use fasti_policy::{FieldOutcome, OutcomeKind, PolicyEvent, STATUS, advice, paths};
 use fasti_replication::log::graph::Index;
 use serde_json::Value;
 
@@ -101,6 +101,12 @@ pub(crate) fn write_back(
     let Applied { mut written, outcomes, latest: new_record, .. } = apply(tx, request, origin)?;
     if own.is_changed(tx, &request.uid()) {
         written.warnings.push(CORRECTED.into());
+    }
+
+    // A running policy is delivered without a status, or as proposed. Any other status is the system's edit.
+    if !delivered.is_ended() {
+        let status = request.data.get(STATUS).filter(|status| *status != "proposed");
+        written.warnings.extend(advice::on_status(request.kind, status));
     }
 
     let has_unexpected_result = outcomes.iter().any(|outcome| outcome.reason.is_some());

@@ -66,10 +66,21 @@ impl<'a> EarlierEdits<'a> {
     ///
     /// `None` if no other user's change is lost: the actor wrote that value too, or no edit is found that changed the field.
     pub(super) fn by_other_user(&self, path: &str, overwritten: Option<&Leaf>) -> Option<Index> {
+        self.search(path, overwritten).run()
+    }
+
+    /// Whether the actor's last write at `path` had this value, and was made without knowing of the edit `other`.
+    pub(super) fn was_sent_before(&self, other: Index, path: &str, value: Option<&Leaf>) -> bool {
+        let search = self.search(path, value);
+        let Some(own) = search.actors_last_write() else { return false };
+        search.has_overwritten_value(&own) && !self.scope.precedes(other, own.at)
+    }
+
+    fn search<'s>(&'s self, path: &'s str, overwritten: Option<&'s Leaf>) -> Search<'s> {
         let removal_path =
             amendments::locate(path).map(|(day, _)| amendments::path_in(day, marks::REMOVED));
         let footprints = self.scope.footprints(self.uid);
-        Search { edits: self, footprints, path, overwritten, removal_path }.run()
+        Search { edits: self, footprints, path, overwritten, removal_path }
     }
 }
 

@@ -16,7 +16,8 @@ use serde_json::{Value, json};
 
 use crate::model::RowStatus;
 use crate::state::calendars::imports::SourceRow;
-use crate::state::rules::{meetings, policies};
+use crate::state::rules::meetings;
+use crate::write::handlers::events;
 use crate::write::handlers::external::file_import::notes::{AffectedPolicy, Notes};
 use crate::write::handlers::external::file_import::period::Period;
 use crate::write::handlers::external::file_import::source::{Source, amendment_key};
@@ -160,7 +161,7 @@ impl<'a> PolicyRow<'a> {
         if context.status == Some(RowStatus::Draft) {
             self.cells.insert(REVIEW.name.to_owned(), json!(DRAFT));
         }
-        warnings.extend(spelling_warning(tx, &self.key));
+        warnings.extend(events::spelling_warning(tx, &self.key));
         warnings.extend(destroyed::warning(tx, &self.recorded.uid));
         Ok(())
     }
@@ -205,16 +206,4 @@ fn find_policy(
         notes.former_key = former.key;
     }
     Ok(Some(row))
-}
-
-/// Warns if another policy's ID differs only in letter case. The file's reader has the same text for two such rows, so a report
-/// lists it once.
-fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
-    let log = tx.log();
-    let calendars = tx.calendars();
-    calendars.projection().policy_spellings(id).iter().find_map(|uid| {
-        let other = policies::id_of(log, calendars, uid).filter(|other| *other != id)?;
-        meetings::check_visible(log, calendars, tx.actor(), uid).ok()?;
-        Some(format!("{id:?} and {other:?} differ only in letter case, and are two policies"))
-    })
 }

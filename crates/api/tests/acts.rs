@@ -1,0 +1,203 @@
+//! An act names what it ends or leaves undone, in its dry run too. A harmless one has no warning.
+
+use fasti_api::testing::TestNode;
+use serde_json::{Value, json};
+
+use crate::common::user::User;
+
+/// The warnings of a request, except that it is pending. Its dry run must have the same.
+#[track_caller]
+fn warnings(user: &User<'_>, path: &str, body: &Value) -> String {
+    let predicted = user.ok(&format!("POST {path}?dry_run=true"), body.clone());
+    let actual = user.ok(&format!("POST {path}"), body.clone());
+    assert_eq!(predicted["warnings"], actual["warnings"]);
+
+    let all = actual["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let others: Vec<&str> = all.filter(|warning| !warning.contains("is pending;")).collect();
+    others.join("\n")
+}
+
+#[track_caller]
+fn publish(user: &User<'_>, kind: &str, id: &str, mut payload: Value) -> String {
+    payload["policy_id"] = json!(id);
+    warnings(user, "/v1/publish", &json!({ "type": kind, "payload": payload }))
+}
+
+#[track_caller]
+fn start(user: &User<'_>, id: &str, first_day: &str) {
+    assert_eq!(publish(user, "policy_start", id, json!({ "start_date": first_day })), "");
+}
+
+#[track_caller]
+fn decide(user: &User<'_>, action: &str, id: &str) -> String {
+    warnings(user, &format!("/v1/policies/{id}/{action}"), &json!({}))
+}
+
+/// The operator publishes OLD and NEW, and Kim approves NEW in the place of OLD.
+fn supersede<'a>(operator: &User<'a>, first_day: &str) -> User<'a> {
+    let kim = operator.add("kim", "approver");
+    start(operator, "OLD", "2020-01-01");
+    start(operator, "NEW", first_day);
+    assert_eq!(decide(&kim, "approve", "OLD"), "");
+    assert_eq!(warnings(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] })), "");
+    kim
+}
+
+fn standing(user: &User<'_>, id: &str) -> Value {
+    user.get(&format!("/v1/policies/{id}/terms"))["standing"].take()
+}
+
+#[track_caller]
+fn assert_says(warnings: &str, words: &str) {
+    assert!(warnings.contains(words) && warnings.lines().count() == 1, "{warnings:?}");
+}
+
+#[test]
+fn a_cancellation_says_that_it_does_not_wait_for_a_last_day() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let record = json!({ "start_date": "2020-01-01", "end_date": "2090-06-30" });
+    let cancel = |id: &str, payload: Value| {
+        assert_eq!(publish(&operator, "policy_start", id, record.clone()), "");
+        publish(&operator, "policy_cancel", id, payload)
+    };
+
+    let earlier = cancel("A", json!({ "end_date": "2089-06-30" }));
+    assert_says(&earlier, "this cancels \"A\" from today, not after its last day, 2089-06-30");
+    assert_eq!(standing(&operator, "A"), "cancelled");
+    assert_says(&cancel("B", json!({ "end_date": "2090-06-30" })), "not after its last day");
+
+    assert_eq!(cancel("C", json!({})), "");
+    assert_eq!(cancel("D", record.clone()), "");
+    assert_eq!(cancel("E", json!({ "end_date": "2021-06-30" })), "");
+}
+
+#[test]
+fn the_author_and_the_approver_of_an_early_cancellation_are_both_warned() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let ann = operator.add("ann", "editor");
+    let kim = operator.add("kim", "approver");
+    start(&operator, "A", "2020-01-01");
+    decide(&kim, "approve", "A");
+
+    let proposal = publish(&ann, "policy_cancel", "A", json!({ "end_date": "2090-06-30" }));
+    assert_says(&proposal, "if approved, this cancels \"A\" from today");
+    assert_says(&decide(&kim, "approve", "A"), "this cancels \"A\" from today");
+}
+
+#[test]
+fn new_days_of_a_canceled_policy_say_that_it_stays_canceled() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    start(&operator, "A", "2020-01-01");
+    publish(&operator, "policy_cancel", "A", json!({}));
+    let update = |payload: Value| publish(&operator, "policy_update", "A", payload);
+
+    assert_eq!(update(json!({ "title": "Corrected" })), "");
+    assert_says(&update(json!({ "start_date": "2089-01-01" })), "\"A\" stays canceled");
+    assert_says(&update(json!({ "end_date": "2091-01-01" })), "\"A\" stays canceled");
+    let amendment = update(json!({ "fasti:from": "2090-01-01", "limit": 5 }));
+    assert_says(&amendment, "the amendment from 2090-01-01 binds no office");
+    assert_eq!(standing(&operator, "A"), "cancelled");
+
+    start(&operator, "A", "2089-02-01");
+    assert_eq!(standing(&operator, "A"), "upcoming");
+}
+
+#[test]
+fn a_status_is_named_as_ignored_unless_the_policy_has_it() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    start(&operator, "A", "2020-01-01");
+    let send =
+        |kind: &str, status: &str| publish(&operator, kind, "A", json!({ "fasti:status": status }));
+
+    assert_says(&send("policy_update", "cancelled"), "publish policy_cancel");
+    assert_says(&send("policy_update", "suspended"), "set fasti:suspended");
+    assert_eq!(standing(&operator, "A"), "in_force");
+
+    assert_eq!(send("policy_cancel", "cancelled"), "");
+    assert_eq!(send("policy_update", "cancelled"), "");
+    assert_says(&send("policy_update", "active"), "\"fasti:status\": ignored");
+}
+
+#[test]
+fn a_new_id_in_another_letter_case_names_the_existing_policy() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let token = operator.ok("POST /v1/tokens", json!({ "name": "core", "scope": "publisher" }));
+    let authorization = format!("Bearer {}", token["token"].as_str().unwrap());
+    let publisher = User { node: &node, authorization };
+
+    for (user, first, second) in [(&operator, "OB1", "ob1"), (&publisher, "HR-1", "Hr-1")] {
+        start(user, first, "2020-01-01");
+        let created = publish(user, "policy_start", second, json!({ "start_date": "2020-01-01" }));
+        assert_says(&created, &format!("{second:?} and {first:?} differ only in letter case"));
+        start(user, second, "2020-02-01");
+    }
+    start(&operator, "ob10", "2020-01-01");
+}
+
+#[test]
+fn revoking_a_running_successor_says_that_its_predecessor_does_not_return() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let kim = supersede(&operator, "2021-01-01");
+    let neither = "this leaves neither \"NEW\" nor its predecessor \"OLD\" in force: All offices";
+
+    let cancellation = publish(&operator, "policy_cancel", "NEW", json!({}));
+    assert_says(&cancellation, &format!("if approved, {neither}"));
+    assert_says(&decide(&kim, "revoke", "NEW"), neither);
+    assert_eq!(standing(&kim, "OLD"), "superseded");
+
+    // The predecessor also returns for the days on which its successor applied.
+    let both = "both \"OLD\" and its successor \"NEW\" in force: All offices, 2021-01-01 to ";
+    assert_says(&decide(&kim, "approve", "OLD"), both);
+    assert_eq!(standing(&kim, "OLD"), "in_force");
+}
+
+#[test]
+fn revoking_a_successor_before_its_first_day_has_no_warning() {
+    let node = TestNode::start();
+    let kim = supersede(&User::office(&node), "2090-01-01");
+    assert_eq!(decide(&kim, "revoke", "NEW"), "");
+    assert_eq!(standing(&kim, "OLD"), "in_force");
+}
+
+#[test]
+fn approving_a_superseded_policy_again_says_that_both_are_in_force() {
+    let node = TestNode::start();
+    let kim = supersede(&User::office(&node), "2021-01-01");
+    let both = "both \"OLD\" and its successor \"NEW\" in force: All offices, from 2021-01-01";
+    assert_says(&decide(&kim, "approve", "OLD"), both);
+    assert_eq!([standing(&kim, "OLD"), standing(&kim, "NEW")], ["in_force", "in_force"]);
+}
+
+#[test]
+fn correcting_a_predecessor_or_reversing_a_succession_has_no_warning() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let kim = supersede(&operator, "2021-01-01");
+    assert_eq!(publish(&operator, "policy_update", "OLD", json!({ "title": "Corrected" })), "");
+    assert_eq!(decide(&kim, "approve", "OLD"), "");
+
+    assert_eq!(warnings(&kim, "/v1/policies/OLD/approve", &json!({ "supersedes": ["NEW"] })), "");
+    assert_eq!([standing(&kim, "OLD"), standing(&kim, "NEW")], ["in_force", "superseded"]);
+}
+
+#[test]
+fn an_approval_that_does_not_bring_a_predecessor_back_says_so() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let kim = operator.add("kim", "approver");
+    start(&operator, "OLD", "2020-01-01");
+    start(&operator, "NEW", "2021-01-01");
+    kim.ok("POST /v1/policies/NEW/approve", json!({ "supersedes": ["OLD"] }));
+    decide(&kim, "revoke", "NEW");
+
+    assert_says(&decide(&kim, "approve", "OLD"), "\"OLD\" stays superseded");
+    assert_eq!(standing(&kim, "OLD"), "superseded");
+    decide(&kim, "approve", "OLD");
+    assert_eq!(standing(&kim, "OLD"), "in_force");
+}

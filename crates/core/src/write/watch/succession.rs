@@ -1,0 +1,75 @@
+//! Finds the predecessors and successors about which a command's effects on one policy need a warning.
+//!
+//! [`fasti_policy::effects::succession`] has the rules.
+
+use fasti_policy as policy;
+use fasti_policy::effects::{Facts, differs, succession};
+use fasti_replication::replica::Replica;
+
+use super::snapshot;
+use crate::state::CalendarState;
+use crate::state::snapshot::Snapshot;
+
+/// A policy before and after a command.
+pub(super) struct Act<'a> {
+    pub(super) log: &'a Replica,
+    pub(super) calendars: &'a CalendarState,
+    pub(super) uid: &'a str,
+    pub(super) before: &'a Snapshot,
+    pub(super) after: &'a Snapshot,
+    /// Whether the command approved this policy.
+    pub(super) is_approval: bool,
+}
+
+impl Act<'_> {
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let before = &self.before.adopted;
+        let after = &self.after.adopted;
+
+        let mut warnings = self.on_cancellation(before, after);
+        if warnings.is_empty()
+            && let Some(pending) = &self.after.pending
+        {
+            let was_pending = self.before.pending.as_ref().unwrap_or(before);
+            let possible = self.on_cancellation(was_pending, pending);
+            warnings.extend(possible.iter().map(|warning| format!("if approved, {warning}")));
+        }
+
+        warnings.extend(self.on_return());
+        let is_superseded = !after.timeline.successors.is_empty();
+        if self.is_approval && is_superseded && !differs(&before.content, &after.content) {
+            warnings.extend(succession::on_unchanged_approval(after, self.calendars.today()));
+        }
+        warnings
+    }
+
+    /// Names the predecessors that do not return if the policy is canceled or revoked.
+    fn on_cancellation(&self, before: &Facts, after: &Facts) -> Vec<String> {
+        let today = self.calendars.today();
+        if before.timeline.is_canceled(today) || !after.timeline.is_canceled(today) {
+            return Vec::new();
+        }
+
+        let predecessors = self.calendars.approvals().predecessors(self.uid);
+        let warning =
+            |uid: &String| succession::on_cancellation(before, after, &self.adopted(uid)?, today);
+        predecessors.filter_map(warning).collect()
+    }
+
+    /// Names the former successors that stay in force beside the policy.
+    fn on_return(&self) -> Vec<String> {
+        let before = &self.before.adopted;
+        let after = &self.after.adopted;
+        let is_kept = |id: &String| after.timeline.successors.iter().any(|later| later.id == *id);
+
+        let former = before.timeline.successors.iter().map(|later| &later.id);
+        let warning =
+            |id: &String| succession::on_return(before, after, &self.adopted(&policy::uid(id))?);
+        former.filter(|id| !is_kept(id)).filter_map(warning).collect()
+    }
+
+    /// Another policy after the command.
+    fn adopted(&self, uid: &str) -> Option<Facts> {
+        Some(snapshot(self.log, self.calendars, uid, None)?.adopted)
+    }
+}

@@ -1,0 +1,98 @@
+//! Warnings about an act that leaves neither a policy nor its successor in force, or both.
+//!
+//! A *successor* is a policy that was approved in the place of a *predecessor*. Once it has begun, it displaces the
+//! predecessor even if it is canceled or revoked. Only another approval of the predecessor ends that, and for all days.
+
+use fasti_base::ids::{OfficeId, OfficeIdentity};
+use jiff::civil::Date;
+
+use super::{Days, Facts, office_list};
+use crate::timeline::{Standing, Timeline};
+
+/// Warns if canceling or revoking a running successor, from `before` to `after`, does not bring its predecessor back.
+pub fn on_cancellation(
+    before: &Facts,
+    after: &Facts,
+    predecessor: &Facts,
+    today: Date,
+) -> Option<String> {
+    // The cancellation may still await approval, so the predecessor's timeline may lack it.
+    let mut timeline = predecessor.timeline.clone();
+    let successor = timeline.successors.iter_mut().find(|later| later.id == after.id)?;
+    successor.timeline.cancellations.clone_from(&after.timeline.cancellations);
+
+    let offices = offices_where(&[predecessor, before], |office| {
+        before.timeline.standing(office, today) == Standing::InForce
+            && after.timeline.standing(office, today) == Standing::Cancelled
+            && is_displaced_by_nothing(&timeline, office, today)
+    })?;
+    Some(format!(
+        "this leaves neither {:?} nor its predecessor {:?} in force: {offices}, from {today}; to bring the predecessor back, approve it again",
+        after.id, predecessor.id
+    ))
+}
+
+/// Warns if a predecessor returns, from `before` to `after`, on days on which its former successor is in force too.
+pub fn on_return(before: &Facts, after: &Facts, successor: &Facts) -> Option<String> {
+    let offices_on = |day| {
+        offices_where(&[before, after, successor], |office| {
+            before.timeline.standing(office, day) == Standing::Superseded
+                && after.timeline.standing(office, day) == Standing::InForce
+                && successor.timeline.standing(office, day) == Standing::InForce
+        })
+    };
+    let mut turning_days = before.timeline.standing_days();
+    turning_days.extend(after.timeline.standing_days());
+    turning_days.extend(successor.timeline.standing_days());
+
+    // The last overlap is the one that may still be running.
+    let runs = Days::runs(turning_days.into_iter().map(|day| (day, offices_on(day))));
+    let (days, offices) =
+        runs.into_iter().rev().find_map(|(days, offices)| Some((days, offices?)))?;
+    Some(format!(
+        "this puts both {:?} and its successor {:?} in force: {offices}, {days}",
+        after.id, successor.id
+    ))
+}
+
+/// Warns if approving a predecessor without a change does not bring it back, although its successor is canceled.
+///
+/// That is so for the first approval of a policy that was only published, because it repeats no earlier one.
+pub fn on_unchanged_approval(policy: &Facts, today: Date) -> Option<String> {
+    let timeline = &policy.timeline;
+    let is_canceled = |office: &OfficeIdentity| {
+        timeline.successor(office, today).is_some_and(|later| later.timeline.is_canceled(today))
+    };
+    let offices = offices_where(&[policy], |office| {
+        is_canceled(office) && is_displaced_by_nothing(timeline, office, today)
+    })?;
+    Some(format!(
+        "{:?} stays superseded, although no successor is in force: {offices}, from {today}; to bring it back, revoke the successor unless it is revoked, and approve this policy once more",
+        policy.id
+    ))
+}
+
+/// Whether a policy is superseded on a day on which none of its successors is in force.
+fn is_displaced_by_nothing(timeline: &Timeline, office: &OfficeIdentity, day: Date) -> bool {
+    let mut successors = timeline.successors.iter();
+    timeline.standing(office, day) == Standing::Superseded
+        && successors.all(|later| later.timeline.standing(office, day) != Standing::InForce)
+}
+
+/// Names the offices that pass a test, unless there are none.
+fn offices_where(policies: &[&Facts], test: impl Fn(&OfficeIdentity) -> bool) -> Option<String> {
+    let mut lists = policies.iter().map(|policy| &policy.offices);
+    let Some(members) = lists.find(|members| !members.is_empty()) else {
+        // These policies treat all offices alike.
+        let any_office = OfficeIdentity::from_first_key(OfficeId([0; 32]));
+        return test(&any_office).then(|| office_list(None));
+    };
+
+    let passed = members.iter().filter(|office| test(&office.identity));
+    let names: Vec<String> = passed.map(|office| office.name.clone()).collect();
+    match names.len() {
+        0 => None,
+        count if count == members.len() => Some(office_list(None)),
+        _ => Some(office_list(Some(&names))),
+    }
+}
