@@ -28,6 +28,7 @@ mod desired;
 mod failed_tests;
 mod finality;
 mod former;
+mod held_periods;
 mod interest;
 mod mailer;
 mod marks;
@@ -146,6 +147,8 @@ pub(crate) struct Outbox {
     confirmations_to_check: BTreeSet<String>,
     /// The UID after which [`Outbox::review`] continues to check the state that older releases stored. `None` once it is done.
     review_after: Option<String>,
+    /// The same for [`Outbox::check_earlier_holdings`], which follows that review.
+    holdings_checked_to: Option<String>,
     /// The events whose delivery or import ended in this step. Erasure checks the connectors' records of them.
     exchanged: BTreeSet<(SubscriptionId, String)>,
     /// The subscriptions that got another recipient in this step.
@@ -170,6 +173,7 @@ impl Outbox {
 
         let mut outbox = Self {
             review_after: None,
+            holdings_checked_to: None,
             redirected: BTreeSet::new(),
             rooms_checked_on: None,
             exchanged: BTreeSet::new(),
@@ -200,6 +204,7 @@ impl Outbox {
         }
 
         outbox.begin_review();
+        outbox.begin_holdings_check();
         Ok(outbox)
     }
 
@@ -390,7 +395,7 @@ impl Outbox {
 
     /// When [`Outbox::advance`] next has work, and a description of it. `Instant::default()` means at once.
     pub(crate) fn next_due(&self) -> Option<(Instant, &'static str)> {
-        if self.review_after.is_some() {
+        if self.review_after.is_some() || self.holdings_checked_to.is_some() {
             return Some((Instant::default(), "review older policies"));
         }
         if self.queues.is_empty() {

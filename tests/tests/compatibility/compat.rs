@@ -6,6 +6,7 @@ mod imports;
 mod interface;
 mod merges;
 mod network_document;
+mod periods;
 pub(crate) mod policies;
 mod release;
 

@@ -300,6 +300,29 @@ fn a_past_schedule_and_a_comparison_name_their_versions() {
 }
 
 #[test]
+fn a_list_of_earlier_days_names_the_approver_of_a_revoked_or_superseded_policy() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    run(core, "policy four-eyes off");
+    for (policy, first_day) in
+        [("GONE", "2020-01-01"), ("OLD", "2020-01-01"), ("NEW", "2022-01-01")]
+    {
+        publish(core, policy, json!({ "title": "Gifts", "start_date": first_day }));
+    }
+    for line in ["approve GONE", "revoke GONE", "approve OLD", "approve NEW --supersedes OLD"] {
+        run(core, &format!("policy {line}"));
+    }
+
+    let names_approver = |line: &str, policy: &str| {
+        let list = run(core, line);
+        list.lines().find(|row| row.starts_with(policy)).unwrap().contains("Core")
+    };
+    assert!(names_approver("policy list --on 2021-01-01", "GONE"));
+    assert!(names_approver("policy list --on 2021-01-01", "OLD"));
+    assert!(!names_approver("policy list", "GONE"), "it would read as the revocation's signer");
+}
+
+#[test]
 fn closing_an_office_keeps_its_receipts_and_its_missing_ones() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let [core, denver] = &mut cluster.nodes[..] else { unreachable!() };

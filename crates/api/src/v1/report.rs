@@ -19,6 +19,7 @@ mod hindsight;
 mod html;
 mod live;
 mod overview;
+mod periods;
 mod progress;
 mod schedule;
 mod schedule_stream;
@@ -42,7 +43,6 @@ use serde::Deserialize;
 use self::assembly::whole;
 use self::csv::csv;
 use self::html::{CSP, html};
-use self::live::Live;
 pub(crate) use self::overview::{OVERVIEW, overview};
 use self::schedule::{Days, Selection};
 pub use self::text::{dated_text, text};
@@ -192,8 +192,8 @@ pub(crate) async fn report(
         return Ok((Some(done), ReportResponse::Bundle(Binary(proof.encode().into()))));
     }
 
-    let mut selection = Selection { days, live: Live::of_offices(&app).await? };
     if parameters.schedule {
+        let selection = Selection::read(&app.handle, &as_of, days).await?;
         let schedule = stream_schedule(&app, parameters, as_of, selection).await?;
         return Ok((Some(audit::did("exported a report")), schedule));
     }
@@ -202,26 +202,18 @@ pub(crate) async fn report(
     let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
 
-    // The HTML report opens with the schedule, whose rows need the present state of systems and rooms.
-    let has_schedule = matches!(parameters.format, Some(Format::Html));
-    if has_schedule && report.report.as_of == AsOf::Now {
+    // The HTML report opens with the schedule.
+    let mut selection = None;
+    if let Some(Format::Html) = parameters.format {
+        let mut schedule = Selection::read(&app.handle, &report.report.as_of, None).await?;
         let uids = report.report.policies.iter().map(|report| report.policy.uid.clone());
-        selection.live.read_policies(&app.handle, &Vec::from_iter(uids)).await?;
+        schedule.live.read_policies(&app.handle, &Vec::from_iter(uids)).await?;
+        selection = Some(schedule);
     }
 
-    let rendering = move || render(&report, &parameters, &selection);
+    let rendering = move || render(&report, &parameters, selection.as_ref());
     let report = app.handle.aside(rendering).await??;
     Ok((Some(audit::did("exported a report")), report))
-}
-
-/// Whether a schedule is as of now, and has a day that is not over.
-async fn is_present(app: &AppState, as_of: &AsOf, days: Option<&Days>) -> Result<bool, Problem> {
-    if *as_of != AsOf::Now {
-        return Ok(false);
-    }
-    let Some(days) = days else { return Ok(true) };
-    let today = app.handle.ask(PolicySettings).await?.today;
-    Ok(today.parse().is_ok_and(|today: Date| today <= *days.end()))
 }
 
 async fn stream_schedule(
@@ -234,9 +226,7 @@ async fn stream_schedule(
         Some(days) => Some(nearest_day(app, &as_of, days).await?),
         None => None,
     };
-    let is_present = is_present(app, &as_of, selection.days.as_ref()).await?;
-    let request =
-        schedule_stream::Request { policy: parameters.policy, as_of, on, is_present, selection };
+    let request = schedule_stream::Request { policy: parameters.policy, as_of, on, selection };
 
     if let Some(Format::Csv) = parameters.format {
         let prefix = if parameters.bom { BYTE_ORDER_MARK.to_string() } else { String::new() };
@@ -263,7 +253,7 @@ async fn nearest_day(app: &AppState, as_of: &AsOf, days: &Days) -> Result<Date, 
 fn render(
     report: &DatedReport,
     parameters: &ReportParameters,
-    selection: &Selection,
+    selection: Option<&Selection>,
 ) -> Result<ReportResponse, Problem> {
     Ok(match parameters.format.unwrap_or(Format::Json) {
         Format::Csv => {
@@ -275,6 +265,7 @@ fn render(
         }
         Format::Text => ReportResponse::Text(PlainText(dated_text(report).into())),
         Format::Html => {
+            let selection = selection.ok_or_else(Problem::unexpected)?;
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
             ReportResponse::Html((policy, Html(html(report, selection).into())))
         }

@@ -50,14 +50,17 @@ impl Core {
         Some((graph.node(at).hash, graph.author(at)))
     }
 
-    /// The entry at a position, if it is a valid receipt.
+    /// The entry at a position, if it is a valid receipt. Hashes that name no entry, such as those of periods, are left out.
     pub fn receipt_at(&self, position: u64) -> Option<Receipt> {
         let at = u32::try_from(position).ok().filter(|at| *at < self.log.graph().len())?;
         if self.log.graph().node(at).kind != RECEIPT || !self.log.is_accepted(at) {
             return None;
         }
         match self.log.statement(at)? {
-            Statement::Receipt(receipt) => Some(receipt),
+            Statement::Receipt(mut receipt) => {
+                receipt.confirmed.retain(|hash| self.log.graph().index(hash).is_some());
+                Some(receipt)
+            }
             _ => None,
         }
     }

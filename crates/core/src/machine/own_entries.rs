@@ -22,9 +22,14 @@ impl Core {
             let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };
             receipts.push(log, calendars, pages, due, now);
         }
-        for (entry, uid) in outbox.take_confirmed(log, calendars, recent) {
+
+        let confirmed = outbox.take_confirmed(log, calendars, recent);
+        for (entry, uid) in confirmed.entries {
             let due = DueClaim { claim: Claim::Confirmed, uid: &uid, entry };
             receipts.push(log, calendars, pages, due, now);
+        }
+        for claim in confirmed.periods {
+            receipts.push_period(log, calendars, pages, claim, now);
         }
 
         // The network's Automerge document needs these two kinds.

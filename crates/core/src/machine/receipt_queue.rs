@@ -4,6 +4,8 @@
 //! this office's systems have *confirmed* it. Reports use receipts as proof. Claims wait in a queue, with a row for each
 //! policy. After a short delay, [`ReceiptQueue::peek`] builds one receipt from them, and [`ReceiptQueue::write`] appends it.
 //!
+//! A third claim says that the systems hold one [period](periods) of a version, such as an amendment or a revocation.
+//!
 //! The queue is committed together with the entries that it names, so a crash loses no receipt. It waits while the node
 //! cannot write, for example until feature level 2 is activated.
 //!
@@ -25,9 +27,12 @@ use serde::{Deserialize, Serialize};
 use crate::model::network_document::JoinEntries;
 use crate::state::CalendarState;
 use crate::state::rules::erased_entries;
+use crate::state::rules::periods::{self, PeriodClaim};
 
 /// Followed by the hash of a policy's UID, which an erasure need not destroy.
 const PREFIX: &[u8] = b"receipts/due/";
+/// Followed by the entry and the digest of a [`PeriodClaim`]. These rows have no value.
+const PERIOD_PREFIX: &[u8] = b"receipts/due-periods/";
 
 const DELAY_MIN: u64 = 500 * MILLISECOND;
 /// Offices write at different times, because concurrent receipts all become parents of the next entry.
@@ -76,11 +81,15 @@ struct Row {
 impl ReceiptQueue {
     pub(super) fn open(pages: &Pages, seed: u64, now: Instant) -> Self {
         // Rows from before the restart are due at once. Only the first row is read.
-        let mut due = None;
-        pages.each(Table::Meta, PREFIX, |key, _| {
-            due = key.starts_with(PREFIX).then_some(now);
-            false
-        });
+        let has_rows = |prefix: &[u8]| {
+            let mut is_found = false;
+            pages.each(Table::Meta, prefix, |key, _| {
+                is_found = key.starts_with(prefix);
+                false
+            });
+            is_found
+        };
+        let due = (has_rows(PREFIX) || has_rows(PERIOD_PREFIX)).then_some(now);
         Self { due, join: None, rng: Rng(seed) }
     }
 
@@ -128,6 +137,22 @@ impl ReceiptQueue {
         self.schedule(log, now);
     }
 
+    /// Queues the claim for a period, unless this office has made it.
+    pub(super) fn push_period(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        pages: &mut Pages,
+        claim: PeriodClaim,
+        now: Instant,
+    ) {
+        let key = [PERIOD_PREFIX, &claim.entry.to_be_bytes(), &claim.digest.0].concat();
+        if pages.read(Table::Meta, &key).is_none() && is_period_needed(log, calendars, claim) {
+            pages.put(Table::Meta, &key, Vec::new());
+            self.schedule(log, now);
+        }
+    }
+
     /// Queues a receipt for one of an erased policy's entries, unless any office has named one.
     pub(super) fn push_erased(
         &mut self,
@@ -165,7 +190,7 @@ impl ReceiptQueue {
 
     /// The receipt for the first rows of the queue. It is empty if none of them needs one anymore.
     pub(super) fn peek(&self, log: &Replica, calendars: &CalendarState, pages: &Pages) -> Batch {
-        let FirstRows { keys, entries, is_last } = first_rows(log, pages);
+        let FirstRows { mut keys, entries, mut is_last } = first_rows(log, pages);
         let Row { mut stored, mut confirmed } = entries;
         stored.retain(|at| is_needed(log, calendars, Claim::Stored, *at));
         confirmed.retain(|at| is_needed(log, calendars, Claim::Confirmed, *at));
@@ -175,13 +200,37 @@ impl ReceiptQueue {
             stored.extend(erased_entries::unnamed(log, calendars, &About(policy)));
         }
 
+        // Periods follow the confirmations of their versions, in the room that those and the marker leave.
+        let mut digests = Vec::new();
+        if is_last {
+            let room = RECEIPT_ENTRIES_MAX - stored.len().max(confirmed.len() + 1);
+            let mut rows = first_periods(pages, room + 1);
+            is_last = rows.len() <= room;
+            rows.truncate(room);
+
+            for (key, claim) in rows {
+                keys.push(key);
+                if is_period_needed(log, calendars, claim) {
+                    stored.push(claim.entry);
+                    digests.push(claim.digest);
+                }
+            }
+        }
+
         // Any receipt descends from all stored entries, so only an empty one needs an entry for the join.
         let is_empty = stored.is_empty() && confirmed.is_empty();
         if is_empty && let Some(join) = &self.join {
             stored.extend(entry_for_join(log, join));
         }
 
-        let receipt = Receipt { stored: hashes(log, &stored), confirmed: hashes(log, &confirmed) };
+        let mut confirmed = hashes(log, &confirmed);
+        confirmed.extend(digests);
+        if !confirmed.is_empty() {
+            confirmed.push(periods::marker());
+            confirmed.sort();
+        }
+
+        let receipt = Receipt { stored: hashes(log, &stored), confirmed };
         Batch { receipt, keys, is_last }
     }
 
@@ -232,10 +281,10 @@ fn first_rows(log: &Replica, pages: &Pages) -> FirstRows {
             return false;
         }
 
-        // Stop unless a full row would fit. For an erased policy, `peek` adds one more entry to the row's.
+        // Stop unless a full row and the marker would fit. For an erased policy, `peek` adds one more entry to the row's.
         let erased_max = if has_erasures { keys.len() + 1 } else { 0 };
         let longest_list = (entries.stored.len() + erased_max).max(entries.confirmed.len());
-        if longest_list + QUEUED_MAX > RECEIPT_ENTRIES_MAX {
+        if longest_list + QUEUED_MAX >= RECEIPT_ENTRIES_MAX {
             is_last = false;
             return false;
         }
@@ -247,6 +296,32 @@ fn first_rows(log: &Replica, pages: &Pages) -> FirstRows {
         true
     });
     FirstRows { keys, entries, is_last }
+}
+
+/// The first claims for periods in the queue, with the keys of their rows.
+fn first_periods(pages: &Pages, limit: usize) -> Vec<(Vec<u8>, PeriodClaim)> {
+    let mut rows = Vec::new();
+    pages.each(Table::Meta, PERIOD_PREFIX, |key, _| {
+        let Some(claim) = key.strip_prefix(PERIOD_PREFIX) else { return false };
+        if let Some((entry, digest)) = claim.split_first_chunk()
+            && let Ok(digest) = digest.try_into()
+        {
+            let entry = Index::from_be_bytes(*entry);
+            rows.push((key.to_vec(), PeriodClaim { entry, digest: EntryHash(digest) }));
+        }
+        rows.len() < limit
+    });
+    rows
+}
+
+/// Whether this office has yet to sign for a period.
+fn is_period_needed(log: &Replica, calendars: &CalendarState, claim: PeriodClaim) -> bool {
+    let has_claim = |receipt: Index| {
+        log.graph().author(receipt) == log.office()
+            && periods::confirmed_in(log, receipt).contains(&claim.digest)
+    };
+    let receipts = calendars.receipts().naming(claim.entry, Claim::Stored);
+    log.is_accepted(claim.entry) && !receipts.into_iter().rev().any(has_claim)
 }
 
 /// Whether this office has yet to make a claim about an entry.

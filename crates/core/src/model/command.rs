@@ -74,6 +74,7 @@ pub use crate::model::cards::{
     CardChoice, CardConflict, CardDays, CardTime, ConflictCard, ConflictCards,
 };
 pub use crate::model::collisions::{Collision, CollisionKind, CollisionQuery, PendingCollisions};
+pub use crate::model::confirmations::{ConfirmationState, PeriodConfirmation, PeriodSubject};
 pub use crate::model::deliveries::{SkippedSystem, SkippedSystems};
 pub use crate::model::members::{
     AcceptIntroduction, FormerAddresses, Introduce, KeyView, OfficeView, Offices, ReplaceKey,

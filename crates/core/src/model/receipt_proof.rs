@@ -270,6 +270,12 @@ impl ReceiptProof {
 
         for entry in entries.values_mut() {
             entry.claims.sort_by_key(|claim| (claim.by.time, claim.by.entry));
+
+            // Each receipt for one of a version's periods names it as stored again.
+            let mut receivers = BTreeSet::new();
+            entry.claims.retain(|claim| {
+                claim.claim != ClaimKind::Received || receivers.insert(claim.by.office)
+            });
         }
         Ok(())
     }

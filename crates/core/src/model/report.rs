@@ -4,7 +4,7 @@ use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{AsOf, Compliance, DraftSummary, PolicyView, SignatureView, WrittenView};
+use super::{AsOf, Compliance, DraftSummary, EvidenceView, PolicyView, SignatureView, WrittenView};
 use crate::model::evidence::Evidence;
 
 requests! {
@@ -162,26 +162,6 @@ pub struct OfficeEvidence {
     pub signed_off: Option<EvidenceView>,
     /// Whether the version is current, and the office has an overdue sign-off request.
     pub overdue: bool,
-}
-
-/// A signed statement in a report.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(rename = "Evidence")]
-pub struct EvidenceView {
-    /// The time by the office's clock (Unix milliseconds).
-    pub time: i64,
-    /// The entry's hash. Null for an acknowledgment from an office that could not write receipts.
-    pub entry: Option<EntryHash>,
-    /// Whether the office's removal voided the entry.
-    pub cut_off: bool,
-    /// Sign-offs only: the user, if the office recorded one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    pub person: Option<String>,
-    /// Sign-offs only: the note, if there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    pub note: Option<String>,
 }
 
 /// Evidence that an office held a version of a policy.

@@ -13,10 +13,19 @@ const GRACE_TAG: &str = "+grace";
 const NAMES_TAG: &str = "+names";
 const ADOPTED_TAG: &str = "+adopted";
 const STAGES_TAG: &str = "+stages";
+const PERIODS_TAG: &str = "+periods";
 
 /// The tags of this release's bundles, in the order in which they are written.
-const TAGS: &[&str] =
-    &[STAGES_TAG, ADOPTED_TAG, NAMES_TAG, GRACE_TAG, SELECTIONS_TAG, TIMELINES_TAG, REPORT_TAG];
+const TAGS: &[&str] = &[
+    PERIODS_TAG,
+    STAGES_TAG,
+    ADOPTED_TAG,
+    NAMES_TAG,
+    GRACE_TAG,
+    SELECTIONS_TAG,
+    TIMELINES_TAG,
+    REPORT_TAG,
+];
 
 /// The rules that have changed between releases, each with the release that introduced it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +49,8 @@ pub(crate) struct ReportRules {
     pub(crate) has_adopted_facts: bool,
     /// 0.7: the report has each policy's stage, and its state and standing agree with that stage.
     pub(crate) has_stages: bool,
+    /// After 0.7: the report has the confirmations of amendments and endings, and the offices with unapproved values.
+    pub(crate) has_periods: bool,
 }
 
 /// The differences between two contents that do not make a new version.
@@ -65,6 +76,7 @@ impl ReportRules {
         has_current_names: true,
         has_adopted_facts: true,
         has_stages: true,
+        has_periods: true,
     };
 
     /// The rules for a bundle with this version.
@@ -88,6 +100,7 @@ impl ReportRules {
             has_current_names: has_tag(NAMES_TAG),
             has_adopted_facts: has_tag(ADOPTED_TAG),
             has_stages: has_tag(STAGES_TAG),
+            has_periods: has_tag(PERIODS_TAG),
         }
     }
 

@@ -10,8 +10,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    ApprovalView, Approve, PolicyStage, PolicyView, ReasonView, Reject, SignOff, SignOffView,
-    SignatureView,
+    ApprovalView, Approve, PeriodConfirmation, PolicyStage, PolicyView, ReasonView, Reject,
+    SignOff, SignOffView, SignatureView,
 };
 
 requests! {
@@ -235,6 +235,10 @@ pub struct DatedPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ApprovalView")]
     pub adopted: Option<ApprovalView>,
+    /// The approval of a superseded or revoked version, which `approved` no longer has. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "SignatureView")]
+    pub former_approval: Option<SignatureView>,
     /// `content` with the amendments that apply today. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "super::EventText")]
@@ -401,6 +405,13 @@ pub struct Compliance {
     /// The same for the offices that had closed by the report's day. Absent in an overview, and if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_offices: Vec<OfficeDuties>,
+    /// Whether each office's systems took the adopted terms, each amendment and each ending so far. Absent if there are none, and
+    /// in a bundle from release 0.7 or earlier.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub confirmations: Vec<PeriodConfirmation>,
+    /// The names of the offices whose last confirmation is of unapproved values. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unapproved_at: Vec<String>,
     /// The edits that an auditor should review, oldest first.
     pub flags: Vec<FlagView>,
     /// The labels of the fields whose concurrent values await a decision.
@@ -408,8 +419,8 @@ pub struct Compliance {
     /// The keys that admins gave to offices in place of stolen or lost ones, oldest first. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_replacements: Vec<KeyReplacement>,
-    /// The key that signed an entry in `holders` or in a version's evidence, by the entry's hash. Only for entries that
-    /// were not signed with the listed office's key. Absent if there are none.
+    /// The key that signed an entry in `holders`, `confirmations` or a version's evidence, by the entry's hash. Only for entries
+    /// that were not signed with the listed office's key. Absent if there are none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "BTreeMap<String, OfficeId>")]
     pub evidence_keys: BTreeMap<EntryHash, OfficeId>,

@@ -19,6 +19,7 @@ use super::revision;
 use super::row::{Holding, Row};
 use crate::model::systems::{Attempt, DeliveryState};
 use crate::state::CalendarState;
+use crate::state::rules::periods::PeriodClaim;
 use crate::state::rules::{effective, history, policies};
 
 /// The edits and approvals whose content a new attempt carries. A meeting or a deadline carries its policy's.
@@ -35,6 +36,14 @@ pub(crate) fn carried_entries(
     if entries.is_empty() { history::heads(log, calendars, &uid) } else { Vec::from_iter(entries) }
 }
 
+/// What this office's systems hold of the policies that a step affected.
+#[derive(Default)]
+pub(crate) struct Confirmations {
+    /// The entries of versions, with their policies' UIDs.
+    pub(crate) entries: Vec<(Index, String)>,
+    pub(crate) periods: Vec<PeriodClaim>,
+}
+
 /// One system's state of a policy.
 struct SystemCopy {
     /// Whether a delivery of the policy or of a part is queued.
@@ -44,18 +53,18 @@ struct SystemCopy {
 }
 
 impl Outbox {
-    /// The confirmed entries of the policies that this step affected, with their UIDs. Its changes must be queued.
+    /// Checks the policies that this step affected. Its changes must be queued.
     pub(crate) fn take_confirmed(
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
         recent: &mut RecentPolicies,
-    ) -> Vec<(Index, String)> {
+    ) -> Confirmations {
         let affected = std::mem::take(&mut self.confirmations_to_check);
         let policies: BTreeSet<String> =
             affected.iter().filter_map(|uid| self.policy_of(calendars, uid)).collect();
 
-        let mut confirmed = Vec::new();
+        let mut confirmed = Confirmations::default();
         for uid in &policies {
             let copies = self.system_copies(log, calendars, recent, uid);
             let accepted: BTreeSet<Index> =
@@ -64,8 +73,14 @@ impl Outbox {
                 let is_awaited =
                     copies.iter().any(|copy| copy.is_outstanding && !copy.entries.contains(&at));
                 if !is_awaited {
-                    confirmed.push((at, uid.clone()));
+                    confirmed.entries.push((at, uid.clone()));
                 }
+            }
+
+            if !copies.is_empty() {
+                let policy = recent.read(log, calendars, uid, DeliveryState::Settled);
+                confirmed.periods.extend(self.held_period(&policy));
+                recent.keep(policy);
             }
         }
         confirmed

@@ -58,13 +58,17 @@ impl Outbox {
     /// Reviews the next policies. Returns their last edits and their approvals, which may lack this office's signed receipt.
     pub(crate) fn review(&mut self, cx: StepContext<'_>) -> Vec<(Index, String)> {
         let StepContext { log, calendars, now, .. } = cx;
-        let Some(after) = &self.review_after else { return Vec::new() };
+        let Some(after) = &self.review_after else {
+            self.check_earlier_holdings(cx);
+            return Vec::new();
+        };
         let uids = policies::uids_after(log, calendars, after, POLICIES_PER_STEP);
         let may_have_more = uids.len() == POLICIES_PER_STEP;
         self.review_after = if may_have_more { uids.last().cloned() } else { None };
         self.pages.put_as(Table::Meta, CURSOR, &self.review_after);
         if self.review_after.is_none() {
             self.pages.remove_all(Table::Meta, OLD_ROWS);
+            self.check_earlier_holdings(cx);
         }
 
         let mut versions = Vec::new();

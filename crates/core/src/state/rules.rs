@@ -3,7 +3,7 @@
 //!
 //! | Subject | Start with | Also |
 //! |---|---|---|
-//! | A policy's state | `record` | `lifecycle`, `adoption`, `effective`, `succession`, `policies` |
+//! | A policy's state | `record` | `lifecycle`, `adoption`, `effective`, `succession`, `periods`, `policies` |
 //! | Who may act | `permissions` | `staff`, `four_eyes`, `side_approval` |
 //! | Meetings and private events | `meetings` | `privacy` |
 //! | Booking rooms | `bookings` | `wanted`, `invitations`, `meeting_rooms`, `room_status`, `room_zones`, `collisions` |
@@ -28,6 +28,7 @@ pub(crate) mod meeting_rooms;
 pub(crate) mod meetings;
 pub mod names;
 pub(crate) mod office_names;
+pub(crate) mod periods;
 pub(crate) mod permissions;
 pub(crate) mod policies;
 pub(crate) mod privacy;

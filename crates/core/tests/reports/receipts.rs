@@ -1,6 +1,7 @@
 //! Receipts, confirmations and sign-offs, and the report and short proof that are built from them.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod periods;
 mod proofs;
 mod sign_offs;
 
@@ -15,7 +16,9 @@ use fasti_core::level::Level;
 use fasti_core::message::Message;
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
 use fasti_core::policy::PolicyEvent;
-use fasti_core::proof::{Check, ClaimKind, ReceiptProof, ReceiptProofError, Record};
+use fasti_core::proof::{
+    Check, ClaimKind, Evidence, ReceiptProof, ReceiptProofError, Record, Verified,
+};
 use fasti_core::receipts::{self, Receipt};
 use fasti_core::row::{Rejection, Verdict};
 use fasti_core::statement::{RECEIPT, Remove, Role, Statement, Succeed};
@@ -77,6 +80,10 @@ fn row(version: &VersionReport, office: OfficeId) -> &OfficeEvidence {
 /// The report that an outsider computes from a bundle.
 fn from_bundle(world: &mut World, at: OfficeId, policy: Option<&str>, as_of: AsOf) -> ReportView {
     let evidence = world.ask(at, EvidenceQuery { policy: policy.map(Into::into), as_of }).unwrap();
+    verified(world, at, &evidence).report
+}
+
+fn verified(world: &World, at: OfficeId, evidence: &Evidence) -> Verified {
     let mut check = Check::default();
     check.take(Record::Question(evidence.question.clone(), evidence.signature)).unwrap();
     let take = |record| {
@@ -88,9 +95,9 @@ fn from_bundle(world: &mut World, at: OfficeId, policy: Option<&str>, as_of: AsO
         check.take(Record::Notice(notice.clone())).unwrap();
     }
     if evidence.question.has_legacy_report() {
-        return check.judge().unwrap().report.clone();
+        return check.judge().unwrap().clone();
     }
-    check.finish().unwrap().report
+    check.finish().unwrap()
 }
 
 fn sign_off(

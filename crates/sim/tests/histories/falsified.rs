@@ -8,13 +8,15 @@ use super::oracles::answers::{self, Answered, Policy, Upload};
 use super::oracles::copies::{self, Originals};
 use super::oracles::documents::{self, Unadopted, Urls};
 use super::oracles::erasure::Texts;
+use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
 use super::oracles::outcomes::{Sent, SentTimes};
 use super::oracles::rooms::{self, Locations};
 use super::oracles::{Fault, Findings, Rule, own_values, read_back};
 use super::step::Office::{Boston, Core};
 use super::step::{
-    Actor, Connection, Edit, FIRST_DAY, Invitation, Office, Operation, ROOM, User, ZONE,
+    Actor, Connection, Edit, FIRST_DAY, Filter, Format, Invitation, Office, Operation, ROOM, User,
+    Version, ZONE,
 };
 use super::views;
 use super::world::{Response, World, items};
@@ -38,6 +40,20 @@ fn a_booking_of_another_zones_day_is_found() {
         );
         world.settle();
         rooms::check_day(&mut world, ROOM, Core.zone(), day, findings);
+    });
+}
+
+#[test]
+fn a_confirmation_of_terms_that_a_receiver_lacks_is_found() {
+    let (mut world, _) = start();
+    world.add_webhook(Boston, Version::Effective, Format::Plain, Filter::default());
+    world.wait(10);
+    assert_finds(evidence::OVERCOUNT, [1, 2], |limit, findings| {
+        let mut systems = world.systems.borrow_mut();
+        let records = systems.webhooks[0].records.get_mut("policy-A").unwrap();
+        records.last_mut().unwrap().body["payload"]["limit"] = json!(limit);
+        drop(systems);
+        Audits::default().check(&mut world, findings);
     });
 }
 

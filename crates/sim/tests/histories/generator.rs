@@ -1,6 +1,7 @@
 //! Turns a seed into a history. It never looks at the product, so a seed means the same in every version.
 
 mod apps;
+mod audits;
 mod calendars;
 mod clients;
 mod drafts;
@@ -163,6 +164,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.maybe_settle_rivals(seed);
         generator.steps.push(Step::RestoreReceivers);
         generator.book_whole_days(seed);
+        generator.maybe_audit(seed);
     }
     generator.steps
 }

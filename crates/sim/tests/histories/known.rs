@@ -1,16 +1,13 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, offices};
+use super::oracles::Fault;
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // An office is removed before its systems confirm a policy. A schedule of past days then has "2 of 2" confirmed, not "2 of 3".
-    (offices::REPORT, &[5_397_201_473_977, 5_397_201_473_989]),
-];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))

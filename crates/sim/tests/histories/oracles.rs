@@ -9,6 +9,7 @@ pub(crate) mod copies;
 pub(crate) mod documents;
 pub(crate) mod effects;
 pub(crate) mod erasure;
+pub(crate) mod evidence;
 pub(crate) mod filters;
 pub(crate) mod invitations;
 pub(crate) mod meetings;
@@ -45,6 +46,7 @@ pub(crate) enum Rule {
     OutputsAgree,
     AdoptedFactsStay,
     PastStays,
+    ReportsAreTrue,
     HistoryDoesNotMatter,
     FiltersSelect,
     WritesReadBack,
@@ -130,6 +132,7 @@ impl fmt::Display for Fault {
             Rule::OutputsAgree => "All outputs agree",
             Rule::AdoptedFactsStay => "A pending change alters no fact about an adopted version",
             Rule::PastStays => "A renamed or closed office keeps its past, and blocks no update",
+            Rule::ReportsAreTrue => "A report is true of the receivers' records at its time",
             Rule::HistoryDoesNotMatter => "An old subscriber holds the same records as a new one",
             Rule::WritesReadBack => "A write reads back, or the writer is told why not",
             Rule::FiltersSelect => "A filter selects the matching changes",

@@ -8,9 +8,9 @@ use super::run::{ANSWERED, run};
 use super::sample::{approve, bob, decide, publish, replace, start, update, webhook};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
-    Actor, BookingRoute, Connection, Crash, DayBooking, DraftStep, Edit, Ending, Fidelity, Filter,
-    Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Revision, Session, Step, User,
-    Version, Writer, ZONE,
+    Actor, AuditStep, BookingRoute, Connection, Crash, DayBooking, DraftStep, Edit, Ending,
+    Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Revision,
+    Session, Step, User, Version, Writer, ZONE,
 };
 use super::{known, long_text};
 
@@ -621,6 +621,104 @@ fn a_meeting_is_rescheduled_twice_while_a_later_first_day_is_pending() {
         update(&json!({ "start_date": "2090-04-02" })),
         reschedule(14),
         reschedule(15),
+    ]);
+}
+
+const READ_REPORTS: Step = Step::Audit(AuditStep::ReadReports);
+
+fn effective_webhook(office: Office) -> Step {
+    Step::Webhook(office, Version::Effective, Format::Plain)
+}
+
+#[test]
+fn reports_of_the_past_outlast_an_office_whose_systems_never_confirmed() {
+    // Boston's only system wants approved versions, and gets none.
+    let unserved = Step::Webhook(Boston, Version::Approved, Format::Plain);
+    assert_passes(&[effective_webhook(Core), unserved, start(), Step::CloseOffice(Boston)]);
+}
+
+#[test]
+fn reports_of_the_past_outlast_an_office_that_confirmed_no_approval() {
+    assert_passes(&[
+        effective_webhook(Core),
+        Step::Webhook(Boston, Version::Working, Format::Plain),
+        start(),
+        Step::Outage(Boston),
+        update(&json!({ "limit": 2 })),
+        approve(),
+        update(&json!({ "limit": 3 })),
+        decide(Actor(Denver, User::Ann), "revoke"),
+        Step::CloseOffice(Boston),
+    ]);
+}
+
+#[test]
+fn reports_of_the_past_ignore_later_subscriptions() {
+    assert_passes(&[
+        effective_webhook(Core),
+        Step::Audit(AuditStep::AddTrial { office: Boston, is_failing: true }),
+        start(),
+        READ_REPORTS,
+        Step::Audit(AuditStep::RemoveTrials),
+        READ_REPORTS,
+        Step::Audit(AuditStep::AddTrial { office: Denver, is_failing: false }),
+        READ_REPORTS,
+    ]);
+}
+
+#[test]
+fn reports_count_no_system_that_missed_an_amendment() {
+    assert_passes(&[
+        effective_webhook(Core),
+        effective_webhook(Boston),
+        start(),
+        update(&json!({ "limit": 75, "fasti:from": "2090-03-21" })),
+        approve(),
+        Step::Outage(Boston),
+        Step::Wait { days: 1 },
+        READ_REPORTS,
+        Step::Wait { days: 1 },
+        Step::Check,
+        READ_REPORTS,
+    ]);
+}
+
+#[test]
+fn reports_count_the_systems_that_dropped_a_revoked_policy() {
+    assert_passes(&[
+        effective_webhook(Core),
+        effective_webhook(Boston),
+        start(),
+        approve(),
+        Step::Outage(Boston),
+        decide(Actor(Denver, User::Ann), "revoke"),
+        READ_REPORTS,
+    ]);
+}
+
+#[test]
+fn reports_name_old_sign_offs_and_unapproved_values() {
+    assert_passes(&[
+        webhook(),
+        start(),
+        approve(),
+        decide(bob(Boston), "sign-off"),
+        update(&json!({ "limit": 10 })),
+        approve(),
+        update(&json!({ "limit": 20 })),
+        READ_REPORTS,
+    ]);
+}
+
+#[test]
+fn reports_name_an_open_conflict() {
+    assert_passes(&[
+        start(),
+        Step::Isolate(Boston),
+        edit_by(bob(Boston), json!({ "title": "Trips" })),
+        edit_by(bob(Core), json!({ "title": "Tours" })),
+        Step::Reconnect,
+        READ_REPORTS,
     ]);
 }
 

@@ -1,6 +1,7 @@
 //! Performs a history, and has the oracles look at each step.
 
 mod apps;
+mod audits;
 mod calendars;
 mod clients;
 mod drafts;
@@ -30,6 +31,7 @@ use super::oracles::conflicts::{self, Open};
 use super::oracles::copies::{self, Originals};
 use super::oracles::documents::{Unadopted, Urls};
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
+use super::oracles::evidence::Audits;
 use super::oracles::filters::{self, Matches};
 use super::oracles::invitations::Responses;
 use super::oracles::merges::{Partition, Written};
@@ -98,6 +100,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         guest_responses: Responses::default(),
         roaming: Roaming::default(),
         apps: None,
+        audits: Audits::default(),
         has_forked: false,
     };
     let result = catch_unwind(AssertUnwindSafe(|| {
@@ -205,6 +208,7 @@ struct Run {
     guest_responses: Responses,
     roaming: Roaming,
     apps: Option<Apps>,
+    audits: Audits,
     has_forked: bool,
 }
 
@@ -254,6 +258,7 @@ impl Run {
             }
             Step::EditInClient(edit) => self.edit_in_client(edit),
             Step::Draft(step) => self.perform_draft_step(step),
+            Step::Audit(step) => self.perform_audit_step(*step),
             Step::SyncClient(by) => return self.sync_client(*by),
             Step::UseTextUrls(office) => return self.use_text_urls(*office),
             Step::Race(race) => return self.race(race),
@@ -316,7 +321,10 @@ impl Run {
             Step::EndWork { users, policy, title, discards } => {
                 self.end_work(*users, policy, title, *discards);
             }
-            Step::Wait { days } => self.world.skip_days(*days),
+            Step::Wait { days } => {
+                self.audits.end_day(self.findings.steps);
+                self.world.skip_days(*days);
+            }
             Step::Cut(one, other) => self.cut(*one, &[*other]),
             Step::Isolate(office) => self.cut(*office, &Office::ALL),
             Step::Reconnect => return self.reconnect(),
@@ -354,6 +362,7 @@ impl Run {
     }
 
     fn check(&mut self) {
+        self.remove_trials();
         self.recover();
         Office::ALL.into_iter().for_each(|office| self.reject_held_changes(office));
         self.check_network_document(&Office::ALL);
@@ -518,6 +527,7 @@ impl Run {
         }
         self.partition = None;
         self.matches.note_erasure();
+        self.audits.note_erasure();
         if !only_history {
             Office::ALL.into_iter().for_each(|office| self.sent_times.forget(office));
         }
@@ -544,6 +554,7 @@ impl Run {
         plan.check(&mut self.world, &mut self.findings);
         self.partition = None;
         self.matches.note_erasure();
+        self.audits.note_erasure();
         let is_complete = response.json["plan"]["kept"].as_object().is_some_and(Fields::is_empty);
         // Other offices report their private events separately.
         let has_private = self.texts.has_private();

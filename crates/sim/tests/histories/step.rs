@@ -1,5 +1,6 @@
 //! The steps of a history. Each is complete in itself, so any subsequence of a history is a history too.
 
+mod audits;
 mod calendars;
 mod clients;
 mod drafts;
@@ -9,6 +10,7 @@ use std::fmt;
 use jiff::civil::{Date, date};
 use serde_json::{Map, Value, json};
 
+pub(crate) use self::audits::AuditStep;
 pub(crate) use self::calendars::{
     BookingRoute, Connection, Crash, DayBooking, Fidelity, GATHERINGS, Invitation, ROOM,
     ROOM_ADDRESS,
@@ -101,6 +103,7 @@ pub(crate) enum Step {
     /// The user's Automerge client syncs, and starts if it has not yet.
     SyncClient(Actor),
     Draft(DraftStep),
+    Audit(AuditStep),
     /// The office's users get text URLs, and their clients start again.
     UseTextUrls(Office),
     /// A publication, write-back or client's edit that says that it was made this many seconds ago.
@@ -472,6 +475,7 @@ impl fmt::Display for Step {
             Self::Race(race) => write!(f, "{race}"),
             Self::EditInClient(edit) => write!(f, "{edit}"),
             Self::Draft(step) => step.fmt(f),
+            Self::Audit(step) => step.fmt(f),
             Self::SyncClient(by) => write!(f, "The Automerge client of {by} syncs"),
             Self::UseTextUrls(office) => write!(f, "The users at {office} get text URLs"),
             Self::Reconnect => write!(f, "All links recover"),

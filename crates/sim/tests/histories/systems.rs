@@ -11,6 +11,7 @@ use super::step::{Connection, Fields, Filter, Format, Office, Version};
 #[derive(Default)]
 pub(crate) struct Systems {
     pub(crate) webhooks: Vec<Webhook>,
+    pub(crate) trials: Vec<Trial>,
     /// By host.
     pub(crate) calendars: BTreeMap<Office, CalendarServer>,
     /// By the office that subscribes.
@@ -30,6 +31,16 @@ pub(crate) struct Webhook {
     pub(crate) records: BTreeMap<String, Vec<Record>>,
 }
 
+/// A plain receiver of the effective version that is subscribed for a while. Only the `evidence` oracle reads it.
+pub(crate) struct Trial {
+    pub(crate) office: Office,
+    /// Whether it refuses every delivery.
+    pub(crate) is_failing: bool,
+    pub(crate) is_subscribed: bool,
+    /// The last delivery of each UID.
+    pub(crate) records: BTreeMap<String, Record>,
+}
+
 #[derive(Clone)]
 pub(crate) struct Record {
     pub(crate) body: Value,
@@ -38,13 +49,18 @@ pub(crate) struct Record {
 }
 
 impl Systems {
-    /// Hosts are named `webhook-N.invalid` and `calendar-N.invalid`.
+    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid` and `calendar-N.invalid`.
     pub(crate) fn respond(&mut self, request: &Request<String>) -> Response<String> {
         let host = request.uri().host().unwrap().strip_suffix(".invalid").unwrap();
         let (kind, number) = host.split_once('-').unwrap();
         let number: usize = number.parse().unwrap();
-        let office =
-            if kind == "webhook" { self.webhooks[number].office } else { Office::ALL[number] };
+        if kind == "trial" {
+            return self.respond_as_trial(number, request.body());
+        }
+        let office = match kind {
+            "webhook" => self.webhooks[number].office,
+            _ => Office::ALL[number],
+        };
         if self.down.contains(&office) {
             return status(503);
         }
@@ -53,6 +69,17 @@ impl Systems {
             return self.calendars.get_mut(&office).unwrap().respond(request);
         }
         self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
+        status(204)
+    }
+
+    fn respond_as_trial(&mut self, number: usize, body: &str) -> Response<String> {
+        let trial = &mut self.trials[number];
+        if trial.is_failing || self.down.contains(&trial.office) {
+            return status(503);
+        }
+        self.writes += 1;
+        let record = Record { body: serde_json::from_str(body).unwrap(), edits: None };
+        trial.records.insert(record.data()["uid"].as_str().unwrap().into(), record);
         status(204)
     }
 }

@@ -10,8 +10,8 @@ use fasti_core::command::{
 };
 use fasti_core::policy::{DutyState, StandingWords};
 
-use super::times;
 use super::wording::{Naming, Section, dated, reported, signer};
+use super::{periods, times};
 
 /// The fields that have their own line or column, and the text, which can be many pages long.
 const NOT_LISTED: [&str; 6] =
@@ -32,6 +32,7 @@ pub(super) fn facts(section: Section<'_>) -> Vec<Fact> {
     facts.extend(labeled("deadline", times::deadlines(content)));
     facts.extend(section.compliance.into_iter().flat_map(dated_facts));
     facts.extend(revocations(section));
+    facts.extend(labeled("systems", periods::lines(section)));
     facts
 }
 

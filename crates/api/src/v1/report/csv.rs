@@ -19,10 +19,10 @@ use serde_json::Value;
 use super::compliance::{
     duties, flags, key_replacements, own_timeline, reasons, sign_offs, timeline, without_four_eyes,
 };
-use super::times;
 use super::wording::{
     Section, evidence_key, office_first, pending, rejections, sections, state, utc, word,
 };
+use super::{periods, times};
 use crate::http::csv;
 
 /// New columns go last, so the facts about one subject are not adjacent.
@@ -32,7 +32,7 @@ const HEADER: &str = "policy,state,changed,version,title,start,end,approved_by,a
     signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
     changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline,\
     evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes,effects,reasons,\
-    basis,describes,revoked_by,revoked_at,stage,change_pending\r\n";
+    basis,describes,revoked_by,revoked_at,stage,change_pending,period_confirmations\r\n";
 
 const EVIDENCE_COLUMNS: usize = 15;
 
@@ -185,6 +185,12 @@ impl<'a> PolicyRows<'a> {
             Some(office) if is_latest => self.duties.get(&office.key).unwrap_or(&no_duties),
             _ => &no_duties,
         };
+        let periods = match (office, self.section.compliance) {
+            (Some(office), Some(compliance)) if is_latest => {
+                periods::of_office(compliance, office.key).join("; ")
+            }
+            _ => String::new(),
+        };
         let office = office
             .map(|office| [office.name.to_owned(), office.key.to_string()])
             .unwrap_or_default();
@@ -211,7 +217,7 @@ impl<'a> PolicyRows<'a> {
                 &version.basis,
             ]);
         let [revoked_by, revoked_at] = &self.revoked;
-        let last = [describes, revoked_by, revoked_at, &self.stage, &self.change_pending];
+        let last = [describes, revoked_by, revoked_at, &self.stage, &self.change_pending, &periods];
         csv::row(cells.map(String::as_str).chain(last))
     }
 }

@@ -1,67 +1,95 @@
-//! The present state of external systems and rooms, which the schedule adds to a report's signed evidence.
+//! What a schedule knows about offices' systems, besides the receipts for each policy.
 //!
 //! The *schedule* is the report's table of adopted policies. The log shows only that Denver's systems once confirmed a policy, so
-//! this state corrects a row if one of them lacks it today. It is not signed, and no exported bundle has it.
+//! the present state corrects a row if one of them lacks it today. That state is not signed, and a schedule of the past never uses it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::DescribeNode;
+use fasti_core::command::{AsOf, PolicySettings};
 use fasti_core::internal::{CheckReadiness, PolicyReadiness};
 use fasti_core::{CommandError, OfficeId};
+use jiff::civil::Date;
 
+use super::assembly;
 use crate::client::Client;
-use crate::http::problem::Problem;
-use crate::state::AppState;
 
 /// The number of policies in one engine command. Writes run in between.
 const BATCH: usize = 64;
 /// The maximum number of systems that a note names.
 const NAMED_MAX: usize = 10;
 
-pub(super) struct Live {
-    offices_with_systems: BTreeSet<OfficeId>,
-    /// By UID. Empty for a schedule of the past.
-    policies: BTreeMap<String, PolicyReadiness>,
+pub(super) enum Live {
+    /// The state of systems and rooms, by the UID of each policy in the current batch.
+    Present(BTreeMap<String, PolicyReadiness>),
+    /// The keys of the offices that had signed any confirmation by then.
+    Past(BTreeSet<OfficeId>),
 }
 
 impl Live {
-    /// Knows only which offices have any system.
-    pub(super) async fn of_offices(app: &AppState) -> Result<Self, Problem> {
-        let systems = app.handle.ask(DescribeNode).await?.systems;
-        let offices_with_systems = systems.iter().map(|system| system.office).collect();
-        Ok(Self { offices_with_systems, policies: BTreeMap::new() })
+    /// A schedule is of the present if it is as of now, and its last day is not over.
+    pub(super) async fn read(
+        client: &Client,
+        as_of: &AsOf,
+        last_day: Option<Date>,
+    ) -> Result<Self, CommandError> {
+        let is_present = match (as_of, last_day) {
+            (AsOf::Now, None) => true,
+            (AsOf::Now, Some(last_day)) => {
+                let today = client.ask(PolicySettings).await?.today;
+                today.parse().is_ok_and(|today: Date| today <= last_day)
+            }
+            _ => false,
+        };
+        if is_present {
+            return Ok(Self::Present(BTreeMap::new()));
+        }
+
+        let as_of = as_of.clone();
+        let last_day = last_day.unwrap_or(Date::MAX);
+        let scope = assembly::scope(None, Some(1), None);
+        let reading = client.read_planned_in(&client.report_reads, scope, move |plan, disk| {
+            plan.confirming_offices(disk, &as_of, last_day)
+        });
+        reading.await.map(Self::Past)
     }
 
-    /// Reads the state of some policies, in place of an earlier batch's.
+    pub(super) fn is_past(&self) -> bool {
+        matches!(self, Self::Past(_))
+    }
+
+    /// Reads the present state of some policies, in place of an earlier batch's.
     pub(super) async fn read_policies(
         &mut self,
         client: &Client,
         uids: &[String],
     ) -> Result<(), CommandError> {
-        self.policies.clear();
+        let Self::Present(policies) = self else { return Ok(()) };
+        policies.clear();
         for batch in uids.chunks(BATCH) {
             let states = client.ask(CheckReadiness { uids: batch.to_vec() }).await?;
-            self.policies.extend(batch.iter().cloned().zip(states));
+            policies.extend(batch.iter().cloned().zip(states));
         }
         Ok(())
     }
 
-    /// Whether an office has a system that should get a policy.
-    pub(super) fn is_subscribed(&self, uid: &str, office: &OfficeId) -> bool {
-        match self.policies.get(uid) {
-            Some(policy) => policy.subscribed.contains(office),
-            None => self.offices_with_systems.contains(office),
+    /// Whether an office is known to have a system that could confirm a policy.
+    pub(super) fn can_confirm(&self, uid: &str, office: &OfficeId) -> bool {
+        match self {
+            Self::Present(_) => {
+                self.policy(uid).is_some_and(|policy| policy.subscribed.contains(office))
+            }
+            Self::Past(offices) => offices.contains(office),
         }
     }
 
     /// Whether one of an office's systems lacks a policy, whatever the office has signed earlier.
     pub(super) fn is_behind(&self, uid: &str, office: &OfficeId) -> bool {
-        self.policies.get(uid).is_some_and(|policy| policy.behind.contains(office))
+        self.policy(uid).is_some_and(|policy| policy.behind.contains(office))
     }
 
     /// A row's warnings: a meeting without its room, and the systems that get the policy only if an operator replays it.
     pub(super) fn notes(&self, uid: &str) -> Vec<String> {
-        let Some(policy) = self.policies.get(uid) else { return Vec::new() };
+        let Some(policy) = self.policy(uid) else { return Vec::new() };
         let mut notes = Vec::new();
         if policy.lacks_room {
             notes.push("its meeting lacks its room".to_owned());
@@ -76,5 +104,12 @@ impl Live {
             notes.push(format!("a replay is needed for {}{more}", names.join(", ")));
         }
         notes
+    }
+
+    fn policy(&self, uid: &str) -> Option<&PolicyReadiness> {
+        match self {
+            Self::Present(policies) => policies.get(uid),
+            Self::Past(_) => None,
+        }
     }
 }

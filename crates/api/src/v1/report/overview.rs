@@ -12,8 +12,8 @@ use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
 use fasti_calendar::Zone;
 use fasti_core::command::{
-    AsOf, DraftSummary, Object, OfficeDuties, PolicyRange, PolicyStage, PolicyState, ReadScope,
-    ReportDetail, Viewpoint,
+    AsOf, ConfirmationState, DraftSummary, Object, OfficeDuties, PolicyRange, PolicyStage,
+    PolicyState, ReadScope, ReportDetail, Viewpoint,
 };
 use fasti_core::domain::{Policy, Status};
 use fasti_core::internal::plain;
@@ -116,6 +116,7 @@ pub(crate) struct OverviewPolicy {
     applies_to: Vec<usize>,
     /// The offices that have the adopted version, or its revocation.
     received: Vec<usize>,
+    /// The offices whose systems took the terms or the ending of the report's day.
     confirmed: Vec<usize>,
     /// The offices that have signed off and owe no further sign-off.
     signed_off: Vec<usize>,
@@ -251,7 +252,10 @@ impl Overview {
             members.iter().filter(|(_, office)| has(office)).map(|(index, _)| *index).collect()
         };
 
-        let progress = Progress::of(section, compliance.standing);
+        let progress = Progress::of(section, compliance.standing, None);
+        let has_confirmed = |office: &OfficeDuties| {
+            progress.confirmation(&office.office) == ConfirmationState::Confirmed
+        };
         let zone = Zone::iana(&compliance.time_zone).unwrap_or_else(Zone::utc);
         let view = &report.policy;
         let event = reported(section);
@@ -279,7 +283,7 @@ impl Overview {
                 .collect(),
             applies_to: indexes_where(&|_| true),
             received: indexes_where(&|office| progress.received.contains(&office.office)),
-            confirmed: indexes_where(&|office| progress.confirmed.contains(&office.office)),
+            confirmed: indexes_where(&has_confirmed),
             signed_off: indexes_where(&has_signed_off),
             overdue: indexes_where(&|office| has_duty(office, DutyState::Overdue)),
             open: indexes_where(&|office| has_duty(office, DutyState::Open)),

@@ -3,48 +3,52 @@
 //! An office takes three steps, and signs *evidence* of each: it *receives* a version, its external systems *confirm* it, and a user
 //! *signs off* that it is implemented. Evidence is *cut off*, and does not count, if the office's removal voided it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use fasti_core::OfficeId;
-use fasti_core::command::{EvidenceView, OfficeDuties, OfficeEvidence};
+use fasti_core::command::{Compliance, ConfirmationState, OfficeDuties, VersionReport};
 use fasti_core::policy::{DutyState, Standing};
+use jiff::civil::Date;
 
 use super::compliance::has_duty;
 use super::wording::Section;
 
-/// The offices with valid evidence.
+/// The offices' valid evidence.
 pub(super) struct Progress {
     pub(super) received: BTreeSet<OfficeId>,
-    pub(super) confirmed: BTreeSet<OfficeId>,
-    /// Offices sign no confirmation of a revocation.
-    pub(super) is_of_revocation: bool,
+    /// Each office's worst state among its periods on the listed days.
+    confirmations: BTreeMap<OfficeId, ConfirmationState>,
 }
 
 impl Progress {
-    /// The evidence for the latest version, or for the revocation if that causes the listed standing.
-    pub(super) fn of(section: Section<'_>, standing: Standing) -> Self {
-        if standing == Standing::Cancelled && section.revocation().is_some() {
-            // The holders of a revoked policy are the offices that should have the revocation.
-            let holders = section.policy.holders.iter().filter(|holder| holder.since.is_some());
-            return Self {
-                received: holders.map(|holder| holder.office).collect(),
-                confirmed: BTreeSet::new(),
-                is_of_revocation: true,
-            };
-        }
-
-        let select = |evidence: fn(&OfficeEvidence) -> &Option<EvidenceView>| {
-            let offices = section.latest().into_iter().flat_map(|version| &version.offices);
-            let valid = offices
-                .filter(|office| evidence(office).as_ref().is_some_and(|found| !found.cut_off));
-            valid.map(|office| office.office).collect()
-        };
+    /// The evidence for a row with this standing. `days` default to the report's day.
+    pub(super) fn of(
+        section: Section<'_>,
+        standing: Standing,
+        days: Option<&RangeInclusive<Date>>,
+    ) -> Self {
+        let confirmations = section.compliance.map(|compliance| confirmations(compliance, days));
         Self {
-            received: select(|office| &office.received),
-            confirmed: select(|office| &office.confirmed),
-            is_of_revocation: false,
+            received: received(section, standing),
+            confirmations: confirmations.unwrap_or_default(),
         }
     }
+
+    pub(super) fn confirmation(&self, office: &OfficeId) -> ConfirmationState {
+        self.confirmations.get(office).copied().unwrap_or(ConfirmationState::Unconfirmed)
+    }
+}
+
+/// Whether an office counts as signed off only for a sign-off of another version than this one.
+pub(super) fn signed_other_version(office: &OfficeDuties, version: &VersionReport) -> bool {
+    let last = office.sign_offs.iter().rfind(|record| record.retracted.is_none());
+    let Some(last) = last else { return false };
+
+    // The row of a past day has only the sign-offs up to that day.
+    let row = version.offices.iter().find(|row| row.office == office.office);
+    let of_version = row.and_then(|row| row.signed_off.as_ref());
+    !owes(office) && of_version.is_none_or(|evidence| evidence.time > last.by.time)
 }
 
 /// Whether an office has signed off, and owes no further sign-off.
@@ -57,4 +61,39 @@ pub(super) fn owes(office: &OfficeDuties) -> bool {
     [DutyState::Overdue, DutyState::Missed, DutyState::Open]
         .into_iter()
         .any(|state| has_duty(office, state))
+}
+
+/// The offices that have the latest version, or the revocation if that causes the listed standing.
+fn received(section: Section<'_>, standing: Standing) -> BTreeSet<OfficeId> {
+    if standing == Standing::Cancelled && section.revocation().is_some() {
+        // The holders of a revoked policy are the offices that should have the revocation.
+        let holders = section.policy.holders.iter().filter(|holder| holder.since.is_some());
+        return holders.map(|holder| holder.office).collect();
+    }
+
+    let rows = section.latest().into_iter().flat_map(|version| &version.offices);
+    let valid = rows.filter(|row| row.received.as_ref().is_some_and(|found| !found.cut_off));
+    valid.map(|row| row.office).collect()
+}
+
+fn confirmations(
+    compliance: &Compliance,
+    days: Option<&RangeInclusive<Date>>,
+) -> BTreeMap<OfficeId, ConfirmationState> {
+    // Days are ISO 8601 texts, which sort by date.
+    let [first, last] = match days {
+        Some(days) => [days.start().to_string(), days.end().to_string()],
+        None => [compliance.day.clone(), compliance.day.clone()],
+    };
+
+    let mut states = BTreeMap::new();
+    for period in &compliance.confirmations {
+        let has_begun = period.from.as_ref().is_none_or(|from| *from <= last);
+        let is_over = period.until.as_ref().is_some_and(|until| *until < first);
+        if has_begun && !is_over {
+            let worst = states.entry(period.office).or_insert(period.state);
+            *worst = period.state.max(*worst);
+        }
+    }
+    states
 }

@@ -10,20 +10,21 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
-use fasti_core::OfficeId;
 use fasti_core::command::{
-    AdoptionBasis, Compliance, DatedReport, HolderView, OfficeDuties, PeriodView, ReportView,
-    VersionReport,
+    AdoptionBasis, AsOf, Compliance, ConfirmationState, DatedReport, HolderView, OfficeDuties,
+    PeriodView, ReportView, VersionReport,
 };
 use fasti_core::policy::Standing;
+use fasti_core::{CommandError, OfficeId};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
 use super::compliance::office_label;
-use super::hindsight;
 use super::live::Live;
-use super::progress::{Progress, has_signed_off};
+use super::progress::{Progress, has_signed_off, signed_other_version};
 use super::wording::{Section, as_of_words, clean, day, missing, sections, signer, utc, word};
+use super::{hindsight, periods};
+use crate::client::Client;
 use crate::http::csv;
 
 /// The names of [`Row::cells`].
@@ -44,9 +45,6 @@ pub(super) const HEADINGS: [&str; 13] = [
 ];
 pub(super) const CSV_HEADER: &str = "policy,title,first_day,last_day,standing,offices,basis,approved_by,approved_at,\
                           office_count,received,confirmed,signed_off,notes,stage,change_pending,can_confirm\r\n";
-/// Qualifies a schedule for given days.
-const COUNTS_NOTE: &str =
-    "receipts and confirmations are as of the report's time, not of the requested days";
 
 pub(super) type Days = RangeInclusive<Date>;
 
@@ -55,6 +53,27 @@ pub(super) struct Selection {
     /// Limits it to the policies that are in force or suspended on one of these days.
     pub(super) days: Option<Days>,
     pub(super) live: Live,
+}
+
+impl Selection {
+    pub(super) async fn read(
+        client: &Client,
+        as_of: &AsOf,
+        days: Option<Days>,
+    ) -> Result<Self, CommandError> {
+        let last_day = days.as_ref().map(|days| *days.end());
+        Ok(Self { days, live: Live::read(client, as_of, last_day).await? })
+    }
+
+    /// Qualifies a schedule for given days.
+    fn counts_note(&self) -> Option<&'static str> {
+        self.days.as_ref()?;
+        Some(if self.live.is_past() {
+            "receipts are as of the report's time, and confirmations of the requested days up to then"
+        } else {
+            "receipts and confirmations are as of the report's time, and cover no later day"
+        })
+    }
 }
 
 /// One adopted policy, as far as the log describes it. Its cells add the [`Live`] state. Rows are cached as JSON.
@@ -74,8 +93,6 @@ pub(super) struct Row {
     /// `None` if it was published without one.
     approval: Option<Approval>,
     audience: Vec<OfficeProgress>,
-    /// Whether the counts are of a revocation, which offices do not confirm.
-    is_of_revocation: bool,
     notes: Vec<String>,
 }
 
@@ -96,8 +113,9 @@ struct AudienceOffice<'a> {
 #[derive(Serialize, Deserialize)]
 struct OfficeProgress {
     office: OfficeId,
+    name: String,
     has_received: bool,
-    has_confirmed: bool,
+    confirmation: ConfirmationState,
     has_signed_off: bool,
 }
 
@@ -107,7 +125,8 @@ struct Counts {
     offices: usize,
     received: usize,
     confirmed: usize,
-    /// Those that have confirmed or have a system. A headquarters without one must not leave "3 of 4" forever.
+    not_recorded: usize,
+    /// Those that have confirmed or are known to have a system. A headquarters without one must not leave "3 of 4" forever.
     can_confirm: usize,
     signed_off: usize,
 }
@@ -129,8 +148,8 @@ pub(super) fn introduction(report: &ReportView, selection: &Selection) -> String
         Some((first, last)) => format!(" from {first} to {last}"),
     };
     let mut out = format!("Approved schedule{period}\nas of {}\n", as_of_words(report));
-    if days.is_some() {
-        let _ = writeln!(out, "{COUNTS_NOTE}");
+    if let Some(note) = selection.counts_note() {
+        let _ = writeln!(out, "{note}");
         out.push_str(
             "later approvals and corrections count too; --as-of gives the schedule as known then\n",
         );
@@ -141,9 +160,7 @@ pub(super) fn introduction(report: &ReportView, selection: &Selection) -> String
 
 pub(super) fn csv_row(row: &Row, selection: &Selection) -> String {
     let mut notes = row.all_notes(&selection.live);
-    if selection.days.is_some() {
-        notes.push(COUNTS_NOTE.to_owned());
-    }
+    notes.extend(selection.counts_note().map(str::to_owned));
     csv::row(row.csv_cells(row.counts(&selection.live), &notes))
 }
 
@@ -168,14 +185,17 @@ impl Row {
             None => Vec::new(),
         };
         all_notes.extend(notes(section, compliance));
+        all_notes.extend(periods::unapproved_note(compliance));
+        all_notes.extend(sign_off_note(version, &offices));
         all_notes.extend(removal_note(version, &offices));
 
-        let progress = Progress::of(section, standing);
+        let progress = Progress::of(section, standing, days);
         let office_progress =
             |AudienceOffice { duties: office, .. }: &AudienceOffice<'_>| OfficeProgress {
                 office: office.office,
+                name: office.name.clone(),
                 has_received: progress.received.contains(&office.office),
-                has_confirmed: progress.confirmed.contains(&office.office),
+                confirmation: progress.confirmation(&office.office),
                 has_signed_off: has_signed_off(office),
             };
         let approval = || Approval { by: signer(&version.by), at: utc(version.by.time) };
@@ -193,14 +213,14 @@ impl Row {
             offices: office_list(compliance, &offices, standing),
             approval: version.approved.then(approval),
             audience: offices.iter().map(office_progress).collect(),
-            is_of_revocation: progress.is_of_revocation,
             notes: all_notes,
         })
     }
 
     /// The cells for readers.
     pub(super) fn cells(&self, live: &Live) -> [String; HEADINGS.len()] {
-        let Counts { offices, received, confirmed, can_confirm, signed_off } = self.counts(live);
+        let counts = self.counts(live);
+        let Counts { offices, received, signed_off, .. } = counts;
         let published = || Approval { by: "none (published)".into(), at: String::new() };
         let approval = self.approval.clone().unwrap_or_else(published);
         [
@@ -214,7 +234,7 @@ impl Row {
             approval.by,
             approval.at,
             format!("{received} of {offices}"),
-            if can_confirm == 0 { "-".into() } else { format!("{confirmed} of {can_confirm}") },
+            counts.confirmed_cell(live),
             format!("{signed_off} of {offices}"),
             self.all_notes(live).join("; "),
         ]
@@ -249,23 +269,76 @@ impl Row {
     }
 
     fn all_notes(&self, live: &Live) -> Vec<String> {
-        self.notes.iter().cloned().chain(live.notes(&self.uid)).collect()
+        [self.notes.clone(), live.notes(&self.uid), self.confirmation_notes(live)].concat()
+    }
+
+    /// Names the offices that are not counted. For the present, the policy's status names those that have not confirmed.
+    fn confirmation_notes(&self, live: &Live) -> Vec<String> {
+        let Counts { offices, confirmed, can_confirm, not_recorded, .. } = self.counts(live);
+        let has_past_gap = live.is_past() && can_confirm > 0 && confirmed < offices;
+        if !has_past_gap && not_recorded == 0 {
+            return Vec::new();
+        }
+
+        let audience = self.audience.iter();
+        let mut states: Vec<_> = audience
+            .map(|office| (office.name.as_str(), self.confirmation(office, live)))
+            .collect();
+        if !live.is_past() {
+            states.retain(|(_, state)| *state == ConfirmationState::NotRecorded);
+            return periods::gaps(&states);
+        }
+        [vec![format!("confirmed by {confirmed}")], periods::gaps(&states)].concat()
+    }
+
+    fn confirmation(&self, progress: &OfficeProgress, live: &Live) -> ConfirmationState {
+        let is_behind = live.is_behind(&self.uid, &progress.office);
+        // An office without a system has nothing to record.
+        let lacks_system = progress.confirmation == ConfirmationState::NotRecorded
+            && !live.can_confirm(&self.uid, &progress.office);
+        if is_behind || lacks_system {
+            ConfirmationState::Unconfirmed
+        } else {
+            progress.confirmation
+        }
     }
 
     fn counts(&self, live: &Live) -> Counts {
         let mut counts = Counts { offices: self.audience.len(), ..Counts::default() };
         for progress in &self.audience {
-            let has_confirmed =
-                progress.has_confirmed && !live.is_behind(&self.uid, &progress.office);
-            let has_system = live.is_subscribed(&self.uid, &progress.office);
-            let is_awaited = has_system && !self.is_of_revocation;
+            let confirmation = self.confirmation(progress, live);
+            let has_confirmed = confirmation == ConfirmationState::Confirmed;
+            let has_system = live.can_confirm(&self.uid, &progress.office);
 
             counts.received += usize::from(progress.has_received);
             counts.confirmed += usize::from(has_confirmed);
-            counts.can_confirm += usize::from(has_confirmed || is_awaited);
+            counts.not_recorded += usize::from(confirmation == ConfirmationState::NotRecorded);
+            counts.can_confirm += usize::from(has_confirmed || has_system);
             counts.signed_off += usize::from(progress.has_signed_off);
         }
         counts
+    }
+}
+
+impl Counts {
+    fn confirmed_cell(self, live: &Live) -> String {
+        let Self { confirmed, not_recorded, can_confirm, .. } = self;
+        if can_confirm == 0 {
+            return "-".into();
+        }
+        if not_recorded == can_confirm {
+            return "not recorded".into();
+        }
+
+        // The log does not show an office whose systems have never confirmed anything, so the past has no total.
+        let count = match live.is_past() {
+            true => format!("by {confirmed}"),
+            false => format!("{confirmed} of {}", can_confirm - not_recorded),
+        };
+        match not_recorded {
+            0 => count,
+            _ => format!("{count}, {not_recorded} not recorded"),
+        }
     }
 }
 
@@ -329,6 +402,14 @@ fn audience<'a>(
     audience
 }
 
+/// Names the offices whose sign-off still counts, although it was given for other terms than the row's.
+fn sign_off_note(version: &VersionReport, counted: &[AudienceOffice<'_>]) -> Option<String> {
+    let offices = counted.iter().map(|office| office.duties);
+    let others = offices.filter(|office| signed_other_version(office, version));
+    let names: Vec<&str> = others.map(|office| office.name.as_str()).collect();
+    (!names.is_empty()).then(|| format!("{} signed off on another version", names.join(", ")))
+}
+
 /// Names the former offices that the full report counts for this version, and the row does not.
 fn removal_note(version: &VersionReport, counted: &[AudienceOffice<'_>]) -> Option<String> {
     let is_counted = |key| counted.iter().any(|office| office.duties.office == key);
@@ -375,6 +456,9 @@ fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
     }
     if policy.policy.disputed {
         notes.push("disputed".into());
+    }
+    if !compliance.conflicts.is_empty() {
+        notes.push(format!("open conflict on {}", compliance.conflicts.join(", ")));
     }
     if compliance.change_pending {
         notes.push("a change is pending".into());

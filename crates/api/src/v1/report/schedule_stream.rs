@@ -29,8 +29,6 @@ pub(super) struct Request {
     pub(super) as_of: AsOf,
     /// The day whose titles and sign-offs it has. The default is the report's own.
     pub(super) on: Option<Date>,
-    /// Whether its rows have the present state of systems and rooms.
-    pub(super) is_present: bool,
     pub(super) selection: Selection,
 }
 
@@ -85,10 +83,9 @@ async fn next_piece(
 ) -> Result<(String, Option<Stream>), CommandError> {
     loop {
         let batch = stream.read_batch(&client).await?;
-        if stream.request.is_present {
-            let uids = Vec::from_iter(batch.rows.iter().map(|row| row.uid.clone()));
-            stream.request.selection.live.read_policies(&client, &uids).await?;
-        }
+        let uids = Vec::from_iter(batch.rows.iter().map(|row| row.uid.clone()));
+        stream.request.selection.live.read_policies(&client, &uids).await?;
+
         let is_last = batch.report.next.is_none();
         stream = client.aside(move || stream.with_batch(batch)).await?;
 

@@ -10,7 +10,6 @@ use fasti_base::actor::Actor;
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
-use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::{Clock, Index};
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
@@ -305,8 +304,8 @@ impl<'a> Proofs<'a> {
             let has_entry = |clock: &&Clock| clock.get(branch).is_some_and(|length| length > nth);
             count += self.holdings.iter().filter(has_entry).count();
 
-            let confirmations = self.calendars.receipts().naming(*at, Claim::Confirmed);
-            count += confirmations.iter().filter(|receipt| **receipt < self.length).count();
+            let receipts = self.calendars.receipts().naming_at_all(*at);
+            count += receipts.iter().filter(|receipt| **receipt < self.length).count();
         }
         count
     }

@@ -8,9 +8,9 @@
 //!
 //! | Part | Overview | Schedule | Full |
 //! |---|---|---|---|
-//! | Standing, and the current offices' [`duties`] | yes | yes | yes |
+//! | Standing, conflicts, and the current offices' [`duties`] | yes | yes | yes |
 //! | Periods, the day's terms, and former offices | | yes | yes |
-//! | [`warnings`] | yes | | yes |
+//! | The other [`warnings`] | yes | | yes |
 //! | History: each version's terms, the reasons, and the [`decisions`] to audit | | | yes |
 
 mod decisions;
@@ -71,13 +71,13 @@ pub(super) fn of(
         offices: table.current,
         former_offices: table.former,
         next_due: table.next_due,
+        conflicts: warnings::conflicts(record, &edits),
 
         // Set below, if the detail includes them.
         fields: Vec::new(),
         timeline: Vec::new(),
         version_numbers: Vec::new(),
         flags: Vec::new(),
-        conflicts: Vec::new(),
         key_replacements: Vec::new(),
         version_terms: Vec::new(),
         changed_terms: Vec::new(),
@@ -89,6 +89,8 @@ pub(super) fn of(
         basis: None,
         adopted_version: None,
         revoked: None,
+        confirmations: Vec::new(),
+        unapproved_at: Vec::new(),
         version_effects: Vec::new(),
         evidence_keys: BTreeMap::new(),
     };
@@ -100,7 +102,6 @@ pub(super) fn of(
     }
     if detail != ReportDetail::Schedule {
         compliance.flags = warnings::flags(record, &edits);
-        compliance.conflicts = warnings::conflicts(record, &edits);
         compliance.key_replacements = warnings::key_replacements(scope);
     }
     if detail == ReportDetail::Full {

@@ -8,7 +8,7 @@
 //! The [`ReportDetail`] leaves out what the caller does not show. A bundle of an older release lacks the parts that its
 //! [`ReportRules`] predate, because a verifier must recompute it byte for byte.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::{OfficeId, OfficeIdentity};
@@ -20,13 +20,15 @@ use jiff::civil::Date;
 
 use super::dates::{Bounds, Writers};
 use super::offices::Offices;
+use super::period_evidence::{DecodedReceipts, PeriodEvidence};
 use super::subject::Subject;
-use super::{Bundle, Cut, HOLDERS_MAX, compliance, effects, legacy};
+use super::{Bundle, Cut, HOLDERS_MAX, compliance, effects, legacy, unapproved};
 use crate::model::evidence::Question;
 use crate::model::report_rules::ReportRules;
 use crate::model::{
-    Compliance, DatedReport, DraftSummary, ErasedView, HolderView, PolicyReport, PolicyState,
-    PolicyView, ReportDetail, ReportView, SignatureView, VersionReport, WrittenView,
+    Compliance, DatedReport, DraftSummary, ErasedView, HolderView, PeriodConfirmation,
+    PolicyReport, PolicyState, PolicyView, ReportDetail, ReportView, SignatureView, VersionReport,
+    WrittenView,
 };
 use crate::state::CalendarState;
 use crate::state::rules::adoption::Scope;
@@ -52,21 +54,11 @@ impl<'a> Selection<'a> {
     pub(super) fn of(uids: &'a [String], detail: ReportDetail) -> Self {
         Self { uids, limit: usize::MAX, detail, on: None, office: None }
     }
-
-    fn listing(&self) -> Listing {
-        match self.detail {
-            ReportDetail::Full => Listing::All,
-            ReportDetail::Overview => Listing::Brief,
-            // The schedule for a given day says whether the first version is later than that day.
-            ReportDetail::Schedule if self.on.is_some() => Listing::All,
-            ReportDetail::Schedule => Listing::Latest,
-        }
-    }
 }
 
 pub(super) struct Described {
     pub(super) dated: DatedReport,
-    /// By UID, the entries whose receipt a policy's holders and its latest version describe.
+    /// By UID, the entries whose receipts a policy's section describes.
     pub(super) sources: BTreeMap<String, Vec<Index>>,
 }
 
@@ -139,7 +131,8 @@ struct Builder<'a> {
     member_keys: Vec<OfficeId>,
     offices: Offices<'a>,
     writers: Writers,
-    /// The pairs of a version and an office so far, which [`HOLDERS_MAX`] limits.
+    receipts: DecodedReceipts,
+    /// The pairs of a version or period and an office so far, which [`HOLDERS_MAX`] limits.
     pairs: usize,
 }
 
@@ -165,7 +158,7 @@ struct VersionsPart {
     /// The number of older versions that are not listed.
     omitted: u64,
     compliance: Option<Compliance>,
-    /// The entries of the latest version.
+    /// The entries of the latest version, and the later edits that a system may hold.
     sources: Vec<Index>,
 }
 
@@ -197,6 +190,7 @@ impl<'a> Builder<'a> {
             member_keys: cut.member_keys(log),
             offices,
             writers: Writers::of(log),
+            receipts: DecodedReceipts::default(),
             pairs: 0,
         }
     }
@@ -208,14 +202,29 @@ impl<'a> Builder<'a> {
     /// `None` if the policy did not exist inside the cut. `edits` are all of its edits, also those outside.
     fn record(&self, uid: &str, edits: &[Index]) -> Option<PolicyRecord<'a>> {
         let mut record = PolicyRecord::at(self.scope, uid, self.today);
-        record.listing = self.selection.listing();
 
         if self.can_use_stored_copy(uid, edits)
             && let Some(copy) = self.scope.calendars.projection().working_copy(uid)
         {
             record = record.with_working(copy);
         }
-        Some(record.existing()?.with_closures(&self.offices.closures))
+        let mut record = record.existing()?.with_closures(&self.offices.closures);
+        record.listing = self.listing(&record);
+        Some(record)
+    }
+
+    fn listing(&self, record: &PolicyRecord<'_>) -> Listing {
+        match self.selection.detail {
+            ReportDetail::Full => Listing::All,
+            // The confirmations of a past day can be those of an earlier version.
+            ReportDetail::Overview if self.day < self.today => Listing::All,
+            ReportDetail::Overview => Listing::Brief,
+            // The schedule for a given day says whether the first version is later than that day.
+            ReportDetail::Schedule if self.selection.on.is_some() => Listing::All,
+            ReportDetail::Schedule if record.all_sign_offs().is_empty() => Listing::Latest,
+            // A row says which sign-offs are for another version.
+            ReportDetail::Schedule => Listing::Signable,
+        }
     }
 
     /// Whether the stored working copy can stand for a merge of the edits inside the cut. A full report always merges them.
@@ -255,11 +264,15 @@ impl<'a> Builder<'a> {
         let subject = if has_subject { self.subject(&record) } else { SubjectPart::default() };
 
         let versions = if self.scope.rules.has_versions {
-            self.count_pairs(&record)?;
+            self.count_pairs(record.versions().listed.len() * self.member_keys.len())?;
             self.versions(&record, edits, &subject.holders)
         } else {
             VersionsPart::default()
         };
+
+        // The first period of each office is counted with its version.
+        let periods = versions.compliance.as_ref().map_or(0, |all| all.confirmations.len());
+        self.count_pairs(periods.saturating_sub(self.member_keys.len()))?;
 
         let mut report = PolicyReport {
             policy: record.into_view(),
@@ -294,8 +307,8 @@ impl<'a> Builder<'a> {
         SubjectPart { written, holders, sources: subject.sources.concat() }
     }
 
-    fn count_pairs(&mut self, record: &PolicyRecord<'_>) -> Result<(), CommandError> {
-        self.pairs += record.versions().listed.len() * self.member_keys.len();
+    fn count_pairs(&mut self, pairs: usize) -> Result<(), CommandError> {
+        self.pairs += pairs;
         if self.pairs > HOLDERS_MAX {
             let problem = format!(
                 "the report would have more than {HOLDERS_MAX} pairs of a version and an office; ask for one policy at a time"
@@ -332,14 +345,47 @@ impl<'a> Builder<'a> {
             versions.push(self.offices.report(edits, version, is_current, compliance.as_ref()));
         }
 
+        let latest = all.latest.map(|position| &all.listed[position]);
+        let mut sources = latest.map(|version| version.sources.concat()).unwrap_or_default();
+
         if let Some(compliance) = &mut compliance {
-            compliance.evidence_keys = self.offices.evidence_keys(holders, &versions);
+            if self.scope.rules.has_periods {
+                let unapproved = unapproved::find(record, &self.offices, self.day);
+                sources.extend(unapproved.edits);
+                compliance.unapproved_at = unapproved.names;
+                compliance.confirmations = self.confirmations(record, compliance, &versions);
+            }
+            compliance.evidence_keys =
+                self.offices.evidence_keys(holders, &versions, &compliance.confirmations);
             self.add_newer_facts(compliance, record);
         }
-
-        let latest = all.latest.map(|position| &all.listed[position]);
-        let sources = latest.map(|version| version.sources.concat()).unwrap_or_default();
         VersionsPart { versions, omitted: all.omitted, compliance, sources }
+    }
+
+    /// The periods of each office that the policy concerns. Empty unless a version was adopted.
+    fn confirmations(
+        &self,
+        record: &PolicyRecord<'_>,
+        compliance: &Compliance,
+        versions: &[VersionReport],
+    ) -> Vec<PeriodConfirmation> {
+        let (Some(_), Some(latest)) = (record.adopted(), compliance.latest) else {
+            return Vec::new();
+        };
+        let Self { offices, receipts, day, .. } = self;
+        let evidence = PeriodEvidence { record, offices, receipts, versions, latest, day: *day };
+
+        // A schedule for given days can span several periods.
+        let is_brief = match self.selection.detail {
+            ReportDetail::Full => false,
+            ReportDetail::Schedule => self.selection.on.is_none(),
+            ReportDetail::Overview => true,
+        };
+
+        let rows = compliance.offices.iter().chain(&compliance.former_offices);
+        let listed: BTreeSet<OfficeId> = rows.map(|row| row.office).collect();
+        let concerned = offices.counted().filter(|office| listed.contains(&office.newest_key));
+        concerned.flat_map(|office| evidence.of_office(office, is_brief)).collect()
     }
 
     /// Adds the facts that releases after 0.3 introduced.

@@ -73,7 +73,10 @@ fn claims_about(
     let Scope { log, calendars, includes, .. } = scope;
     let mut claims = Vec::new();
     for &at in entries {
-        claims.extend(calendars.receipts().naming(at, Claim::Stored));
+        // An office's later receipts for the same entry are about its periods.
+        let mut receivers = BTreeSet::new();
+        let stored = calendars.receipts().naming(at, Claim::Stored).into_iter();
+        claims.extend(stored.filter(|receipt| receivers.insert(log.graph().author(*receipt))));
         claims.extend(calendars.receipts().naming(at, Claim::Confirmed));
     }
     claims.extend(version.sign_offs.iter().copied());

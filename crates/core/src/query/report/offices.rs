@@ -22,7 +22,8 @@ use jiff::civil::Date;
 use super::Cut;
 use super::confirmed::Rivals;
 use crate::model::{
-    Compliance, EvidenceView, HolderView, OfficeEvidence, VersionReport, VersionTotals,
+    Compliance, EvidenceView, HolderView, OfficeEvidence, PeriodConfirmation, VersionReport,
+    VersionTotals,
 };
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
@@ -92,6 +93,10 @@ impl Office {
             keys,
             removal: None,
         }
+    }
+
+    pub(super) fn has_key(&self, key: &OfficeId) -> bool {
+        self.keys.contains(key)
     }
 
     fn is_removed(&self) -> bool {
@@ -301,6 +306,7 @@ impl<'a> Offices<'a> {
         &self,
         holders: &[HolderView],
         versions: &[VersionReport],
+        periods: &[PeriodConfirmation],
     ) -> BTreeMap<EntryHash, OfficeId> {
         let graph = self.log.graph();
         let rekeyed = self.all.iter().filter(|office| office.keys.len() > 1);
@@ -323,6 +329,9 @@ impl<'a> Offices<'a> {
         }
         for holder in holders {
             add(holder.office, holder.entry);
+        }
+        for period in periods {
+            add(period.office, period.evidence.as_ref().and_then(|evidence| evidence.entry));
         }
         signers
     }
@@ -381,7 +390,7 @@ impl<'a> Offices<'a> {
     }
 
     /// The earliest of these entries inside the cut. One that a removal cut off comes last.
-    fn earliest(&self, entries: impl Iterator<Item = Index>) -> Option<EvidenceView> {
+    pub(super) fn earliest(&self, entries: impl Iterator<Item = Index>) -> Option<EvidenceView> {
         let log = self.log;
         let graph = log.graph();
         let ranked = entries.filter(|at| self.cut.has(graph, *at)).map(|at| {
@@ -416,7 +425,7 @@ fn overdue_offices(compliance: &Compliance) -> BTreeSet<OfficeId> {
 }
 
 /// The earliest evidence that completed any of these sources.
-fn first_completed(
+pub(super) fn first_completed(
     sources: &[Source],
     evidence_for: impl Fn(Index) -> Option<EvidenceView>,
 ) -> Option<EvidenceView> {
@@ -433,7 +442,7 @@ fn completed(
 }
 
 /// Sorts evidence by time, with any that was cut off last.
-fn rank(evidence: &EvidenceView) -> impl Ord + use<> {
+pub(super) fn rank(evidence: &EvidenceView) -> impl Ord + use<> {
     (evidence.cut_off, evidence.time, evidence.entry)
 }
 

@@ -23,6 +23,7 @@ use crate::state::approvals;
 use crate::state::present::Audience;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
+use crate::state::rules::record::adopted::Adopted;
 use crate::state::rules::record::pending::Change;
 use crate::state::rules::record::{PolicyRecord, approval};
 use crate::state::rules::{history, office_names};
@@ -65,6 +66,12 @@ pub(crate) fn dated(
     let adopted =
         if is_edited && policy.approved.is_empty() { published_version(&record) } else { None };
 
+    let approval = record.adopted().and_then(Adopted::approval);
+    let former_approval = match approval {
+        Some(at) if policy.approved.is_empty() => Some(history::signature(scope.log, at)),
+        _ => None,
+    };
+
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
     let outdated_amendment = blocking_amendment(&record).map(|day| day.to_string());
@@ -77,6 +84,7 @@ pub(crate) fn dated(
         change_pending: status.pending,
         terms,
         adopted,
+        former_approval,
         content_today,
         discarded,
         outdated_amendment,

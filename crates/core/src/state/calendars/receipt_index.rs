@@ -10,6 +10,8 @@
 //! "receipts/index/" | named entry u32 | claim u8 | receipt u32      no value
 //! ```
 
+use std::collections::BTreeSet;
+
 use fasti_base::disk::{Pages, Table};
 use fasti_replication::bodies::receipts::{Claim, Receipt};
 use fasti_replication::log::graph::{Graph, Index};
@@ -47,6 +49,29 @@ impl ReceiptIndex {
         self.pages.collect(Table::Meta, &prefix(entry, claim), |key, _| {
             key.try_into().ok().map(Index::from_be_bytes)
         })
+    }
+
+    /// The receipts that make any claim about an entry, once for each claim.
+    pub(crate) fn naming_at_all(&self, entry: Index) -> Vec<Index> {
+        let prefix = [PREFIX, &entry.to_be_bytes()].concat();
+        self.pages.collect(Table::Meta, &prefix, |key, _| {
+            key.last_chunk().copied().map(Index::from_be_bytes)
+        })
+    }
+
+    /// The receipts that confirm any entry. This reads the whole index.
+    pub(crate) fn confirming(&self) -> BTreeSet<Index> {
+        let mut receipts = BTreeSet::new();
+        self.pages.each(Table::Meta, PREFIX, |key, _| {
+            let Some(key) = key.strip_prefix(PREFIX) else { return false };
+            if let Some((named, receipt)) = key.split_last_chunk()
+                && named.last() == Some(&(Claim::Confirmed as u8))
+            {
+                receipts.insert(Index::from_be_bytes(*receipt));
+            }
+            true
+        });
+        receipts
     }
 
     pub(crate) fn take_new_versions(&mut self) -> Vec<(Index, String)> {

@@ -18,7 +18,7 @@ use self::facts::{shown, signatures, since_proposal, stage, term_facts};
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, ReasonArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, explained_path, parameters, read};
 use crate::cli::print::{
-    Cell, RED, YELLOW, card, cell, clean, effects, pretty, styled, table, warning,
+    Cell, RED, YELLOW, card, cell, clean, effects, pretty, signer, styled, table, time, warning,
 };
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
@@ -278,7 +278,7 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
 fn row(dated: &DatedPolicy) -> [Cell; 8] {
     let terms = dated.terms.as_ref();
     let status = dated.stage_view();
-    let (by, when) = signatures(&dated.policy, status.stage).into_iter().next().unwrap_or_default();
+    let (by, when) = listed_signature(dated).unwrap_or_default();
     let standing = terms.map(|terms| terms.standing_words().of(terms.standing));
     let day = |name| terms.and_then(|terms| terms.payload.get(name)?.as_str());
     [
@@ -291,6 +291,19 @@ fn row(dated: &DatedPolicy) -> [Cell; 8] {
         cell(day("start_date").unwrap_or_default()),
         cell(day("end_date").filter(|last| *last != "9999-12-31").unwrap_or_default()),
     ]
+}
+
+/// The signer and the time. A superseded or revoked policy keeps its approval on the days before its revocation.
+fn listed_signature(dated: &DatedPolicy) -> Option<(String, String)> {
+    let in_effect = signatures(&dated.policy, dated.stage_view().stage).into_iter().next();
+    let is_canceled =
+        dated.terms.as_ref().is_none_or(|terms| terms.standing == Standing::Cancelled);
+    match &dated.former_approval {
+        Some(by) if in_effect.is_none() && !is_canceled => {
+            Some((signer(&by.name, by.person.as_deref()), time(by.time)))
+        }
+        _ => in_effect,
+    }
 }
 
 /// Such as `3 of 5 in force at Denver on 2024-04-01`.

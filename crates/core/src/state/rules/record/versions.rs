@@ -129,6 +129,17 @@ impl PolicyVersions {
     }
 }
 
+/// The last edits that took effect without an approval, in a record of all entries.
+pub(super) fn last_published(record: &PolicyRecord<'_>) -> Source {
+    let Scope { log, calendars, .. } = record.scope;
+    if record.reviewed().is_none() {
+        return calendars.documents().latest(log.graph(), &record.uid);
+    }
+    let mut edits = record.published_edits();
+    edits.sort_unstable();
+    sources::heads(log.graph(), &edits)
+}
+
 /// The version that a run makes up. `all` has the candidates of every run.
 fn version_of(record: &PolicyRecord<'_>, run: &[Candidate], all: &[Candidate]) -> PolicyVersion {
     let last_approval = run.iter().rfind(|candidate| candidate.is_approval);

@@ -1,0 +1,275 @@
+//! Once receipts have settled, every count in a schedule is true of the receivers' records at its time, or has a note. A report
+//! about the past changes only if earlier entries arrive.
+//!
+//! The oracle reads no receipt. It compares the records of webhooks with the terms that their own office shows.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use jiff::civil::Date;
+use serde_json::Value;
+
+use super::{Fault, Findings, Rule, tables};
+use crate::histories::step::{Format, Office, POLICIES, Version, policy_uid};
+use crate::histories::systems::Record;
+use crate::histories::views;
+use crate::histories::world::{World, items, text};
+
+pub(crate) const OVERCOUNT: Fault =
+    Fault(Rule::ReportsAreTrue, "a confirmation of terms that a system lacks");
+pub(crate) const UNDERCOUNT: Fault =
+    Fault(Rule::ReportsAreTrue, "no confirmation of terms that all systems have");
+pub(crate) const CHANGED: Fault = Fault(Rule::ReportsAreTrue, "a report about the past changes");
+pub(crate) const UNQUALIFIED: Fault = Fault(Rule::ReportsAreTrue, "a row without its note");
+
+/// The terms that the oracle compares.
+const TERMS: [&str; 4] = ["title", "limit", "start_date", "end_date"];
+
+/// The office at which the auditor reads.
+const READER: Office = Office::Denver;
+
+type Row = BTreeMap<String, String>;
+
+/// The earlier readings of one history.
+#[derive(Default)]
+pub(crate) struct Audits {
+    /// The schedules as of earlier times, by query.
+    past: BTreeMap<String, Vec<Row>>,
+    /// The last reading.
+    last: Option<Reading>,
+    /// The readings after which nothing happened on their day.
+    ends_of_days: Vec<Reading>,
+}
+
+/// The receivers' state at one time.
+struct Reading {
+    day: Date,
+    /// The number of the history's step.
+    step: usize,
+    /// By policy, for each office in its audience.
+    holdings: BTreeMap<&'static str, Vec<OfficeHolding>>,
+}
+
+/// How one office's receivers compare with a policy's terms.
+#[derive(Debug)]
+struct OfficeHolding {
+    office: Office,
+    /// One of the office's systems, even a former one, may have accepted the policy.
+    has_receiver: bool,
+    /// A system that gets only adopted versions has other terms, or has not dropped the policy.
+    has_outdated_copy: bool,
+    /// The same for a system that gets the working copy.
+    has_other_working_copy: bool,
+    /// The office has webhooks, all of them hold the terms, and no system is down.
+    is_complete: bool,
+}
+
+/// One webhook's newest record of a policy.
+struct Held {
+    record: Option<Record>,
+    is_working_copy: bool,
+    /// Whether its records state revocations and supersessions beside the terms.
+    sees_decisions: bool,
+}
+
+impl Audits {
+    pub(crate) fn check(&mut self, world: &mut World, findings: &mut Findings) {
+        // The reader may lack entries.
+        if !world.network.is_connected() {
+            return;
+        }
+        let reading = Reading::take(world, findings.steps);
+
+        for row in schedule(world, "") {
+            reading.check_row(&row, "Today's schedule", findings);
+            reading.check_complete(&row, findings);
+            check_notes(world, &row, findings);
+        }
+        self.check_past_times(world, &reading, findings);
+        self.check_past_days(world, findings);
+        self.last = Some(reading);
+    }
+
+    /// Call before days pass in this step.
+    pub(crate) fn end_day(&mut self, step: usize) {
+        self.ends_of_days.extend(self.last.take().filter(|last| last.step + 1 == step));
+    }
+
+    /// An erasure destroys the past, as its user asked.
+    pub(crate) fn note_erasure(&mut self) {
+        *self = Self::default();
+    }
+
+    fn check_past_times(&mut self, world: &mut World, reading: &Reading, findings: &mut Findings) {
+        for (query, before) in &self.past {
+            findings.compare(CHANGED, query, before, &schedule(world, query));
+        }
+
+        let now = Timestamp::from_second(world.now().as_second()).unwrap();
+        // The time means the end of its second, which no later entry may share.
+        world.wait(2);
+        let query = format!("&as_of={now}");
+        let rows = schedule(world, &query);
+        for row in &rows {
+            reading.check_row(row, &query, findings);
+            reading.check_complete(row, findings);
+        }
+        self.past.insert(query, rows);
+    }
+
+    fn check_past_days(&self, world: &mut World, findings: &mut Findings) {
+        for reading in &self.ends_of_days {
+            let query = format!("&on={}", reading.day);
+            for row in schedule(world, &query) {
+                // Such a row says that it has other terms than those of that day.
+                let has_later_terms = row["notes"].contains("for the schedule as known then");
+                if !has_later_terms {
+                    reading.check_row(&row, &query, findings);
+                }
+            }
+        }
+    }
+}
+
+impl Reading {
+    fn take(world: &mut World, step: usize) -> Self {
+        let mut holdings = BTreeMap::new();
+        for policy in POLICIES {
+            let offices = Office::ALL.into_iter();
+            let all = offices.filter_map(|office| OfficeHolding::read(world, office, policy));
+            holdings.insert(policy, all.collect());
+        }
+        Self { day: world.today(), step, holdings }
+    }
+
+    /// The row counts no office with a wrong copy, unless a note names that office for it.
+    fn check_row(&self, row: &Row, schedule: &str, findings: &mut Findings) {
+        let holdings = &self.holdings[row["policy"].as_str()];
+        let unapproved = note(row, "unapproved");
+        let may_count = |holding: &&OfficeHolding| {
+            let is_excused = unapproved.contains(&holding.office.to_string());
+            let has_unnoted_copy = holding.has_other_working_copy && !is_excused;
+            holding.has_receiver && !holding.has_outdated_copy && !has_unnoted_copy
+        };
+
+        if confirmed(row) > holdings.iter().filter(may_count).count() {
+            findings.add(OVERCOUNT, format!("{schedule} has {row:?}\n  but found {holdings:?}"));
+        }
+    }
+
+    /// The row counts each office whose systems all have the terms.
+    fn check_complete(&self, row: &Row, findings: &mut Findings) {
+        let holdings = &self.holdings[row["policy"].as_str()];
+        let complete = holdings.iter().filter(|holding| holding.is_complete);
+
+        // Another system of that office may be named as missing.
+        let has_note = row["notes"].contains("replay");
+        if confirmed(row) < complete.count() && !has_note {
+            findings.add(UNDERCOUNT, format!("A schedule has {row:?}\n  but found {holdings:?}"));
+        }
+    }
+}
+
+impl OfficeHolding {
+    /// `None` if the office is outside the policy's audience.
+    fn read(world: &mut World, office: Office, policy: &str) -> Option<Self> {
+        let today = world.today();
+        let terms = views::terms(world, office, policy, today);
+        let standing = terms["standing"].as_str().filter(|word| *word != "not_applicable")?;
+        let status = world.find(office.operator(), &format!("/v1/policies/{policy}"));
+        let is_pending = status["change_pending"] == true;
+
+        let must_drop = ["cancelled", "superseded", "suspended"].contains(&standing);
+        let is_wrong = |held: &Held| {
+            let Some(record) = held.record.as_ref().filter(|record| record.is_live()) else {
+                return false;
+            };
+            if must_drop {
+                return !held.sees_decisions;
+            }
+            TERMS.iter().any(|name| record.payload()[name] != terms["payload"][name])
+        };
+        let has_terms = |held: &Held| {
+            let Some(record) = &held.record else { return false };
+            let may_be_unapproved = held.is_working_copy && is_pending;
+            record.is_live() != must_drop && !is_wrong(held) && !may_be_unapproved
+        };
+
+        let all = held_by(world, office, policy);
+        let is_down = world.systems.borrow().down.contains(&office);
+        // A policy that is over may also have been superseded before its end.
+        let is_over = standing == "ended";
+        Some(Self {
+            office,
+            has_receiver: all.iter().any(|held| held.record.is_some())
+                || has_other_receiver(world, office, policy),
+            has_outdated_copy: all.iter().any(|held| !held.is_working_copy && is_wrong(held)),
+            has_other_working_copy: all.iter().any(|held| held.is_working_copy && is_wrong(held)),
+            is_complete: !all.is_empty() && all.iter().all(has_terms) && !is_down && !is_over,
+        })
+    }
+}
+
+/// The record of each of an office's subscribed webhooks.
+fn held_by(world: &World, office: Office, policy: &str) -> Vec<Held> {
+    let systems = world.systems.borrow();
+    let uid = policy_uid(policy);
+
+    let mut all = Vec::new();
+    for webhook in systems.webhooks.iter().filter(|webhook| webhook.office == office) {
+        let is_working_copy = webhook.version == Version::Working;
+        all.push(Held {
+            record: webhook.newest(&uid).cloned(),
+            is_working_copy,
+            sees_decisions: is_working_copy && webhook.format == Format::CloudEvents,
+        });
+    }
+    for trial in systems.trials.iter().filter(|trial| trial.office == office && trial.is_subscribed)
+    {
+        let record = trial.records.get(&uid).cloned();
+        all.push(Held { record, is_working_copy: false, sees_decisions: false });
+    }
+    all
+}
+
+/// Whether an office has a system whose records the oracle does not compare, or had a trial system that got the policy.
+fn has_other_receiver(world: &World, office: Office, policy: &str) -> bool {
+    let systems = world.systems.borrow();
+    let mut trials = systems.trials.iter().filter(|trial| trial.office == office);
+    systems.connections.contains_key(&office)
+        || trials.any(|trial| trial.records.contains_key(&policy_uid(policy)))
+}
+
+/// A row mentions the full report's open conflicts, and the sign-offs that it lacks for the row's version.
+fn check_notes(world: &mut World, row: &Row, findings: &mut Findings) {
+    let path = format!("/v1/report?policy={}", row["policy"]);
+    let report = world.get(READER.operator(), &path)["policies"][0].take();
+    let compliance = &report["compliance"];
+
+    for label in items(&compliance["conflicts"]) {
+        if !note(row, "conflict").contains(text(label)) {
+            findings.add(UNQUALIFIED, format!("{label} has an open conflict, but found {row:?}"));
+        }
+    }
+
+    let is_adopted = |version: &&Value| version["version"] == compliance["adopted_version"];
+    let Some(version) = items(&report["versions"]).iter().rfind(is_adopted) else { return };
+    let signed = version["totals"]["signed_off"].as_u64().unwrap();
+    let counted: u64 = row["signed_off"].parse().unwrap();
+    if counted > signed && note(row, "another version").is_empty() {
+        findings.add(UNQUALIFIED, format!("{signed} signed off this version, but found {row:?}"));
+    }
+}
+
+fn schedule(world: &mut World, query: &str) -> Vec<Row> {
+    tables::csv_rows(world, READER, &format!("&schedule=true{query}"))
+}
+
+fn confirmed(row: &Row) -> usize {
+    row["confirmed"].parse().unwrap()
+}
+
+/// The row's note with these words, or the empty string.
+fn note<'a>(row: &'a Row, words: &str) -> &'a str {
+    row["notes"].split("; ").find(|note| note.contains(words)).unwrap_or_default()
+}
