@@ -75,16 +75,39 @@ impl NewAmendment<'_> {
     /// The system's value with the changes that its record lacks in the preceding period. Its own passages win.
     /// `None` if the record lacks no change, or if the value has no parts.
     pub(super) fn merge(&self, name: &str, own: &Leaf) -> Option<AmendedValue> {
-        let Self { salt, held, from, working_copy, history } = *self;
+        let with_pending = self.merge_with(self.working_copy, name, own);
+        let Some(adopted) = self.history.protected() else { return with_pending };
+        let with_adopted = self.merge_with(adopted, name, own);
+
+        // The amendment applies at once, so it must not take a pending passage along. Once that passage is approved, it
+        // lasts only until this amendment's day.
+        let result = with_adopted.as_ref().map_or(own, |merged| &merged.result);
+        let pending = self.preceding(self.working_copy, name);
+        let is_seen = self.held.has_seen(&paths::target(name, Some(self.from)), pending.as_ref());
+        let hides_pending = !is_seen
+            && pending != self.preceding(adopted, name)
+            && with_pending.is_some_and(|merged| merged.clashes || merged.result != *result);
+        if hides_pending {
+            return Some(AmendedValue { result: result.clone(), clashes: true });
+        }
+        with_adopted
+    }
+
+    /// A field's value in a version of the policy when the amendment begins.
+    fn preceding(&self, version: &Object, name: &str) -> Option<Value> {
+        record_of(&amendments::on(version, self.from), version).get(name).map(Leaf::to_json)
+    }
+
+    /// Like [`Self::merge`], for the changes in one version.
+    fn merge_with(&self, version: &Object, name: &str, own: &Leaf) -> Option<AmendedValue> {
+        let Self { salt, held, from, history, .. } = *self;
         let shape = carry::shape(name)?;
         let target = paths::target(name, Some(from));
         if matches!(shape, Shape::Stay | Shape::Meeting) || !self.is_new_field(name, &target) {
             return None;
         }
 
-        let version = history.protected().unwrap_or(working_copy);
-        let terms = record_of(&amendments::on(version, from), version);
-        let preceding = terms.get(name).map(Leaf::to_json);
+        let preceding = self.preceding(version, name);
         if self.has_in_record(name, preceding.as_ref()) {
             return None;
         }

@@ -3,14 +3,14 @@
 use serde_json::json;
 
 use super::oracles::{Fault, copies, meetings};
-use super::passages::TEXT;
+use super::passages::{LIST, TEXT};
 use super::run::{ANSWERED, run};
 use super::sample::{approve, bob, decide, publish, replace, start, update, webhook};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
-    Actor, AuditStep, BookingRoute, Connection, Crash, DayBooking, DraftStep, Edit, Ending,
-    Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Revision,
-    Session, Step, User, Version, Writer, ZONE,
+    Actor, AuditStep, BookingRoute, Channel, Connection, Crash, DayBooking, DraftStep, Edit,
+    Ending, Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Race,
+    Revision, Session, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
 };
 use super::{known, long_text};
 
@@ -74,6 +74,51 @@ fn an_amendment_from_an_outdated_record_keeps_the_changes_that_it_lacks() {
         start(),
         replace(Writer::Publication(bob(Denver)), TEXT, 0, None),
         replace(Writer::WriteBack(Core, 1), TEXT, 2, Some(7)),
+    ]);
+}
+
+#[test]
+fn an_amendment_that_hides_a_pending_item_is_a_conflict() {
+    let revise = |by, from: Option<&str>, revisions| Step::Revise {
+        by,
+        policy: "A",
+        field: LIST,
+        from: from.map(|day| day.parse().unwrap()),
+        revisions,
+    };
+    let step = |position, marker: u32| Revision::Replace(position, format!("Step zq{marker}qz"));
+    let first = json!({ "start_date": "2090-03-13", LIST: ["Step zq8qz", "Step zq9qz"] });
+    let history = [
+        Step::Webhook(Core, Version::Effective, Format::Plain),
+        Step::ActivateLevel5,
+        publish("policy_start", &first),
+        approve(),
+        revise(Writer::Publication(bob(Boston)), None, vec![step(1, 10), step(0, 11)]),
+        Step::Erase { uid: policy_uid("A"), only_history: true },
+        revise(Writer::WriteBack(Core, 0), Some("2090-04-03"), vec![step(0, 16)]),
+    ];
+    assert_eq!(run(&history, None).findings.found, []);
+}
+
+#[test]
+fn the_newest_timed_change_of_a_first_proposal_wins() {
+    let write = |by, offset, title: &str| TimedWrite {
+        by,
+        channel: Channel::Publication,
+        offset,
+        value: json!(title),
+    };
+    let writes = vec![
+        write(Actor(Core, User::Ann), 240, "Title zq19qz"),
+        write(Denver.operator(), -191, "Title zq20qz"),
+        write(Core.operator(), -238, "Title zq21qz"),
+        write(bob(Denver), 147, "Title zq22qz"),
+    ];
+    let offline = vec![Denver, Boston];
+    assert_passes(&[
+        publish("policy_start", &json!({ "start_date": "2090-03-13" })),
+        decide(bob(Core), "propose"),
+        Step::Race(Race { policy: "A", field: "title", writes, offline, offline_writes: 2 }),
     ]);
 }
 

@@ -136,7 +136,7 @@ fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
     writes
 }
 
-/// Keeps the writes by which users and systems chose the adopted values.
+/// Keeps the writes by which users and systems chose the adopted values, or the only ones if none were adopted.
 fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
     writes.retain(|write| {
         matches!(write.cause, Cause::Authored | Cause::Chosen) && !is(Mutation::IgnoreNewer)
@@ -146,12 +146,12 @@ fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
     }
 
     let record = tx.policy(uid);
-    let Some(adopted) = record.adopted() else {
-        writes.clear();
-        return;
-    };
-    let adopted = event::flatten(adopted.content()).unwrap_or_default();
     let working = event::flatten(record.working().event.object()).unwrap_or_default();
+    // A draft or a first proposal is decided on as a whole, so none of its values is more likely to last than another.
+    let adopted = match record.adopted() {
+        Some(adopted) => event::flatten(adopted.content()).unwrap_or_default(),
+        None => working.clone(),
+    };
     writes.retain(|write| is_adopted(tx, uid, write, &adopted, &working));
 }
 
