@@ -68,10 +68,11 @@ pub mod internal {
     pub use crate::model::command::call::{Call, Response};
     pub use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
     pub use crate::model::read_cache::{Basis, CachedText, TextCache};
+    pub use crate::model::systems::owed::WEB_PAGE;
     pub use crate::model::{ApproveSide, ApprovedSide};
     pub use crate::model::{
         CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
-        PolicyReadiness,
+        PolicyReadiness, WebPageReplies, WebPageReply,
     };
     pub use crate::model::{
         DraftEdit, DraftEntries, DraftSearch, DraftVersion, FindDraftEntries, KeptValue,
@@ -80,6 +81,11 @@ pub mod internal {
     pub use crate::query::reader::plain;
     pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
     pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};
+
+    /// The facts about an event on which the outbox and the mail connector must agree.
+    pub mod mailed {
+        pub use crate::model::systems::mailed::{TERMS, UNCHANGED, end, is_over};
+    }
 }
 
 /// The requests that keep a restore from reviving access. Internal: outside the compatibility promise.

@@ -11,6 +11,7 @@
 //! - The wait grows with each failure of a delivery. A target that fails every delivery backs off as a whole (`results`).
 //! - An event is *tentative* until all offices hold it and its bookings are decided, and then *settled*. That `finality` can
 //!   change without a new entry, so tentative events are *watched*.
+//! - A copy that a filter leaves outdated gets one of the `remarks`, which statuses show.
 //! - A *backlog* is the existing events that a new subscription or a replay still has to queue.
 //!
 //! A *step* is the core's handling of one input. `Outbox::advance` runs at its end.
@@ -27,9 +28,11 @@ mod delivery;
 mod desired;
 mod failed_tests;
 mod finality;
+pub(crate) mod flags;
 mod former;
 mod held_periods;
 mod interest;
+mod mailed_terms;
 mod mailer;
 mod marks;
 mod missing;
@@ -43,6 +46,7 @@ pub(crate) mod readiness;
 mod receipts;
 pub(crate) mod recent;
 mod refresh_tokens;
+mod remarks;
 mod replay;
 mod restored;
 mod results;
@@ -201,6 +205,9 @@ impl Outbox {
         }
         for (id, queue) in &mut outbox.queues {
             queue.failed_test = read(disk, Table::Meta, &progress::FAILED_TEST.key(*id))?;
+            queue.remarks = remarks::load(disk, *id)?;
+            let stored = read(disk, Table::Meta, &progress::UNREMARKED_AFTER.key(*id))?;
+            queue.unremarked_after = stored.unwrap_or_else(|| Some(String::new()));
         }
 
         outbox.begin_review();
@@ -255,6 +262,9 @@ impl Outbox {
             self.check_watched(cx, &mut cache);
         }
         self.take_backlogs(cx);
+        if self.review_after.is_none() {
+            self.find_old_remarks(cx);
+        }
 
         let attempts = self.start_attempts(cx, is_paused, &mut cache);
         cache.finish();
@@ -347,6 +357,7 @@ impl Outbox {
         self.pages.put_as(Table::Owed, &key(id, uid), &owed);
         queue.put(uid, owed, due);
         self.status_changed = true;
+        self.set_remark(id, uid, None);
     }
 
     fn dequeue(&mut self, id: SubscriptionId, uid: &str) {
@@ -400,6 +411,10 @@ impl Outbox {
         }
         if self.queues.is_empty() {
             return None;
+        }
+
+        if self.queues.values().any(|queue| queue.unremarked_after.is_some()) {
+            return Some((Instant::default(), "find outdated copies"));
         }
 
         let attempts = self.queues.values().filter_map(Queue::next_due);

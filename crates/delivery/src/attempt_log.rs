@@ -16,6 +16,7 @@ use crate::outcome::Confirmation;
 
 /// Per subscription and status, so that a run of successes does not evict the errors.
 const RECORDS_MAX: usize = 100;
+const ERROR_IN_BODY: &str = "the response body reports an error";
 
 #[derive(Default)]
 pub(crate) struct AttemptLog(Mutex<BTreeMap<SubscriptionId, Records>>);
@@ -92,7 +93,7 @@ fn assess(confirmation: &Confirmation, version: u64) -> (AttemptStatus, Option<&
     if outcome.behind(version).is_some() {
         (AttemptStatus::Failed, Some("the system reports an older version"))
     } else if confirmation.reports_error {
-        (AttemptStatus::Flagged, Some("the response body reports an error"))
+        (AttemptStatus::Flagged, Some(ERROR_IN_BODY))
     } else if confirmation.is_document {
         (AttemptStatus::Flagged, Some("the response body is a web page or a feed"))
     } else {
@@ -116,6 +117,7 @@ fn http_status(error: &DeliveryError) -> Option<u16> {
 fn describe(error: &DeliveryError) -> &'static str {
     use DeliveryError as Error;
     match error {
+        Error::Status { response, .. } if response.status.is_success() => ERROR_IN_BODY,
         Error::Status { response, .. } => {
             response.status.canonical_reason().unwrap_or("unknown status")
         }

@@ -241,7 +241,7 @@ impl Mail {
         self.unmailed.note(attempt, &receipt);
 
         let mut is_skipped = true;
-        if let Some(plan) = self.plan(&attempt.delivery) {
+        if let Some(plan) = self.plan(&attempt.delivery, &receipt) {
             is_skipped =
                 !self.send_plan(plan, attempt, mailing.replay, &mut receipt, reports).await?;
         }
@@ -274,6 +274,7 @@ impl Mail {
             receipt.save(attempt, reports).await?;
             return Err(error);
         }
+        plan.complete(receipt);
 
         Ok(if plan.is_canceled() {
             receipt.canceled_at.is_some()
@@ -284,7 +285,7 @@ impl Mail {
 
     /// The calendar part of a delivery's first message, if it has one. Earlier messages are ignored.
     pub(crate) fn preview(&self, delivery: &Delivery) -> Option<String> {
-        let plan = self.plan(delivery)?;
+        let plan = self.plan(delivery, &Receipt::default())?;
         let (message, receipt) = plan.preview(self.names_organizer())?;
         Some(
             Invitation { plan: &plan, message: &message, receipt: &receipt, from: &self.from }
@@ -292,12 +293,12 @@ impl Mail {
         )
     }
 
-    fn plan<'a>(&self, delivery: &'a Delivery) -> Option<Plan<'a>> {
+    fn plan<'a>(&self, delivery: &'a Delivery, receipt: &Receipt) -> Option<Plan<'a>> {
         let audience = match self.to.is_empty() {
             true => Audience::attendees(&delivery.event, &self.from),
             false => Audience::list(&delivery.event, &self.from, &self.to),
         };
-        Plan::new(delivery, audience, Timestamp::now())
+        Plan::new(delivery, audience, receipt, now())
     }
 
     /// Apps reply to the organizer, so the sender must take that role if its mailbox is polled.
@@ -377,4 +378,13 @@ impl Mail {
         let receipt = agreed.as_ref().map(|agreed| Receipt::decode(&agreed.receipt));
         Ok((receipt.unwrap_or_default(), agreed))
     }
+}
+
+/// The time that decides whether an event is over.
+fn now() -> Timestamp {
+    #[cfg(feature = "testing")]
+    if let Some(now) = crate::testing::now() {
+        return now;
+    }
+    Timestamp::now()
 }

@@ -1,5 +1,6 @@
 //! The result of an attempt, and its only conversion into the core's [`Outcome`].
 
+use fasti_core::internal::WEB_PAGE;
 use fasti_core::outbox::Outcome;
 
 use crate::error::{DeliveryError, Retry};
@@ -24,7 +25,8 @@ pub(crate) struct Confirmation {
 pub(crate) fn outcome(result: Result<Confirmation, DeliveryError>) -> Outcome {
     let error = match result {
         Ok(Confirmation { receipt, is_skipped: true, .. }) => return Outcome::Skipped { receipt },
-        Ok(Confirmation { applied, receipt, .. }) => {
+        Ok(Confirmation { applied, receipt, is_document, .. }) => {
+            let applied = if is_document { Some(WEB_PAGE.to_owned()) } else { applied };
             return Outcome::Confirmed { applied, receipt };
         }
         Err(error) => error,

@@ -1,18 +1,22 @@
-//! Lets a test answer the connectors' HTTP requests in memory, so that it controls their order and the clock.
+//! Lets a test answer the connectors' HTTP requests and mail in memory, so that it controls their order and the clock.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::{Request, Response};
+use jiff::Timestamp;
+use mail_parser::{MessageParser, MimeHeaders as _};
 
 type Server = Box<dyn FnMut(Request<String>) -> Response<String>>;
 
 thread_local! {
     static SERVER: RefCell<Option<Server>> = const { RefCell::new(None) };
+    static NOW: Cell<Option<Timestamp>> = const { Cell::new(None) };
 }
 
-/// From now on, `server` gets every HTTP request that a connector makes on this thread.
+/// From now on, `server` gets every HTTP request that a connector makes on this thread. It gets each mail as a POST of
+/// its iCalendar part to the mail server's host.
 pub fn serve_on_this_thread(server: impl FnMut(Request<String>) -> Response<String> + 'static) {
     SERVER.set(Some(Box::new(server)));
 }
@@ -21,4 +25,26 @@ pub(crate) fn respond(request: &Request<Full<Bytes>>) -> Option<Response<String>
     let text =
         |body: Full<Bytes>| String::from_utf8_lossy(&body.into_inner().unwrap_or_default()).into();
     SERVER.with_borrow_mut(|server| Some(server.as_mut()?(request.clone().map(text))))
+}
+
+/// Sets the time by which mail on this thread decides whether an event is over.
+pub fn set_time_on_this_thread(now: Timestamp) {
+    NOW.set(Some(now));
+}
+
+pub(crate) fn now() -> Option<Timestamp> {
+    NOW.get()
+}
+
+/// Whether the test's server accepts a message. `None` if this thread has no server.
+pub(crate) fn submit_mail(host: &str, message: &[u8]) -> Option<bool> {
+    SERVER.with_borrow_mut(|server| {
+        let server = server.as_mut()?;
+        let message = MessageParser::default().parse(message)?;
+        let calendar = message.parts.iter().find(|part| part.is_content_type("text", "calendar"));
+        let body = calendar.and_then(|part| part.text_contents()).unwrap_or_default();
+
+        let request = Request::post(format!("http://{host}/")).body(body.to_owned()).ok()?;
+        Some(server(request).status().is_success())
+    })
 }

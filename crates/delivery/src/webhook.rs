@@ -1,6 +1,6 @@
 //! Posts a CloudEvent or plain JSON to a webhook, with a Standard Webhooks signature. A 2xx status confirms the
-//! delivery, unless the body reports an older version. Status 410 pauses the subscription, and all other failures are
-//! retried.
+//! delivery, unless the body reports an error or an older version. Status 410 pauses the subscription, and all other
+//! failures are retried.
 //!
 //! A feed's URL looks like a webhook's. If the target's kind is unchecked, a *probe* precedes each delivery until one is confirmed:
 //! a GET that shows whether the URL serves iCalendar. If it does, no events are posted to it.
@@ -51,6 +51,8 @@ struct Options {
     ca: Option<String>,
     /// Extra headers. They may hold secrets.
     headers: BTreeMap<String, String>,
+    /// Whether a 2xx response confirms a delivery even if its body reports an error, as it did up to release 0.7.0.
+    accept_errors: bool,
     #[serde(flatten)]
     authentication: Authentication,
 }
@@ -104,6 +106,9 @@ impl Webhook {
         let names: Vec<&String> = self.options.headers.keys().collect();
         let mut shown =
             json!({ "timeout_s": self.options.timeout_s, "ca": self.options.ca, "headers": names });
+        if self.options.accept_errors {
+            shown["accept_errors"] = json!(true);
+        }
         self.options.authentication.show(&mut shown);
         shown
     }
@@ -117,8 +122,8 @@ impl Webhook {
             return Err(TargetError::new("kind", problem).into());
         }
 
-        let confirmed =
-            confirmation(&self.post(subscription, &envelope::id(delivery), body).await?)?;
+        let answer = self.post(subscription, &envelope::id(delivery), body).await?;
+        let confirmed = self.judge(&answer, delivery.version)?;
         self.is_unchecked.store(false, Ordering::Relaxed);
         Ok(confirmed)
     }
@@ -131,7 +136,24 @@ impl Webhook {
             body = json!({ "type": body["type"], "payload": body["data"], "id": id });
         }
         let answer = self.post(subscription, &id, body.to_string()).await?;
-        confirmation(&answer).map(|_| answer.summary().to_string())
+        self.judge(&answer, 0).map(|_| answer.summary().to_string())
+    }
+
+    /// The result of a response to this version. An error in its body fails the attempt.
+    fn judge(&self, answer: &Answer, version: u64) -> Result<Confirmation, DeliveryError> {
+        let mut confirmed = confirmation(answer)?;
+        let applied = confirmed.applied.as_ref().and_then(|applied| applied.parse::<u64>().ok());
+        match applied {
+            // For example, the receiver calls a repeated delivery an error.
+            Some(applied) if applied >= version => confirmed.reports_error = false,
+            // The core retries it, and lists the receiver as behind.
+            Some(_) => {}
+            None if confirmed.reports_error && !self.options.accept_errors => {
+                return Err(answer.error());
+            }
+            None => {}
+        }
+        Ok(confirmed)
     }
 
     /// Whether a GET returns iCalendar, possibly after redirects. `None` if the server is down or denies access.

@@ -18,6 +18,7 @@ mod document_store;
 mod editing;
 mod falsified;
 mod generator;
+mod holders;
 mod icalendar;
 mod known;
 mod long_text;

@@ -20,7 +20,7 @@ test('an operator finds a failure and an error behind a 200', async ({ browser }
     const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
     const publish = (title: string) => office.post('/v1/publish', { type: 'policy_start', payload: { policy_id: title, start_date: '2090-04-01' } });
     await office.logIn();
-    await office.post('/v1/subscriptions', { name: 'CRM', callback_url: url, kind: 'webhook', format: 'plain' });
+    await office.post('/v1/subscriptions', { name: 'CRM', callback_url: url, kind: 'webhook', format: 'plain', options: { accept_errors: true } });
     await office.go('systems');
     await page.getByText('Recent attempts').click();
     await expect(page.getByText('None since the node started.')).toBeVisible();

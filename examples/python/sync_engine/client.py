@@ -105,7 +105,8 @@ class SyncEngine:
         Repeating the call updates the subscription with this name and keeps its queue,
         its secret, and any filter or option that is not given. `start` ("now",
         "beginning" or a date) applies only to a new subscription. If the system will
-        not get some policies in force, the call issues a DeliveryWarning.
+        not get some policies in force, gets unapproved changes, or has `types` that
+        leave out changes, the call issues a DeliveryWarning.
 
         The node first sends a GET to `callback_url`, waits up to three seconds, and
         refuses a URL that serves a calendar. `kind="webhook"` skips this check.
@@ -144,6 +145,10 @@ class SyncEngine:
             found = self._transport.request(
                 "PATCH", f"/v1/subscriptions/{ids[0]}", {**settings, **switch}
             )
+        for text in found.get("warnings", ()):
+            # The node names its own option.
+            message = text.replace("the option effective=true", "working_copy=False")
+            warnings.warn(message, DeliveryWarning, stacklevel=2)
         missing = found.get("missing", {})
         if missing:
             warnings.warn(missing["message"], DeliveryWarning, stacklevel=2)
@@ -508,6 +513,10 @@ class SyncEngine:
                     item["office_name"], item["system"], item["certain"], item["remedy"]
                 )
                 for item in policy.get("missing", ())
+            ),
+            web_pages=tuple(
+                f"{item['system']} at {item['office_name']}"
+                for item in policy.get("web_pages", ())
             ),
         )
 

@@ -62,7 +62,7 @@ class SystemStatus:
 
 @dataclass(frozen=True)
 class MissingSystem:
-    """A system whose subscription, URL or filter is newer than a policy's last change."""
+    """A system that subscribed after a policy's last change, or filtered it out."""
 
     office: str
     name: str
@@ -83,6 +83,8 @@ class DeliveryStatus:
     """Whether a change awaits approval. Systems that have confirmed may not have it."""
     missing: tuple[MissingSystem, ...] = field(default=(), compare=False)
     """Systems that need a replay. They count in neither `systems` nor `complete`."""
+    web_pages: tuple[str, ...] = field(default=(), compare=False)
+    """Systems that confirmed it with a web page, which may be a login form."""
 
     @property
     def confirmed(self) -> int:
@@ -101,7 +103,10 @@ class DeliveryStatus:
             if system.status != "confirmed"
             and system.office not in self.pending_offices
         ]
-        summary = f"{self.confirmed} of {len(self.systems)} systems confirmed"
+        total = len(self.systems) + len(self.missing)
+        summary = f"{self.confirmed} of {total} systems confirmed"
+        for system in self.web_pages:
+            summary += f"; {system} responded with a web page"
         if self.awaits_approval:
             summary += "; a change awaits approval"
         for missing in self.missing:

@@ -119,6 +119,14 @@ class ClientTest(NodeTest):
             status = engine.wait_for_delivery("EARLIER", min_systems=0)
         self.assertEqual([system.name for system in status.missing], ["Late"])
 
+    def test_settings_that_give_a_system_other_terms_warn(self):
+        url = self.serve(make_server("127.0.0.1", 0, Flask("office")))
+        self.addCleanup(call, "DELETE", "/v1/subscriptions/Eager")
+        with self.assertWarnsRegex(DeliveryWarning, "set working_copy=False"):
+            SyncEngine().subscribe("Eager", url, working_copy=True)
+        with self.assertWarnsRegex(DeliveryWarning, "leaves out policy_update"):
+            SyncEngine().subscribe("Eager", url, types=["policy_start"])
+
     def test_an_existing_callback_gets_the_payload_untouched_and_once(self):
         app, payloads = Flask("office"), queue.Queue()
 

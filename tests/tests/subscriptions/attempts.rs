@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 const PATH: &str = "/v1/subscriptions/CRM/attempts";
 const PLAIN: &[&str] = &["--format", "plain"];
+const ACCEPTS_ERRORS: &[&str] = &["--format", "plain", "--option", "accept_errors=true"];
 
 /// Subscribes a receiver that gives these responses, and then 200. Also returns the versions that it was sent.
 fn subscribe(
@@ -88,10 +89,50 @@ fn each_attempt_is_listed_with_its_result() {
 }
 
 #[test]
-fn an_error_in_a_2xx_response_is_flagged_until_the_event_is_confirmed() {
+fn an_error_in_a_2xx_response_is_retried_unless_the_version_is_applied() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
-    let _receiver = subscribe(node, PLAIN, &[(200, r#"{"status": "error"}"#)]);
+    let responses = &[
+        (200, r#"{"status": "error", "message": "database is locked"}"#),
+        (200, r#"{"status": "ERROR", "applied": 1}"#),
+        (200, r#"{"status": "error", "applied": "9007199254740991"}"#),
+    ];
+    let _receiver = subscribe(node, PLAIN, responses);
+    node.api().publish("A", "2090-04-01", "Youth").unwrap();
+    wait_for_confirmations(node, 1);
+
+    let log = attempts(node, "");
+    let statuses: Vec<&Value> = log.iter().rev().map(|attempt| &attempt["status"]).collect();
+    assert_eq!(statuses, ["failed", "failed", "confirmed"]);
+    assert_eq!(log[2]["error"], "the response body reports an error");
+}
+
+#[test]
+fn every_office_shows_a_confirmation_by_a_web_page() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let denver = &cluster.nodes[1];
+    let _receiver = subscribe(denver, PLAIN, &[(200, "<!DOCTYPE html><title>Sign in</title>")]);
+    let wait_for_status = |has_web_page: bool| {
+        for node in &cluster.nodes {
+            let is_shown = || {
+                let status = node.call(&["status", "--policy", "A"]).unwrap_or_default();
+                Ok(status.contains("1 of 1 systems") && status.contains("web page") == has_web_page)
+            };
+            wait_for("the status", is_shown).unwrap();
+        }
+    };
+
+    denver.api().publish("A", "2090-04-01", "Youth").unwrap();
+    wait_for_status(true);
+    denver.call(&["system", "replay", "CRM", "--event", "policy-A"]).unwrap();
+    wait_for_status(false);
+}
+
+#[test]
+fn an_accepted_error_is_flagged_until_the_event_is_confirmed() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let _receiver = subscribe(node, ACCEPTS_ERRORS, &[(200, r#"{"status": "error"}"#)]);
     node.api().publish("A", "2090-04-01", "Youth").unwrap();
     wait_for_confirmations(node, 1);
     let start = |number| json!({ "type": "policy_start", "payload": { "policy_id": format!("P{number}"), "start_date": "2090-04-01" } });
@@ -118,7 +159,7 @@ fn nothing_of_an_erased_event_is_listed() {
     let node = &cluster.nodes[0];
     let _receiver = subscribe(
         node,
-        PLAIN,
+        ACCEPTS_ERRORS,
         &[(422, "no Kim"), (200, r#"{"status": "error", "applied": "Kim"}"#)],
     );
     node.api().publish("Kim", "2090-04-01", "Leave for Kim").unwrap();

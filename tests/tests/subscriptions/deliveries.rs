@@ -3,13 +3,13 @@
 
 use std::path::Path;
 
-use fasti_tests::{Cluster, Node, System, fasti, wait_for};
+use fasti_tests::{Cluster, Node, System, fasti, wait_for, warns};
 use serde_json::{Value, json};
 
 fn subscribe(node: &Node, name: &str, system: &System) {
     let args =
         ["system", "add", name, &system.url, "--kind", "webhook", "--secret", system.secret()];
-    fasti().prints(node.dir(), &args);
+    warns(node.dir(), &args, "set the option effective=true");
 }
 
 fn told(dir: &Path, args: &[&str]) -> Value {
@@ -204,9 +204,10 @@ fn subscriptions_are_the_operator_s_and_keep_their_secrets() {
     assert_ne!(rotated["secret"], made["secret"]);
     fasti().prints(node.dir(), &["system", "pause", "NMB-Office-1"]);
     assert_eq!(told(node.dir(), &["system", "show", "NMB-Office-1"])["state"], "paused");
-    fasti().prints(
+    warns(
         node.dir(),
         &["system", "edit", "NMB-Office-1", "--name", "CRM", "--types", "policy_start,policy_end"],
+        "leaves out policy_update, policy_cancel",
     );
     let shown = told(node.dir(), &["system", "show", "CRM"]);
     assert_eq!(shown["types"], json!(["policy_end", "policy_start"]));

@@ -30,7 +30,7 @@ fn a_late_system_is_named_until_its_replay() {
     let remedy = r"fasti subscription replay 'Ann'\''s' --since beginning";
     assert!(added.contains("will not get 1 policy") && added.contains(remedy), "{added}");
     for node in [core, austin] {
-        shows(node, "status --policy P", "1 of 1 systems missing: Ann's at Austin");
+        shows(node, "status --policy P", "1 of 2 systems missing: Ann's at Austin");
         shows(node, "status --policy P", remedy);
         shows(
             node,
@@ -52,6 +52,80 @@ fn a_late_system_is_named_until_its_replay() {
     run(austin, "subscription pause First");
     run(austin, "policy publish policy_start --policy Q --start 2020-01-01");
     assert!(run(austin, "subscription remove First").ends_with("dropped 1 queued delivery"));
+}
+
+#[test]
+fn a_system_whose_filter_leaves_out_a_change_is_named_until_its_replay() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
+    let [core, austin] = &cluster.nodes[..] else { unreachable!() };
+    let [all, starts] = [(); 2].map(|()| WebhookSink::start().unwrap());
+    run(austin, &format!("subscription add All {}", all.url()));
+    run(austin, &format!("subscription add Starts {} --types policy_start", starts.url()));
+    run(core, "policy publish policy_start --policy P --start 2090-04-01");
+    shows(core, "status --policy P", "2 of 2 systems");
+
+    run(core, "policy publish policy_update --policy P --start 2090-08-01");
+    let remedy = "subscription replay Starts --event policy-P";
+    for node in [core, austin] {
+        shows(node, "status --policy P", "1 of 2 systems missing: Starts at Austin was not sent");
+        shows(node, "status --policy P", remedy);
+    }
+    shows(austin, "subscription deliveries", "Starts policy-P policy_start behind");
+    assert_eq!(starts.latest()["policy-P"]["start_date"], "2090-04-01");
+
+    run(austin, remedy);
+    shows(core, "status --policy P", "2 of 2 systems stage: published");
+    assert_eq!(starts.latest()["policy-P"]["start_date"], "2090-08-01");
+}
+
+#[test]
+fn an_event_that_leaves_a_subscriptions_calendars_is_behind() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let system = WebhookSink::start().unwrap();
+    run(core, &format!("subscription add Board {} --calendars board", system.url()));
+    let save = |calendar: &str| {
+        let event =
+            json!({"title": "Vote", "start": "2090-04-01T09:00:00", "fasti:calendar": calendar});
+        core.api().send("PUT", "/v1/events/vote", &event).unwrap();
+    };
+
+    save("board");
+    shows(core, "subscription deliveries --status confirmed", "Board vote");
+    save("staff");
+    shows(core, "subscription deliveries", "behind");
+    save("board");
+    shows(core, "subscription deliveries", "all deliveries are confirmed");
+}
+
+#[test]
+fn only_settings_that_give_a_system_other_terms_warn() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let api = cluster.nodes[0].api();
+    let system = WebhookSink::start().unwrap();
+    let office = api.get("/v1/status").unwrap()["office"].take();
+
+    let cases = [
+        (json!({}), "set the option effective=true"),
+        (
+            json!({"approved": true, "types": ["policy_start", "policy_end"]}),
+            "out policy_update, policy_cancel,",
+        ),
+        (json!({"approved": true, "offices": [office]}), "other offices' changes"),
+        (json!({"types": ["event_update"]}), "out event_cancel,"),
+        (json!({"approved": true, "format": "plain"}), ""),
+        (json!({"options": {"effective": true}, "calendars": ["policies"]}), ""),
+        (json!({"types": ["event_update", "event_cancel"]}), ""),
+    ];
+    for (number, (mut settings, words)) in cases.into_iter().enumerate() {
+        settings["name"] = json!(format!("System {number}"));
+        settings["callback_url"] = json!(system.url());
+        let added = api.send("POST", "/v1/subscriptions", &settings).unwrap();
+
+        let warnings = added["warnings"].as_array().cloned().unwrap_or_default();
+        assert_eq!(warnings.len(), usize::from(!words.is_empty()), "{settings}: {warnings:?}");
+        assert!(added["warnings"].to_string().contains(words), "{settings}: {warnings:?}");
+    }
 }
 
 #[test]

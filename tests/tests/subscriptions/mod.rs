@@ -4,6 +4,7 @@ mod attempts;
 pub(crate) mod credentials;
 mod deliveries;
 mod delivery_lists;
+mod mailed_changes;
 mod missing;
 mod subscription_options;
 mod subscription_urls;

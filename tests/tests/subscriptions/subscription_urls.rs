@@ -51,6 +51,11 @@ fn warns_of_feed(dir: &std::path::Path, args: &[&str]) {
     assert!(said.status == 0 && said.err.contains("--kind feed"), "{said:?}");
 }
 
+/// Adds a webhook for effective versions, which must give no warning.
+fn add_webhook(dir: &std::path::Path, args: &[&str]) -> String {
+    says(dir, &[&["system", "add"], args, &["--option", "effective=true"]].concat())
+}
+
 #[test]
 fn a_feed_url_never_becomes_a_webhook_by_accident() {
     let (address, requests) = server();
@@ -69,7 +74,7 @@ fn a_feed_url_never_becomes_a_webhook_by_accident() {
         assert!(shown.contains("imports events from"), "{shown}");
     }
 
-    let added = says(dir, &["system", "add", "CRM", &format!("http://{address}/hook")]);
+    let added = add_webhook(dir, &["CRM", &format!("http://{address}/hook")]);
     assert!(added.contains("sends events to"), "{added}");
     refuses(dir, &["system", "edit", "CRM", "--url", &url], "--kind feed");
     let shown = says(dir, &["system", "edit", "CRM", "--url", &url, "--kind", "feed"]);
@@ -119,8 +124,8 @@ fn declared_webhooks_and_refused_addresses_are_not_probed() {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &mut cluster.nodes[0];
     let url = format!("http://{address}/events");
-    says(node.dir(), &["system", "add", "A", &format!("{url}.ics"), "--kind", "webhook"]);
-    says(node.dir(), &["system", "add", "B", &url, "--format", "plain", "--kind", "webhook"]);
+    add_webhook(node.dir(), &["A", &format!("{url}.ics"), "--kind", "webhook"]);
+    add_webhook(node.dir(), &["B", &url, "--format", "plain", "--kind", "webhook"]);
     // This server never answers.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     warns_of_feed(
@@ -147,7 +152,7 @@ fn only_operators_see_secrets_in_urls_and_errors() {
     let node = &cluster.nodes[0];
     let url = format!("http://SECRET:SECRET@{address}/SECRET?key=SECRET");
     for kind in ["webhook", "feed"] {
-        says(node.dir(), &["system", "add", kind, &url, "--kind", kind]);
+        node.call(&["system", "add", kind, &url, "--kind", kind]).unwrap();
     }
     node.api().publish("A", "2090-04-01", "A policy").unwrap();
     let ann = Dav::of(node, "ann").unwrap();
@@ -201,7 +206,7 @@ fn a_url_that_may_not_be_a_webhook_gets_a_warning() {
         serde_json::json!({ "name": "Town", "callback_url": format!("http://{address}/locked") });
     let added = api.send("POST", "/v1/subscriptions", &body).unwrap();
     assert!(added["warnings"].to_string().contains("--kind feed"), "{added}");
-    says(dir, &["system", "add", "Page", &format!("http://{address}/page")]);
+    add_webhook(dir, &["Page", &format!("http://{address}/page")]);
     api.publish("A", "2090-04-01", "Internal").unwrap();
     wait_for("the flag", || {
         Ok(api.text("/v1/subscriptions/Page/attempts")?.contains("a web page"))

@@ -7,7 +7,7 @@ use fasti_core::command::{
     AwaitsApproval, DeadSystems, NodeSummary, Reach, ReachView, SkippedSystem, SkippedSystems,
     SystemStatus,
 };
-use fasti_core::internal::{MissingSystem, MissingSystems};
+use fasti_core::internal::{MissingSystem, MissingSystems, WebPageReplies, WebPageReply};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -31,6 +31,9 @@ pub(super) struct PolicyReach {
     /// The systems that should have the policy, and need a replay to get it. They count in no total. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     missing: Vec<SystemToReplay>,
+    /// The systems that count as confirmed, but responded with a web page or a feed. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    web_pages: Vec<WebPageReply>,
 }
 
 /// A system that is missing a policy.
@@ -66,10 +69,20 @@ pub(super) async fn read(
 
     let skipped = app.handle.ask(SkippedSystems { uid: view.uid.clone() }).await?;
     let missing = app.handle.ask(MissingSystems { uid: view.uid.clone() }).await?;
-    let missing = missing
-        .into_iter()
-        .map(|system| SystemToReplay { remedy: replay_command(&system.system), system });
-    Ok(PolicyReach { view, awaits_approval, dead, skipped, missing: missing.collect() })
+    let missing = missing.into_iter().map(|system| {
+        let remedy = replay_command(&system.system, system.outdated.as_deref());
+        SystemToReplay { system, remedy }
+    });
+
+    let mut web_pages = app.handle.ask(WebPageReplies { uid: view.uid.clone() }).await?;
+    web_pages.retain(|reply| has_confirmed(&view, reply));
+    Ok(PolicyReach { view, awaits_approval, dead, skipped, missing: missing.collect(), web_pages })
+}
+
+fn has_confirmed(view: &ReachView, reply: &WebPageReply) -> bool {
+    let offices = view.offices.iter().filter(|reach| reach.office == reply.office);
+    let mut systems = offices.flat_map(|reach| &reach.systems);
+    systems.any(|system| system.name == reply.system && system.status == SystemStatus::Confirmed)
 }
 
 /// The unconfirmed systems that have, or may have, a dead delivery of the policy.

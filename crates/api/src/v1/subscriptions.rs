@@ -8,6 +8,7 @@
 //! events again. `system` is a subscription's name or ID. The core stores subscriptions, and `services().targets` talks to the
 //! external systems.
 
+mod advice;
 pub(super) mod counts;
 mod edit;
 pub(super) mod filter;
@@ -79,7 +80,8 @@ pub(crate) struct SubscribeBody {
     /// For a synced calendar. `send` imports nothing, and `receive` never writes to the calendar. The default is `both`.
     direction: Option<Direction>,
     /// Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
-    /// system's), `headers`, `client_cert` and `client_key` (PEM text), and `oauth`.
+    /// system's), `headers`, `client_cert` and `client_key` (PEM text), `oauth`, and `accept_errors` (a 2xx response confirms even
+    /// if its body reports an error). With `effective`, a change to a policy is sent only once it is approved.
     #[serde(default)]
     options: Map<String, Value>,
     /// Only these types of change: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update` or
@@ -128,7 +130,8 @@ pub(crate) struct Subscription {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i64")]
     old_secret_until: Option<i64>,
-    /// After creation or an edit: the filter's values that match nothing.
+    /// After creation or an edit: for example, a filter that matches nothing or leaves out changes, or that the system gets
+    /// unapproved changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     /// After creation, or an edit of the target or filter. Absent if no policy is missing.
@@ -219,6 +222,7 @@ pub(crate) async fn add(
     let done = audit::did(format!("added system {:?} ({})", new.name, destination(&new.target)));
     let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter, &new.target, &new.name);
     warnings.extend(kind::warning(&new.target));
+    warnings.extend(advice::warnings(&new.filter, &new.target));
 
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.

@@ -22,6 +22,7 @@ use fasti_replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
 
 use crate::model::Appended;
 use crate::outbox::Outbox;
+use crate::outbox::flags::flags;
 use crate::query::views::levels;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::{LEVEL, MAY_WRITE};
@@ -88,7 +89,9 @@ impl Announcer {
             // An office that never had a system announces nothing.
             None => !status.systems.is_empty(),
         };
-        let is_routine = last.is_some_and(|last| status.is_routine_after(&last));
+        let is_routine = last.is_some_and(|last| {
+            status.is_routine_after(&last) && flags(log, &status).eq(flags(log, &last))
+        });
         gossip.say_systems(log, now, is_new.then_some(&status), is_routine);
     }
 

@@ -42,7 +42,7 @@ use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
 use crate::model::bookings::{ResourceZones, ShiftedBookings};
 use crate::model::deliveries::{
     CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
-    PolicyReadiness,
+    PolicyReadiness, WebPageReplies, WebPageReply,
 };
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
@@ -395,6 +395,7 @@ commands! {
     DeadSystems(Vec<String>) for DeadSystems;
     SkippedSystems(Vec<SkippedSystem>) for SkippedSystems;
     MissingSystems(Vec<MissingSystem>) for MissingSystems;
+    WebPageReplies(Vec<WebPageReply>) for WebPageReplies;
     /// In the order of the request.
     Readiness(Vec<PolicyReadiness>) for CheckReadiness;
     PartialCount(PartialCount) for CountMissing, CountReplay;

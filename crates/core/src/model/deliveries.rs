@@ -82,6 +82,11 @@ requests! {
         /// The policy's event.
         uid: String,
     } for Anyone, query = true;
+    /// The systems that confirmed a policy with a web page.
+    WebPageReplies {
+        /// The policy's event.
+        uid: String,
+    } for Anyone, query = true;
     /// The present state of policies' systems and rooms.
     CheckReadiness {
         /// The policies' events. Writes wait for the response, so ask for a few dozen at a time.
@@ -216,7 +221,7 @@ pub enum DeliveryStatus {
     Confirmed,
     /// Dead-lettered, and waiting for a replay.
     Dead,
-    /// Still being retried, because the system reported that it holds an older version.
+    /// The system holds an older version. It reported that and is being retried, or it was not sent a change, as with a filter.
     Behind,
 }
 
@@ -432,7 +437,7 @@ pub struct SkippedSystem {
     pub system: String,
 }
 
-/// A system that should have a policy, but whose subscription, URL or filter is newer than the policy's last change.
+/// A system that lacks a policy's current version, and gets it only through a replay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct MissingSystem {
@@ -444,6 +449,22 @@ pub struct MissingSystem {
     pub system: String,
     /// False for another office's system. Only that office knows whether it got the policy anyway.
     pub certain: bool,
+    /// The UID of the policy, or of its meeting or a deadline, if the system was not sent a change of it, as with a filter.
+    /// Absent if its subscription, URL or filter is newer than the last change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outdated: Option<String>,
+}
+
+/// A system that confirmed a policy with a web page or a feed. That response may have come from a login form or a proxy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct WebPageReply {
+    /// The public key of the office at whose node it is registered.
+    pub office: OfficeId,
+    /// That office's name.
+    pub office_name: String,
+    /// The system's name.
+    pub system: String,
 }
 
 /// The present state of a policy's systems and room.

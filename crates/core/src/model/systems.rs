@@ -3,6 +3,7 @@
 pub(crate) mod attempt;
 pub(crate) mod delivery;
 mod kind;
+pub(crate) mod mailed;
 pub(crate) mod narrowing;
 pub(crate) mod owed;
 pub(crate) mod receipt;

@@ -23,7 +23,7 @@ use super::plan::plan;
 use super::queue::{Flight, Queue};
 use super::row::Row;
 use super::step_cache::StepCache;
-use super::{Outbox, StepContext, bases, delivery, revision};
+use super::{Outbox, StepContext, bases, delivery, mailed_terms, revision};
 use crate::model::systems::{Attempt, Delivery, DeliveryState, Format, Owed, Subscription};
 use crate::state::calendars::copies;
 use crate::state::rules::{effective, history};
@@ -72,6 +72,7 @@ impl Outbox {
             None => planned.kind,
         };
         let mut delivery = delivery::build(current, &queue.subscription, owed, kind);
+        mailed_terms::add(&mut delivery, current, &queue.subscription, &row);
 
         if delivery.state == DeliveryState::Cancelled {
             // `source` is a meeting or deadline only if it was removed and its policy is unknown, as after a restore. No

@@ -122,6 +122,11 @@ impl Outbox {
 
     /// The time from which a replay repeats an event's changes. `None` if it leaves the event out.
     fn replay_start(&self, queue: &Queue, current: &Current<'_>, since: i64) -> Option<i64> {
+        if queue.has_outdated_copy(&current.uid) && since == BEGINNING {
+            // The event of another calendar is sent only on a request for that one event.
+            let is_elsewhere = desired(&queue.subscription, current).is_outside_calendars();
+            return (!is_elsewhere).then_some(BEGINNING);
+        }
         if self.may_have_received(queue, current, since) {
             // Only the last delivery is recorded, so the system may have lost the earlier ones too.
             return self.wants_again(queue, current).then_some(BEGINNING);

@@ -6,14 +6,15 @@
 //! 2. [`Outbox::input`] adds the node's knowledge of the system's copy, mainly from its stored [`Row`].
 //! 3. [`plan`] chooses the type of the delivery, if any, and [`is_news`] rules out one that repeats the last.
 //!
-//! A delivery ([`Owed`]) then replaces the event's waiting one in the subscription's [`Queue`]. It is *dead* once its retries
+//! Without a delivery, a copy that stays outdated gets one of the [`remarks`].
+//!
+//! A delivery ([`Owed`]) replaces the event's waiting one in the subscription's [`Queue`]. It is *dead* once its retries
 //! were given up. An event's *cursor* is the entry before which a policy's starts and ends need no delivery. A *plain* system gets
-//! only the publisher's payload, and a *part* is a policy's meeting or deadline.
+//! only the publisher's payload.
 
 use std::sync::Arc;
 
 use fasti_base::time::Now;
-use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
 
 use super::concern::changed_or_decided_at;
@@ -21,9 +22,9 @@ use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::{Input, Known, Presence, QueueState, is_news, plan};
 use super::queue::{Flight, Queue, Slot};
-use super::row::{ConfirmedCopy, Row};
-use super::{Outbox, former, origin, progress, restored, revision};
-use crate::model::systems::{Format, Owed, Subscription, SubscriptionId};
+use super::row::Row;
+use super::{Outbox, former, origin, progress, remarks, restored, revision};
+use crate::model::systems::{Format, Owed, SubscriptionId};
 
 impl Outbox {
     /// Queues an event under `version` if a system's copy is outdated. Returns whether it did.
@@ -43,17 +44,19 @@ impl Outbox {
         let queued = slot.map(|slot| &slot.owed);
 
         // The reason for a queued delivery still holds, even if the filter does not select this change.
-        let Some(kind) = planned.kind.or(queued.map(|queued| queued.kind.as_str())) else {
-            self.alarms.extend(outdated_copy_warning(
-                &queue.subscription,
-                &desired,
-                &input.known.row,
-            ));
+        let kind = planned.kind.or(queued.map(|queued| queued.kind.as_str()));
+        let is_due = |kind: &&str| {
+            is_news(&input, desired.digests(), kind)
+                && !was_left_unmailed(queue, &desired, &input.known.row)
+        };
+        let Some(kind) = kind.filter(is_due) else {
+            if slot.is_none()
+                && let Some(is_outdated) = remarks::is_outdated(&desired, &input.known.row)
+            {
+                self.set_outdated(id, current, is_outdated);
+            }
             return false;
         };
-        if !is_news(&input, desired.digests(), kind) {
-            return false;
-        }
 
         let mut owed = Owed::new(version, kind, now.wall);
         if let Some(queued) = queued {
@@ -186,21 +189,16 @@ impl Outbox {
     }
 }
 
-/// Warns if a system has an event that left its filter's calendars. A cancellation would call the event off, and an update
-/// would disclose another calendar, so the system gets neither.
-fn outdated_copy_warning(
-    subscription: &Subscription,
-    desired: &Desired<'_>,
-    row: &Row,
-) -> Option<String> {
+/// Whether an older release chose not to mail this state. Only a later change or a replay mails it, so that an upgrade does not.
+fn was_left_unmailed(queue: &Queue, desired: &Desired<'_>, row: &Row) -> bool {
     let uid = &desired.current.uid;
-    let name = &subscription.name;
-    let keeps_copy = desired.is_outside_calendars()
-        && !parts::is_part(uid)
-        && row.confirmed_copy() == ConfirmedCopy::Live;
-    keeps_copy.then(|| {
-        format!("event {uid:?} is no longer in the calendars of subscription {name:?}, which keeps an outdated copy")
-    })
+    let may_be_outdated = queue.has_outdated_copy(uid) || queue.unremarked_after.is_some();
+    may_be_outdated
+        && queue.subscription.target.is_mail()
+        && !queue.slots.contains_key(uid)
+        && row.sent.revision.is_some_and(|sent| Some(sent) == desired.revision())
+        && row.holding.as_ref().map(|holding| holding.content)
+            != desired.digests().map(|digests| digests.content)
 }
 
 /// Whether a plain subscription needs no further delivery once its attempt in flight is confirmed. Moves the cursor in

@@ -6,10 +6,7 @@
 //! For example, Boston's payroll system subscribed on March 1 with a filter for `policy_start`. It was sent a policy that started
 //! in April, but not the update from May. It has missed a policy that started in February.
 
-use std::sync::Arc;
-
 use fasti_base::ids::OfficeId;
-use fasti_calendar::Series;
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
@@ -18,7 +15,7 @@ use super::current::Current;
 use super::finality;
 use super::interest::Interest;
 use crate::model::systems::Target;
-use crate::model::systems::{DeliveryState, Filter, System};
+use crate::model::systems::{DeliveryState, Filter, System, mailed};
 use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::Scope;
@@ -64,9 +61,7 @@ impl<'a> Concern<'a> {
     ) -> Option<Self> {
         let entry = finality::last(log, calendars, uid)?;
         let current = Current::of(log, calendars, uid, DeliveryState::Tentative);
-        let series = Series::new(Arc::new(current.effective_terms().object().clone()));
-        let last_second = series.ok().and_then(|series| series.last_second());
-        let is_over = last_second.is_some_and(|last| last < wall / 1000);
+        let is_over = mailed::is_over(current.effective_terms().object(), wall / 1000);
 
         let mut uids = calendars.projection().parts_of(uid);
         uids.push(uid.to_owned());

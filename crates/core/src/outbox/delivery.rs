@@ -146,7 +146,7 @@ fn policy_fields(
         None => return None,
     };
 
-    if let Some(status) = current.standing(interest) {
+    if let Some(status) = current.standing(interest).or_else(|| current.overruling(interest)) {
         fields.insert(STATUS.into(), json!(status));
     }
     Some(fields)

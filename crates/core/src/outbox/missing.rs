@@ -9,6 +9,7 @@ use super::backlog::BEGINNING;
 use super::concern::gets_policies;
 use super::current::Current;
 use super::queue::Queue;
+use super::remarks::Remark;
 use super::row::Row;
 use super::{BACKLOG_STEP, Outbox, StepContext, progress, revision};
 use crate::model::systems::SubscriptionId;
@@ -67,6 +68,11 @@ impl Outbox {
             Some(_) => Possession::Missing,
             None => Possession::Unwanted,
         }
+    }
+
+    /// The remark on one of this node's systems, given by its name or ID, for an event.
+    pub(super) fn remark(&self, system: &str, uid: &str) -> Option<Remark> {
+        self.queues[&self.find(system).ok()?].remarks.get(uid).copied()
     }
 
     /// Whether an event has no confirmation since the subscription got its present filter and recipient.

@@ -10,6 +10,7 @@ use fasti_base::mutation::{Mutation, is};
 use fasti_base::time::{Instant, Now};
 use fasti_replication::log::graph::Index;
 
+use super::remarks::Remark;
 use super::row::Holding;
 use crate::model::systems::owed::Breaker;
 use crate::model::systems::{DeliveryState, Owed, Subscription};
@@ -70,6 +71,10 @@ pub(super) struct Queue {
     pub(super) problem: String,
     /// See [`super::progress::FAILED_TEST`].
     pub(super) failed_test: Option<String>,
+    /// The copies that may not be current although they have no slot, by the event's UID.
+    pub(super) remarks: BTreeMap<String, Remark>,
+    /// See [`super::progress::UNREMARKED_AFTER`].
+    pub(super) unremarked_after: Option<String>,
     /// The number of confirmed attempts since the node started.
     pub(super) confirmed: u64,
     /// The number of failed attempts since the node started.
@@ -88,9 +93,15 @@ impl Queue {
             backoff_until: Instant::default(),
             problem: String::new(),
             failed_test: None,
+            remarks: BTreeMap::new(),
+            unremarked_after: None,
             confirmed: 0,
             failed: 0,
         }
+    }
+
+    pub(super) fn has_outdated_copy(&self, uid: &str) -> bool {
+        self.remarks.get(uid).is_some_and(|remark| remark.is_outdated())
     }
 
     /// Replaces an event's delivery. An attempt in flight continues, and the new delivery waits for its result.

@@ -1,7 +1,7 @@
 //! How far an event has spread: which offices hold it, and which of their external systems confirmed it.
 //!
 //! Other offices' systems are known from their status notices ([`Systems`]). A notice has each system's filter, the hashed UIDs
-//! of its oldest unconfirmed events, and the entries that the office had then.
+//! of its oldest unconfirmed events, the entries that the office had then, and a [`Flag`] for each outdated policy.
 //!
 //! A [`Concern`] has the facts about one event, and infers each system's [`Coverage`]: whether it is sent the newest change or an
 //! earlier one, or has missed the event because it subscribed later. An office signs a *receipt* once its systems have a version.
@@ -17,11 +17,13 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 
 use super::concern::{Concern, Coverage, gets_policies};
+use super::flags::Flag;
 use super::missing::Possession;
+use super::remarks::Remark;
 use super::{Outbox, StepContext};
 use crate::model::systems::{System, Systems};
 use crate::model::{
-    MissingSystem, OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView,
+    MissingSystem, OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView, WebPageReply,
 };
 use crate::outbox;
 use crate::query::viewer::Context;
@@ -184,27 +186,80 @@ pub(super) fn systems_of(
     // A receipt does not say which system confirmed.
     let has_one_recipient = coverages.iter().filter(|coverage| coverage.is_sent()).count() == 1;
 
+    let log = concern.current.log;
+    let is_own = log.is_own_key(office);
     let mut systems = OfficeSystems::default();
     for (system, coverage) in status.systems.iter().zip(coverages) {
         let reach = system_reach(system, has_heard, &concern.uids);
-        let is_listed = match (coverage, reach.status) {
-            (Coverage::Newest, _) | (_, SystemStatus::Pending) => true,
-            (Coverage::Earlier, SystemStatus::Unknown) => true,
-            // It confirmed an earlier change. Only a receipt shows that this delivery carried the newest version.
-            (Coverage::Earlier, _) => has_one_recipient && concern.has_receipt(office),
-            (Coverage::None | Coverage::Missed, _) => false,
-        };
-
-        if is_listed {
+        if reach.status == SystemStatus::Pending {
             systems.listed.push(reach);
-        } else if coverage == Coverage::Missed
-            && concern.current.has_versions()
-            && gets_policies(system)
-        {
-            systems.add_latecomer(concern, outbox, office, reach);
+            continue;
+        }
+
+        let is_outdated = |uid: &&String| match is_own {
+            true => outbox.remark(&system.name, uid).is_some_and(Remark::is_outdated),
+            false => Flag::Outdated(uid).is_in(status, &system.name),
+        };
+        let outdated = |uid: &str, certain| MissingSystem {
+            office: *office,
+            office_name: log.name_of(office),
+            system: system.name.clone(),
+            certain,
+            outdated: Some(uid.to_owned()),
+        };
+        // The policy's own UID is last.
+        if let Some(uid) = concern.uids.iter().rfind(is_outdated) {
+            systems.missing.push(outdated(uid, true));
+            continue;
+        }
+
+        match coverage {
+            Coverage::Newest => systems.listed.push(reach),
+            Coverage::Earlier => {
+                // An office on release 0.7.0 does not flag outdated copies. Only its receipt shows that the delivery of an
+                // earlier change carried the newest version.
+                let is_current = is_own
+                    || Flag::NoOtherOutdated.is_in(status, &system.name)
+                    || (has_one_recipient && concern.has_receipt(office));
+                if is_current {
+                    systems.listed.push(reach);
+                } else {
+                    systems.missing.push(outdated(&concern.current.uid, false));
+                }
+            }
+            Coverage::Missed if concern.current.has_versions() && gets_policies(system) => {
+                systems.add_latecomer(concern, outbox, office, reach);
+            }
+            Coverage::Missed | Coverage::None => {}
         }
     }
     systems
+}
+
+/// The systems of all offices that confirmed a policy's last delivery with a web page.
+pub(crate) fn web_page_replies(
+    cx: StepContext<'_>,
+    outbox: &Outbox,
+    uid: &str,
+) -> Vec<WebPageReply> {
+    let mut replies = Vec::new();
+    for (office, member) in cx.log.roster().members_in_use() {
+        let Some(status) = latest_systems(cx.gossip, office) else { continue };
+        let has_web_page = |name: &&String| match cx.log.is_own_key(office) {
+            true => outbox.remark(name, uid) == Some(Remark::WebPage),
+            false => {
+                [Flag::WebPage(uid), Flag::WebPages].iter().any(|flag| flag.is_in(&status, name))
+            }
+        };
+
+        let names = status.systems.iter().map(|system| &system.name);
+        replies.extend(names.filter(has_web_page).map(|name| WebPageReply {
+            office: *office,
+            office_name: member.name.clone(),
+            system: name.clone(),
+        }));
+    }
+    replies
 }
 
 impl OfficeSystems {
@@ -231,6 +286,7 @@ impl OfficeSystems {
                 office_name: log.name_of(office),
                 system: reach.name,
                 certain: is_own,
+                outdated: None,
             }),
             Possession::Unwanted => {}
         }

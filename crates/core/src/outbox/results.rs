@@ -14,8 +14,9 @@ use fasti_policy::{PolicyKind, parts};
 use super::Outbox;
 use super::origin::Origin;
 use super::queue::{Flight, Queue, Slot};
+use super::remarks::Remark;
 use super::row::Row;
-use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
+use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, WEB_PAGE, heeded, pause};
 use crate::model::systems::{Agreed, Confirmed, Outcome, Owed, Pause, SubscriptionId, Tried};
 
 impl Outbox {
@@ -42,7 +43,10 @@ impl Outbox {
         let mut owed = slot.owed.clone();
         let mut due = now.monotonic;
         let mut confirmed = None;
-        if let Outcome::Confirmed { applied, .. } = &outcome {
+        let mut remark = None;
+        if let Outcome::Confirmed { applied, .. } = &mut outcome {
+            let is_web_page = applied.take_if(|applied| *applied == WEB_PAGE).is_some();
+            remark = (is_web_page && flight.holding.is_some()).then_some(Remark::WebPage);
             queue.confirmed += 1;
             confirmed = Some(Confirmed {
                 version: flight.version,
@@ -62,6 +66,7 @@ impl Outbox {
                 let is_complete = owed.version == flight.covers;
                 let end_follows = flight.end_follows;
                 self.record_success(id, &uid, flight, confirmed);
+                self.set_remark(id, &uid, remark);
                 if !receipt.is_empty() {
                     self.agree(id, &uid, &Agreed { heads, receipt }, Origin::Copy);
                 }

@@ -184,6 +184,9 @@ pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
     {
         decision += &format!(" amended {day}");
     }
+    if let Some(overruling) = current.overruling(interest) {
+        decision += &format!(" {}", json!(overruling));
+    }
     if current.reports_missing_room(interest) {
         decision += " without room";
     }

@@ -9,7 +9,7 @@ use fasti_replication::notice::ACK_HEADS_MAX;
 use fasti_replication::notice::systems::name_of;
 use fasti_replication::replica::Replica;
 
-use super::{Outbox, Queue, progress};
+use super::{Outbox, Queue, flags, progress};
 use crate::model::systems::{Pause, System, SystemState, Systems};
 
 /// The maximum size of a notice's systems in bytes. Those that do not fit are only counted.
@@ -97,6 +97,8 @@ impl Outbox {
         };
         let systems: Vec<System> = all.into_iter().take_while(fits).collect();
         let more = (count - systems.len()) as u32;
+
+        heads.extend(flags::of_queues(self.queues.values(), bytes_left));
         Systems { heads, systems, more }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A subscription's [`Queue`] has one [`Slot`] for each such event, with its stored delivery ([`Owed`]). A delivery is *pending*
 //! while it is retried, and *dead* once its retries were given up. A pending one is *behind* if the receiver reported that it
-//! holds an older version.
+//! holds an older version. So is a copy that a filter has left outdated, although it has no slot.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use fasti_base::error::CommandError;
 use fasti_replication::replica::Replica;
 
-use super::{Outbox, Owed, Queue, Slot, Subscription, SubscriptionId};
+use super::{Outbox, Owed, Queue, Row, Slot, Subscription, SubscriptionId};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::{Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView};
@@ -19,6 +19,7 @@ use crate::state::CalendarState;
 
 /// The maximum number of deliveries on one page.
 const PAGE_MAX: usize = 1000;
+const LEFT_OUT: &str = "this subscription left out a later change; replay the event to send it";
 
 impl Outbox {
     /// A page of the unconfirmed deliveries, ordered by subscription and event.
@@ -32,7 +33,7 @@ impl Outbox {
         let is_listable = cx.listable();
 
         let mut page = Vec::new();
-        'queues: for (id, queue) in &self.queues {
+        for (id, queue) in &self.queues {
             if only.is_some_and(|only| only != *id) {
                 continue;
             }
@@ -41,14 +42,26 @@ impl Outbox {
                 Some((subscription, uid)) if id == subscription => Bound::Excluded(uid.as_str()),
                 _ => Bound::Unbounded,
             };
-            for (uid, slot) in queue.slots.range::<str, _>((after, Bound::Unbounded)) {
-                let view = self.delivery_view(queue, uid, slot);
-                if matches_query(&view, query) && is_listable(uid) {
-                    page.push(view);
-                }
-                if page.len() > limit {
-                    break 'queues;
-                }
+            let range = (after, Bound::Unbounded);
+            let queued = queue.slots.range::<str, _>(range);
+            let queued = queued.map(|(uid, slot)| self.delivery_view(queue, uid, slot));
+            let remarks = queue.remarks.range::<str, _>(range);
+            let outdated = remarks.filter(|(_, remark)| remark.is_outdated());
+            let outdated = outdated.map(|(uid, _)| self.outdated_view(queue, uid));
+
+            // One item beyond the limit shows that there is a next page.
+            let is_shown =
+                |view: &DeliveryView| matches_query(view, query) && is_listable(&view.uid);
+            let mut views: Vec<DeliveryView> = queued.filter(is_shown).take(limit + 1).collect();
+            if matches!(query.status, None | Some(DeliveryStatus::Behind)) {
+                views.extend(outdated.filter(is_shown).take(limit + 1));
+                views.sort_by(|a, b| a.uid.cmp(&b.uid));
+            }
+
+            page.extend(views);
+            if page.len() > limit {
+                page.truncate(limit + 1);
+                break;
             }
         }
         Ok(Page::cut(page, limit, |last| (last.subscription, last.uid.clone())))
@@ -80,6 +93,27 @@ impl Outbox {
             count.pending += queue.slots.len() as u64 - queue.dead;
         }
         count
+    }
+
+    /// Describes the last version that a system confirmed of an event whose later change it was not sent.
+    fn outdated_view(&self, queue: &Queue, uid: &str) -> DeliveryView {
+        let id = queue.subscription.id;
+        let last = Row::load(&self.pages, id, uid).confirmed;
+        DeliveryView {
+            subscription: id,
+            system: queue.subscription.name.clone(),
+            uid: uid.to_owned(),
+            version: last.as_ref().map_or(0, |last| last.version),
+            kind: last.as_ref().map(|last| last.kind.clone()).unwrap_or_default(),
+            status: DeliveryStatus::Behind,
+            state: self.finality(uid),
+            attempts: 0,
+            since: None,
+            next: None,
+            confirmed_at: last.map(|last| last.at),
+            applied: None,
+            problem: Some(LEFT_OUT.to_owned()),
+        }
     }
 
     fn delivery_view(&self, queue: &Queue, uid: &str, slot: &Slot) -> DeliveryView {

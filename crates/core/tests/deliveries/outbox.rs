@@ -613,7 +613,7 @@ fn every_office_hears_which_systems_confirmed_a_policy_and_which_have_not() {
 }
 
 #[test]
-fn moving_a_delivered_event_out_of_the_filter_warns() {
+fn a_delivered_event_that_leaves_the_filter_is_behind() {
     let (mut world, denver) = World::new();
     let filter = Filter { calendars: BTreeSet::from(["holidays".into()]), ..Filter::default() };
     subscribe(&mut world, denver, NewSubscription { filter, ..new("crm") });
@@ -625,9 +625,11 @@ fn moving_a_delivered_event_out_of_the_filter_warns() {
         );
     }
     assert!(!confirm_all(&mut world, denver).is_empty());
-    assert!(world.alarms(denver).is_empty());
+    assert_eq!(deliveries(&mut world, denver, DeliveriesQuery::default()), []);
     world.patch(denver, "labor", json!({"fasti:calendar": "staff"}));
     assert!(confirm_all(&mut world, denver).is_empty());
-    let [warning] = world.alarms(denver) else { panic!("{:?}", world.alarms(denver)) };
-    assert!(warning.contains("labor") && warning.contains("crm"), "{warning}");
+
+    let listed = deliveries(&mut world, denver, DeliveriesQuery::default());
+    let listed: Vec<_> = listed.iter().map(|view| (view.uid.as_str(), view.status)).collect();
+    assert_eq!(listed, [("labor", DeliveryStatus::Behind)]);
 }

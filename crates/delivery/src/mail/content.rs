@@ -40,6 +40,14 @@ impl Content {
         Self(shown)
     }
 
+    /// Ends the description with a policy's terms, one in a line.
+    pub(super) fn with_terms(mut self, terms: &str) -> Self {
+        let text = self.0.get("description").and_then(Value::as_str).unwrap_or_default();
+        let description = format!("{text}\n\n[Fasti] Terms\n{terms}");
+        self.0.insert("description".into(), json!(description.trim_start()));
+        self
+    }
+
     /// Only the times, for recipients that may not read a private event.
     pub(super) fn redacted(&self) -> Self {
         let is_kept =

@@ -11,13 +11,14 @@
 //! to send an event again. An *erased* event has lost all its content, including its times.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use fasti_calendar::{Kind, Object, Series};
-use fasti_core::domain::{Privacy, Status, is_invited_elsewhere};
+use fasti_calendar::{Kind, Object};
+use fasti_core::domain::{Policy, Privacy, Status, is_invited_elsewhere};
+use fasti_core::internal::mailed;
 use fasti_core::outbox::{Delivery, DeliveryState};
 use jiff::Timestamp;
 use lettre::message::Mailbox;
+use serde_json::Value;
 
 use super::RECIPIENTS_MAX;
 use super::audience::{Audience, SERIES, key, overrides};
@@ -57,6 +58,8 @@ pub(super) struct Plan<'a> {
     pub(super) now: Timestamp,
     /// An event from before this Unix time in milliseconds may have had mail that left no receipt.
     pub(super) receipts_since: Option<i64>,
+    /// Whether the whole event is in the past, so that only the guests who have an invitation get mail.
+    is_over: bool,
 }
 
 /// The part of an event that one invitation covers.
@@ -113,20 +116,39 @@ impl Message {
 
 impl<'a> Plan<'a> {
     /// `None` if the event gets no mail at this time.
-    pub(super) fn new(delivery: &'a Delivery, audience: Audience, now: Timestamp) -> Option<Self> {
+    pub(super) fn new(
+        delivery: &'a Delivery,
+        audience: Audience,
+        receipt: &Receipt,
+        now: Timestamp,
+    ) -> Option<Self> {
         let event = &delivery.event;
+        let is_over = is_over(event, now);
+        // A weekly meeting is ended as of last week. It is over, but its guests' calendars still have next week.
+        let is_policy = Policy::of(event).is_some();
+        let needs_correction = receipt.has_recipients() && (is_policy || !receipt.has_ended(now));
+
         let is_silent = is_invited_elsewhere(event)
             // The event is delivered again when its room's office has answered.
             || delivery.awaits_booking
             || Kind::of(event) == Kind::Journal
-            || is_over(event, now);
-        (!is_silent).then(|| Self {
-            delivery,
-            audience,
-            content: Content::of(event),
-            now,
-            receipts_since: None,
-        })
+            || (is_over && !needs_correction);
+        if is_silent {
+            return None;
+        }
+
+        let mut content = Content::of(event);
+        if let Some(terms) = event.get(mailed::TERMS).and_then(Value::as_str) {
+            content = content.with_terms(terms);
+        }
+        Some(Self { delivery, audience, content, now, receipts_since: None, is_over })
+    }
+
+    /// Records that all guests know the event's present end.
+    pub(super) fn complete(&self, receipt: &mut Receipt) {
+        if !self.is_canceled() {
+            receipt.end = mailed::end(&self.delivery.event);
+        }
     }
 
     /// The messages that are due. Updates the receipt, except for what [`Message::record`] adds.
@@ -134,10 +156,7 @@ impl<'a> Plan<'a> {
     /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
     pub(super) fn messages(&self, receipt: &mut Receipt, names_organizer: bool) -> Vec<Message> {
         let event = &self.delivery.event;
-        let had_ended = receipt.end.is_some_and(|end| end < self.now.as_second());
-        if !self.is_canceled() {
-            receipt.end = end(event);
-        } else if !event.contains_key("start") && had_ended {
+        if self.is_canceled() && !event.contains_key("start") && receipt.has_ended(self.now) {
             // An erased event has no times, so only the receipt shows that it is too late to cancel.
             return Vec::new();
         }
@@ -317,13 +336,17 @@ impl<'a> Plan<'a> {
                 SERIES => self.content.series(excluded),
                 id => self.content.occurrence(id),
             };
-            if is_over(&shown, self.now) {
+            // `shown` no longer says whether it is a policy, which lasts longer than its calendar entry.
+            let is_whole = *scope == SERIES && excluded.is_empty();
+            if !is_whole && is_over(&shown, self.now) {
                 continue;
             }
 
             let digest = content::digest(&shown, self.delivery.state == DeliveryState::Displaced);
-            let is_due = |key: &&&str| {
-                receipt.invitation(scope, key).is_none_or(|last| last.digest != digest)
+            let old_digest = self.digest_without_terms(excluded);
+            let is_due = |key: &&&str| match receipt.invitation(scope, key) {
+                Some(last) => last.digest != digest && Some(&last.digest) != old_digest.as_ref(),
+                None => !self.is_over,
             };
             let due = keys.iter().filter(is_due);
             let to: Vec<Mailbox> = due.map(|key| self.audience.recipients[*key].clone()).collect();
@@ -337,6 +360,15 @@ impl<'a> Plan<'a> {
             }));
         }
         messages
+    }
+
+    /// Releases up to 0.7.0 mailed a policy without its terms. While those stay unchanged, such an invitation is still current.
+    fn digest_without_terms(&self, excluded: &[String]) -> Option<String> {
+        let Delivery { event, state, .. } = self.delivery;
+        event.contains_key(mailed::UNCHANGED).then(|| {
+            let series = Content::of(event).series(excluded);
+            content::digest(&series, *state == DeliveryState::Displaced)
+        })
     }
 
     /// Sets the `SEQUENCE` and `DTSTAMP` of these messages, and records new times.
@@ -412,9 +444,5 @@ fn needs_new_sequence(message: &Message, receipt: &Receipt) -> bool {
 }
 
 pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {
-    end(event).is_some_and(|end| end < now.as_second())
-}
-
-fn end(event: &Object) -> Option<i64> {
-    Series::new(Arc::new(event.clone())).ok()?.last_second()
+    mailed::is_over(event, now.as_second())
 }

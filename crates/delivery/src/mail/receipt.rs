@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::SaveMailReceipt;
 use fasti_core::outbox::{Attempt, SplitReceipt, TargetKind};
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 
@@ -129,6 +130,11 @@ impl Receipt {
     /// Whether no message was sent.
     pub(super) fn is_unused(&self) -> bool {
         self.stamp == 0 && self.sequence == 0
+    }
+
+    /// Whether the event is over, as its guests know it.
+    pub(super) fn has_ended(&self, now: Timestamp) -> bool {
+        self.end.is_some_and(|end| end < now.as_second())
     }
 
     pub(super) fn invitation(&self, scope: &str, key: &str) -> Option<&Invited> {

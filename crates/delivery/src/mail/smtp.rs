@@ -64,6 +64,16 @@ impl Mail {
         mut to: Vec<Mailbox>,
         sent: &mut Submission,
     ) -> Result<(), DeliveryError> {
+        #[cfg(feature = "testing")]
+        if let Some(is_accepted) = crate::testing::submit_mail(&self.host, message) {
+            if !is_accepted {
+                let host = self.host.clone();
+                return Err(MailError::Timeout { host, timeout: self.timeout }.into());
+            }
+            sent.accepted.extend(to.iter().map(|to| to.email.to_string()));
+            return Ok(());
+        }
+
         // The wait for a connection does not count toward the timeout.
         let _connection = self.connections.acquire().await.map_err(DeliveryError::transport)?;
         while !to.is_empty() {

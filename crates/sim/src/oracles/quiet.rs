@@ -149,12 +149,10 @@ fn is_expected_alarm(world: &World, text: &str) -> bool {
     let is_expected_fork = about_fork && faults.forks() && may_name_author;
 
     let about_clock = text.contains("this machine's clock") && clocks_are_off(world);
-    // Clients move events between calendars, and operators change filters.
-    let about_filter = text.contains("is no longer in the calendars of subscription");
     // Calendars edit events that have conflicts, and may be unable to show a note.
     let about_conflict = text.contains("an edit in a calendar ended a conflict");
 
-    is_expected_refusal || is_expected_fork || about_clock || about_filter || about_conflict
+    is_expected_refusal || is_expected_fork || about_clock || about_conflict
 }
 
 /// Whether an office's clock can be wrong, or liars can claim that it is.

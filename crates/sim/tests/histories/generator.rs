@@ -7,6 +7,7 @@ mod clients;
 mod drafts;
 mod level_4;
 mod level_5;
+mod mail;
 mod offices;
 mod revocations;
 mod rivals;
@@ -165,6 +166,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.steps.push(Step::RestoreReceivers);
         generator.book_whole_days(seed);
         generator.maybe_audit(seed);
+        generator.add_mailing_list(seed);
     }
     generator.steps
 }

@@ -190,6 +190,8 @@ impl Network {
         let before = self.now.monotonic;
         self.now.monotonic = before.max(time);
         self.now.wall += (self.now.monotonic.0 / 1000 - before.0 / 1000) as i64;
+        let wall = jiff::Timestamp::from_millisecond(self.now.wall).unwrap();
+        fasti_delivery::testing::set_time_on_this_thread(wall);
     }
 
     fn carry_frames(&mut self) {

@@ -11,6 +11,7 @@ pub(crate) mod effects;
 pub(crate) mod erasure;
 pub(crate) mod evidence;
 pub(crate) mod filters;
+pub(crate) mod holders;
 pub(crate) mod invitations;
 pub(crate) mod meetings;
 pub(crate) mod merges;
@@ -49,6 +50,7 @@ pub(crate) enum Rule {
     ReportsAreTrue,
     HistoryDoesNotMatter,
     FiltersSelect,
+    HoldersAreCurrent,
     WritesReadBack,
     NewestWins,
     MergesKeepPassages,
@@ -136,6 +138,9 @@ impl fmt::Display for Fault {
             Rule::HistoryDoesNotMatter => "An old subscriber holds the same records as a new one",
             Rule::WritesReadBack => "A write reads back, or the writer is told why not",
             Rule::FiltersSelect => "A filter selects the matching changes",
+            Rule::HoldersAreCurrent => {
+                "Whoever holds a copy has the current version, or the status names it as behind"
+            }
             Rule::NewestWins => "The newest timed change wins in every order of arrival",
             Rule::MergesKeepPassages => "A merge invents, doubles and loses no passage",
             Rule::RejectedTextStaysOut => "A rejected or removed passage stays out of force",

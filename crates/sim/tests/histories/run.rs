@@ -113,6 +113,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
             Rule::HiddenTextStaysHidden,
             Rule::HistoryDoesNotMatter,
             Rule::FiltersSelect,
+            Rule::HoldersAreCurrent,
             Rule::NewestWins,
             Rule::MergesKeepPassages,
             Rule::RejectedTextStaysOut,
@@ -242,6 +243,9 @@ impl Run {
             Step::FilteredWebhook(office, version, format, filter) => {
                 return self.world.add_webhook(*office, *version, *format, filter.clone());
             }
+            Step::MailingList(office, filter) => {
+                return self.world.add_mailing_list(*office, filter.clone());
+            }
             Step::OpenApps => return self.apps = Some(Apps::open()),
             Step::ActivateLevel4 => {
                 self.world.expect(admin, "PUT /v1/level", &json!({ "level": 4, "force": true }));
@@ -369,6 +373,7 @@ impl Run {
         super::transcript::read_remaining_outputs(&mut self.world);
         agreement::check(&mut self.world, &mut self.findings);
         filters::check(&mut self.world, &self.matches, &mut self.findings);
+        super::oracles::holders::check(&mut self.world, &mut self.findings);
         stages::check(&mut self.world, &mut self.findings);
         times::check_deliveries(&self.world, &mut self.findings);
         self.check_passages();

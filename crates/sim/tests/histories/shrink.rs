@@ -6,7 +6,9 @@ use super::step::Step;
 pub(crate) fn shrink(mut history: Vec<Step>, mut fails: impl FnMut(&[Step]) -> bool) -> Vec<Step> {
     // Subscriptions make every run slower, and few failures need them.
     let kinds: [fn(&Step) -> bool; 2] = [
-        |step| matches!(step, Step::Webhook(..) | Step::FilteredWebhook(..)),
+        |step| {
+            matches!(step, Step::Webhook(..) | Step::FilteredWebhook(..) | Step::MailingList(..))
+        },
         |step| matches!(step, Step::SyncCalendar(_) | Step::Connect(_)),
     ];
     for is_removed in kinds {

@@ -74,6 +74,8 @@ pub(crate) enum Step {
     Webhook(Office, Version, Format),
     /// A second webhook with the settings of an earlier one, and a filter.
     FilteredWebhook(Office, Version, Format, Filter),
+    /// A mail subscription with a fixed recipient.
+    MailingList(Office, Filter),
     SyncCalendar(Office),
     Connect(Connection),
     AddRoom(Office),
@@ -465,6 +467,7 @@ impl fmt::Display for Step {
             Self::FilteredWebhook(office, version, format, filter) => {
                 write!(f, "{office} adds a webhook: {version:?}, {format:?}, {filter:?}")
             }
+            Self::MailingList(office, filter) => write!(f, "{office} mails a list: {filter:?}"),
             Self::ActivateLevel4 => write!(f, "Core activates level 4"),
             Self::ActivateLevel5 => write!(f, "Core activates level 5"),
             Self::WithReason(reason, step) => write!(f, "With the reason {reason:?}, {step}"),

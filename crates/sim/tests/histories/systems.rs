@@ -6,12 +6,14 @@ use axum::http::{Request, Response};
 use serde_json::Value;
 
 use super::calendar_server::{CalendarServer, status};
+use super::icalendar::Calendar;
 use super::step::{Connection, Fields, Filter, Format, Office, Version};
 
 #[derive(Default)]
 pub(crate) struct Systems {
     pub(crate) webhooks: Vec<Webhook>,
     pub(crate) trials: Vec<Trial>,
+    pub(crate) lists: Vec<MailingList>,
     /// By host.
     pub(crate) calendars: BTreeMap<Office, CalendarServer>,
     /// By the office that subscribes.
@@ -41,6 +43,14 @@ pub(crate) struct Trial {
     pub(crate) records: BTreeMap<String, Record>,
 }
 
+/// The calendar of a person on a list that is mailed invitations.
+pub(crate) struct MailingList {
+    pub(crate) office: Office,
+    pub(crate) filter: Filter,
+    /// The last invitation for each UID, unless a cancellation followed it.
+    pub(crate) invitations: BTreeMap<String, Calendar>,
+}
+
 #[derive(Clone)]
 pub(crate) struct Record {
     pub(crate) body: Value,
@@ -49,7 +59,7 @@ pub(crate) struct Record {
 }
 
 impl Systems {
-    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid` and `calendar-N.invalid`.
+    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid`, `list-N.invalid` and `calendar-N.invalid`.
     pub(crate) fn respond(&mut self, request: &Request<String>) -> Response<String> {
         let host = request.uri().host().unwrap().strip_suffix(".invalid").unwrap();
         let (kind, number) = host.split_once('-').unwrap();
@@ -59,14 +69,22 @@ impl Systems {
         }
         let office = match kind {
             "webhook" => self.webhooks[number].office,
+            "list" => self.lists[number].office,
             _ => Office::ALL[number],
         };
         if self.down.contains(&office) {
-            return status(503);
+            // Some receivers report a failure only in the body.
+            let fails_in_body = kind == "webhook" && number % 2 == 1;
+            let error = Response::new(r#"{"status": "error"}"#.to_owned());
+            return if fails_in_body { error } else { status(503) };
         }
         self.writes += u64::from(["POST", "PUT", "DELETE"].contains(&request.method().as_str()));
         if kind == "calendar" {
             return self.calendars.get_mut(&office).unwrap().respond(request);
+        }
+        if kind == "list" {
+            self.lists[number].receive(request.body());
+            return status(204);
         }
         self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
         status(204)
@@ -81,6 +99,18 @@ impl Systems {
         let record = Record { body: serde_json::from_str(body).unwrap(), edits: None };
         trial.records.insert(record.data()["uid"].as_str().unwrap().into(), record);
         status(204)
+    }
+}
+
+impl MailingList {
+    fn receive(&mut self, text: &str) {
+        let invitation = Calendar::parse(text);
+        let uid = invitation.uid().to_owned();
+        if text.lines().any(|line| line == "METHOD:CANCEL") {
+            self.invitations.remove(&uid);
+        } else {
+            self.invitations.insert(uid, invitation);
+        }
     }
 }
 

@@ -20,7 +20,7 @@ use super::node::{Storage, office_id};
 use super::step::{
     Actor, Connection, FIRST_DAY, Filter, Format, Office, ROOM, User, Version, ZONE,
 };
-use super::systems::{Systems, Webhook};
+use super::systems::{MailingList, Systems, Webhook};
 use super::transcript;
 
 /// The list and the schedule, whose texts a node caches.
@@ -135,6 +135,19 @@ impl World {
         });
         let webhook = Webhook { office, version, format, filter, records: BTreeMap::new() };
         self.systems.borrow_mut().webhooks.push(webhook);
+        self.expect(office.operator(), "POST /v1/subscriptions", &settings);
+    }
+
+    pub(crate) fn add_mailing_list(&mut self, office: Office, filter: Filter) {
+        let number = self.systems.borrow().lists.len();
+        let offices = Vec::from_iter(filter.offices.iter().copied().map(office_id));
+        let settings = json!({
+            "name": format!("list-{number}"), "callback_url": format!("smtp://list-{number}.invalid"),
+            "start": "beginning", "options": { "from": "fasti@lists.invalid", "to": "staff@lists.invalid" },
+            "types": filter.types, "offices": offices, "calendars": filter.calendars,
+        });
+        let list = MailingList { office, filter, invitations: BTreeMap::new() };
+        self.systems.borrow_mut().lists.push(list);
         self.expect(office.operator(), "POST /v1/subscriptions", &settings);
     }
 

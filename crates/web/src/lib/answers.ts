@@ -240,6 +240,8 @@ export interface components {
              *     changes, the version that last applied.
              */
             adopted?: components["schemas"]["Approval"];
+            /** @description The approval of a superseded or revoked version, which `approved` no longer has. Absent otherwise. */
+            former_approval?: components["schemas"]["Signature"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
             /** @description The proposed changes that were discarded without a decision, until the next change. Absent if there are none. */
@@ -294,7 +296,7 @@ export interface components {
          * @description The result of an attempt.
          *
          *     - `confirmed`: The system accepted the delivery.
-         *     - `flagged`: A webhook responded with 2xx and `{"status": "error"}`. The delivery counts as confirmed and is not retried.
+         *     - `flagged`: A webhook responded with 2xx and a web page, or with an error that `accept_errors` allows. The delivery counts as confirmed and is not retried.
          *     - `failed`: The delivery stays unconfirmed.
          * @enum {string}
          */
@@ -765,6 +767,13 @@ export interface components {
             offices: components["schemas"]["OfficeDuties"][];
             /** @description The same for the offices that had closed by the report's day. Absent in an overview, and if there are none. */
             former_offices?: components["schemas"]["OfficeDuties"][];
+            /**
+             * @description Whether each office's systems took the adopted terms, each amendment and each ending so far. Absent if there are none, and
+             *     in a bundle from release 0.7 or earlier.
+             */
+            confirmations?: components["schemas"]["PeriodConfirmation"][];
+            /** @description The names of the offices whose last confirmation is of unapproved values. Absent if there are none. */
+            unapproved_at?: string[];
             /** @description The edits that an auditor should review, oldest first. */
             flags: components["schemas"]["Flag"][];
             /** @description The labels of the fields whose concurrent values await a decision. */
@@ -772,8 +781,8 @@ export interface components {
             /** @description The keys that admins gave to offices in place of stolen or lost ones, oldest first. Absent if there are none. */
             key_replacements?: components["schemas"]["KeyReplacement"][];
             /**
-             * @description The key that signed an entry in `holders` or in a version's evidence, by the entry's hash. Only for entries that
-             *     were not signed with the listed office's key. Absent if there are none.
+             * @description The key that signed an entry in `holders`, `confirmations` or a version's evidence, by the entry's hash. Only for entries
+             *     that were not signed with the listed office's key. Absent if there are none.
              */
             evidence_keys?: {
                 [key: string]: components["schemas"]["Id"];
@@ -788,6 +797,15 @@ export interface components {
              */
             reasons?: components["schemas"]["Reason"][];
         };
+        /**
+         * @description What the log shows about an office's systems in one period. The best state sorts first.
+         *
+         *     - `confirmed`: The office signed that its systems took it.
+         *     - `not_recorded`: The office may have run release 0.7 or earlier, which signs only for whole versions.
+         *     - `unconfirmed`: The office signed no receipt for it in time, or has no system.
+         * @enum {string}
+         */
+        ConfirmationState: "confirmed" | "not_recorded" | "unconfirmed";
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
             /** @description The conflict's ID, which is the same on every node while it is open. */
@@ -1127,7 +1145,7 @@ export interface components {
          *     - `pending`: Queued or being retried.
          *     - `confirmed`: The system confirmed it.
          *     - `dead`: Dead-lettered, and waiting for a replay.
-         *     - `behind`: Still being retried, because the system reported that it holds an older version.
+         *     - `behind`: The system holds an older version. It reported that and is being retried, or it was not sent a change, as with a filter.
          * @enum {string}
          */
         DeliveryStatus: "pending" | "confirmed" | "dead" | "behind";
@@ -2929,7 +2947,8 @@ export interface components {
             direction?: components["schemas"]["Direction"] | null;
             /**
              * @description Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
-             *     system's), `headers`, `client_cert` and `client_key` (PEM text), and `oauth`.
+             *     system's), `headers`, `client_cert` and `client_key` (PEM text), `oauth`, and `accept_errors` (a 2xx response confirms even
+             *     if its body reports an error). With `effective`, a change to a policy is sent only once it is approved.
              */
             options?: {
                 [key: string]: unknown;
@@ -3179,6 +3198,7 @@ export interface components {
             applies_to: number[];
             /** @description The offices that have the adopted version, or its revocation. */
             received: number[];
+            /** @description The offices whose systems took the terms or the ending of the report's day. */
             confirmed: number[];
             /** @description The offices that have signed off and owe no further sign-off. */
             signed_off: number[];
@@ -3288,6 +3308,33 @@ export interface components {
             /** @description The paragraphs of the text that those amendments remove and add. Absent if there are none. */
             paragraphs?: components["schemas"]["ChangedParagraph"][];
         };
+        /** @description Whether one office's systems took what applied there on some consecutive days. */
+        PeriodConfirmation: {
+            /** @description The office's newest public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description What the systems had to take. */
+            subject: components["schemas"]["PeriodSubject"];
+            /** @description The first day. Null if the period begins with the policy. */
+            from: string | null;
+            /** @description The last day. Null if the period has not ended. */
+            until: string | null;
+            /** @description What the log shows. */
+            state: components["schemas"]["ConfirmationState"];
+            /** @description The office's receipt. Null without one. */
+            evidence: components["schemas"]["Evidence"] | null;
+        };
+        /**
+         * @description What a policy's period means for an office's systems.
+         *
+         *     - `terms`: The original terms, or those of an amendment.
+         *     - `stay`: The policy is suspended.
+         *     - `supersession`: A successor applies instead.
+         *     - `cancellation`: The policy is canceled or revoked.
+         * @enum {string}
+         */
+        PeriodSubject: "terms" | "stay" | "supersession" | "cancellation";
         PersonBusy: {
             address: string;
             /** @description Sorted by start. Periods can overlap. */
@@ -3504,6 +3551,8 @@ export interface components {
              *     changes, the version that last applied.
              */
             adopted?: components["schemas"]["Approval"];
+            /** @description The approval of a superseded or revoked version, which `approved` no longer has. Absent otherwise. */
+            former_approval?: components["schemas"]["Signature"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
             /** @description The proposed changes that were discarded without a decision, until the next change. Absent if there are none. */
@@ -3907,6 +3956,8 @@ export interface components {
             skipped?: components["schemas"]["SkippedSystem"][];
             /** @description The systems that should have the policy, and need a replay to get it. They count in no total. Absent if there are none. */
             missing?: components["schemas"]["SystemToReplay"][];
+            /** @description The systems that count as confirmed, but responded with a web page or a feed. Absent if there are none. */
+            web_pages?: components["schemas"]["WebPageReply"][];
         };
         /** @description The reason for a change or a decision. */
         Reason: {
@@ -4620,7 +4671,10 @@ export interface components {
              * @description After a rotation: the expiration time of the previous secret (Unix milliseconds).
              */
             old_secret_until?: number;
-            /** @description After creation or an edit: the filter's values that match nothing. */
+            /**
+             * @description After creation or an edit: for example, a filter that matches nothing or leaves out changes, or that the system gets
+             *     unapproved changes.
+             */
             warnings?: string[];
             /** @description After creation, or an edit of the target or filter. Absent if no policy is missing. */
             missing?: components["schemas"]["MissingPolicies"];
@@ -4728,6 +4782,11 @@ export interface components {
             system: string;
             /** @description False for another office's system. Only that office knows whether it got the policy anyway. */
             certain: boolean;
+            /**
+             * @description The UID of the policy, or of its meeting or a deadline, if the system was not sent a change of it, as with a filter.
+             *     Absent if its subscription, URL or filter is newer than the last change.
+             */
+            outdated?: string | null;
             /** @description The command to run at the system's office. */
             remedy: string;
         };
@@ -5096,6 +5155,15 @@ export interface components {
              */
             overdue: number;
         };
+        /** @description A system that confirmed a policy with a web page or a feed. That response may have come from a login form or a proxy. */
+        WebPageReply: {
+            /** @description The public key of the office at whose node it is registered. */
+            office: components["schemas"]["Id"];
+            /** @description That office's name. */
+            office_name: string;
+            /** @description The system's name. */
+            system: string;
+        };
         /**
          * @description The two acts that share the decision `withdrawn`.
          *
@@ -5196,6 +5264,7 @@ export type ColleagueList = components['schemas']['ColleagueList'];
 export type Collision = components['schemas']['Collision'];
 export type CollisionKind = components['schemas']['CollisionKind'];
 export type Compliance = components['schemas']['Compliance'];
+export type ConfirmationState = components['schemas']['ConfirmationState'];
 export type Conflict = components['schemas']['Conflict'];
 export type ConflictCard = components['schemas']['ConflictCard'];
 export type ConflictKind = components['schemas']['ConflictKind'];
@@ -5339,6 +5408,8 @@ export type Password = components['schemas']['Password'];
 export type PasswordList = components['schemas']['PasswordList'];
 export type PendingChange = components['schemas']['PendingChange'];
 export type Period = components['schemas']['Period'];
+export type PeriodConfirmation = components['schemas']['PeriodConfirmation'];
+export type PeriodSubject = components['schemas']['PeriodSubject'];
 export type PersonBusy = components['schemas']['PersonBusy'];
 export type PersonErasure = components['schemas']['PersonErasure'];
 export type PersonErasureList = components['schemas']['PersonErasureList'];
@@ -5451,6 +5522,7 @@ export type UserErasurePlan = components['schemas']['UserErasurePlan'];
 export type UserList = components['schemas']['UserList'];
 export type VersionReport = components['schemas']['VersionReport'];
 export type VersionTotals = components['schemas']['VersionTotals'];
+export type WebPageReply = components['schemas']['WebPageReply'];
 export type Withdrawal = components['schemas']['Withdrawal'];
 export type Written = components['schemas']['Written'];
 export type $defs = Record<string, never>;

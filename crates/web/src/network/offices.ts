@@ -97,8 +97,8 @@ function systemOf(system: System, member: Member, reach: Reach | undefined, erro
     const counts = [system.pending > 0 && t.systems.pending(system.pending), system.dead > 0 && t.systems.dead(system.dead)];
     return view('bad', t.states[fault], [...counts, member.self ? error : words.reasonAt(member.name)].filter(Boolean).join(' · '));
   }
-  const isMissing = reach?.missing?.some((missing) => missing.office === system.office && missing.system === system.name);
-  if (isMissing) return view('bad', words.missing, t.systems.missing(system.name, member.name));
+  const missing = reach?.missing?.find((row) => row.office === system.office && row.system === system.name);
+  if (missing) return view('bad', words.missing, t.systems[missing.outdated ? 'outdated' : 'missing'](system.name, member.name));
   // A confirmation stays true while its office is offline. Any other report may be outdated.
   if (progress === 'confirmed') return view('good', words.confirmed);
   if (!member.connected || progress === 'unknown') return view('unknown', t.sync.unknown);

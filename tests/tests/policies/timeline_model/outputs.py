@@ -129,7 +129,7 @@ def approved(history: History, office: str, last: Any) -> Iterator[Check]:
 
 
 def working_copy(history: History, office: str, last: Any) -> Iterator[Check]:
-    """It has today's terms, also during a stay and after a successor has started."""
+    """It has today's terms, also during a stay and after a successor has started. Its status then says so."""
     model, today = history.model, history.network.today
     # A policy that has ended keeps the audience of its last day.
     day = min(today, model.terms(today).get("end_date", today))
@@ -137,7 +137,11 @@ def working_copy(history: History, office: str, last: Any) -> Iterator[Check]:
         yield "delivery", "policy_cancel", last["type"] if last else "policy_cancel"
     else:
         actual = last and (last["type"] == "policy_cancel", plain(last["payload"]))
-        yield "delivery", (False, plain(model.terms(today))), actual
+        expected = plain(model.terms(today))
+        standing = history.standing(office, max(history.start, day))
+        if standing in ("suspended", "superseded"):
+            expected["fasti:status"] = standing
+        yield "delivery", (False, expected), actual
 
 
 def effective(history: History, office: str, last: Any) -> Iterator[Check]:

@@ -50,7 +50,7 @@ pub(super) async fn missing(
     let name = &subscription.name;
     let message = format!(
         "{name} will not get {amount} already in force or upcoming; to send everything, run: {}",
-        replay_command(name)
+        replay_command(name, None)
     );
     Ok(Some(MissingPolicies { policies, message }))
 }
@@ -63,18 +63,28 @@ pub(super) async fn replayed(
     sum(|after| app.handle.ask(CountReplay { system: system.to_owned(), since, after })).await
 }
 
-/// The shell command that sends a system everything. Another office can choose the name, so it is quoted.
-pub(crate) fn replay_command(name: &str) -> String {
-    let is_plain =
-        name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
-    let word = match is_plain {
-        true => name.to_owned(),
-        false => format!("'{}'", name.replace('\'', r"'\''")),
+/// The shell command that sends a system one event, or else everything.
+pub(crate) fn replay_command(name: &str, event: Option<&str>) -> String {
+    let selection = match event {
+        Some(uid) if uid.starts_with('-') => format!("--event={}", shell_word(uid)),
+        Some(uid) => format!("--event {}", shell_word(uid)),
+        None => "--since beginning".to_owned(),
     };
 
+    let word = shell_word(name);
     match name.starts_with('-') {
-        true => format!("fasti subscription replay --since beginning -- {word}"),
-        false => format!("fasti subscription replay {word} --since beginning"),
+        true => format!("fasti subscription replay {selection} -- {word}"),
+        false => format!("fasti subscription replay {word} {selection}"),
+    }
+}
+
+/// Another office can choose a name or a UID, so it is quoted.
+fn shell_word(text: &str) -> String {
+    let is_plain =
+        text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
+    match is_plain {
+        true => text.to_owned(),
+        false => format!("'{}'", text.replace('\'', r"'\''")),
     }
 }
 

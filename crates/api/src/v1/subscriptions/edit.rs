@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 use super::filter::FilterNames;
 use super::kind::{self, Kind};
 use super::target::{TargetFields, is_read_only, stored_types};
-use super::{NAME, NO_CHANGES, Subscription, counts, destination, ownership, shown};
+use super::{NAME, NO_CHANGES, Subscription, advice, counts, destination, ownership, shown};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
 use crate::http::json::JsonObject;
@@ -215,6 +215,10 @@ fn edit_warnings(
     if version(&old) != version(&new) || filter.approved != before.filter.approved {
         warnings.push(NEW_VERSION.into());
     }
+
+    let known = advice::warnings(&before.filter, &before.target);
+    warnings
+        .extend(advice::warnings(filter, target).into_iter().filter(|new| !known.contains(new)));
     warnings
 }
 

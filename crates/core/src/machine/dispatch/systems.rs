@@ -11,7 +11,7 @@ use crate::model::command::{
 };
 use crate::model::lists::ListDeliveries;
 use crate::model::systems::NewSubscription;
-use crate::model::{CheckReadiness, CountMissing, CountReplay, MissingSystems};
+use crate::model::{CheckReadiness, CountMissing, CountReplay, MissingSystems, WebPageReplies};
 use crate::outbox::{StepContext, reach, readiness, skipped};
 use crate::state::rules::{meetings, policies};
 
@@ -165,6 +165,13 @@ impl Handler<MissingSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: MissingSystems) -> Handled<MissingSystems> {
         meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
         Ok(reach::missing(self.step_context(), self.outbox, &query.uid))
+    }
+}
+
+impl Handler<WebPageReplies> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: WebPageReplies) -> Handled<WebPageReplies> {
+        meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
+        Ok(reach::web_page_replies(self.step_context(), self.outbox, &query.uid))
     }
 }
 

@@ -38,7 +38,7 @@ pub struct AttemptRecord {
 pub enum AttemptStatus {
     /// The system accepted the delivery.
     Confirmed,
-    /// A webhook responded with 2xx and `{"status": "error"}`. The delivery counts as confirmed and is not retried.
+    /// A webhook responded with 2xx and a web page, or with an error that `accept_errors` allows. The delivery counts as confirmed and is not retried.
     Flagged,
     /// The delivery stays unconfirmed.
     Failed,

@@ -23,6 +23,10 @@ pub(crate) const PROBLEM_BYTES_MAX: usize = 300;
 /// Begins [`Owed::problem`] when the receiver reported an older version, which follows it.
 const BEHIND: &str = "the receiver is behind: it reports applied version ";
 
+/// As [`Outcome::Confirmed::applied`], this says that the response was a web page or a feed, which names no version. The
+/// released `Outcome` cannot get a field for that. It is never stored.
+pub const WEB_PAGE: &str = "fasti:webPage";
+
 /// The finality of an event's state.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,

@@ -70,6 +70,19 @@ impl Current<'_> {
         }
     }
 
+    /// For the working copy: the adopted stay or successor that applies here today. It changes none of the copy's fields.
+    pub(in crate::outbox) fn overruling(&self, interest: Interest<'_>) -> Option<Standing> {
+        if !interest.gets_working_copy() || self.is_ended(interest) {
+            return None;
+        }
+        let timeline = self.own_record()?.shown_timeline();
+        match timeline.nearest_standing(&self.own_office, self.calendars.today()) {
+            policy::Standing::Superseded => Some(Standing::Superseded),
+            policy::Standing::Suspended => Some(Standing::Suspended),
+            _ => None,
+        }
+    }
+
     /// The timeline of the version that a system gets.
     pub(in crate::outbox) fn timeline(&self, interest: Interest<'_>) -> Option<&Timeline> {
         match interest.version() {

@@ -132,7 +132,7 @@ fn a_filtered_version_is_not_confirmed_even_after_the_filter_is_removed() {
 fn a_skipped_delivery_confirms_nothing_and_blocks_nothing() {
     for (url, options) in [
         ("smtp://mail.example", r#"{"notices":["kim@example.org"]}"#),
-        // Mail is not sent for a day in the past.
+        // Mail is not sent for a policy that has ended.
         ("smtp://mail.example", r#"{"to":["kim@example.org"]}"#),
         (CALENDAR, r#"{"direction":"receive"}"#),
         ("webcal://calendar.example/holidays.ics", "{}"),
@@ -142,7 +142,7 @@ fn a_skipped_delivery_confirms_nothing_and_blocks_nothing() {
             _ => taken(),
         };
         let mut network = Network::with(url, options, Filter::default());
-        network.write([start()]);
+        network.write([publish("policy_start", json!({"end_date": "2020-12-31"}))]);
         network.respond(outcome);
         assert_eq!(network.counts(), (0, 0, 0), "{url} {options}");
         network.subscribe("payroll", WEBHOOK, PLAIN, Filter::default());

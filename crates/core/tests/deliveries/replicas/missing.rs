@@ -55,6 +55,40 @@ fn a_late_system_is_missing_until_a_replay() {
 }
 
 #[test]
+fn a_system_is_missing_while_its_filter_leaves_it_outdated() {
+    let mut network = Network::with(WEBHOOK, EFFECTIVE, only("policy_start"));
+    network.run([publish("policy_start", json!({"budget": 1}))]);
+    assert_eq!(network.run([update(json!({"budget": 2}))]), []);
+    assert_eq!(network.verdicts(), ["missing"; 2]);
+
+    network.world.restart(network.branch);
+    network.world.link(network.core, network.branch);
+    assert_eq!(network.verdicts(), ["missing"; 2]);
+
+    // The system's copy is right again.
+    assert_eq!(network.run([update(json!({"budget": 1}))]), []);
+    assert_eq!(network.verdicts(), ["confirmed"; 2]);
+
+    for replay in [Replayed::Event("policy-A".into()), Replayed::Since(i64::MIN)] {
+        network.run([update(json!({"budget": format!("{replay:?}")}))]);
+        assert_eq!(network.verdicts(), ["missing"; 2]);
+        network.request_replay(replay);
+        assert_eq!(network.verdicts(), ["confirmed"; 2]);
+    }
+}
+
+#[test]
+fn a_pending_change_outdates_no_adopted_copy() {
+    let mut network = Network::with(WEBHOOK, EFFECTIVE, only("policy_start"));
+    network.run([start(), approve()]);
+    network.run([update(json!({"budget": 2}))]);
+    assert_eq!(network.verdicts(), ["confirmed"; 2]);
+
+    network.run([approve()]);
+    assert_eq!(network.verdicts(), ["missing"; 2]);
+}
+
+#[test]
 fn only_its_own_office_knows_of_a_single_replay() {
     let mut network = latecomer(Filter::default());
     network.request_replay(Replayed::Event("policy-A".into()));

@@ -70,8 +70,10 @@ pub(crate) fn check_latecomer(world: &mut World, findings: &mut Findings) {
             .is_some_and(Record::is_live);
         if is_held {
             let status = world.get(by, &format!("/v1/status?policy={id}"));
-            let missing =
-                items(&status["policy"]["missing"]).iter().map(|system| text(&system["system"]));
+            // `holders` checks the systems that a filter has left with an earlier version.
+            let missing = items(&status["policy"]["missing"]).iter();
+            let missing = missing.filter(|system| system["outdated"].is_null());
+            let missing = missing.map(|system| text(&system["system"]));
             let subject = format!("The missing systems of {id} at {}", by.0);
             findings.compare(MISSING, &subject, vec!["late"], missing.collect());
         }

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use fasti_api::path_segment;
 use fasti_core::OfficeId;
 use fasti_core::command::{DatedPolicy, NodeSummary, SkippedSystem, SystemStatus};
-use fasti_core::internal::MissingSystem;
+use fasti_core::internal::{MissingSystem, WebPageReply};
 use serde::Deserialize;
 
 use super::isolation;
@@ -40,6 +40,8 @@ struct Reach {
     missing: Vec<SystemToReplay>,
     #[serde(default)]
     skipped: Vec<SkippedSystem>,
+    #[serde(default)]
+    web_pages: Vec<WebPageReply>,
 }
 
 #[derive(Deserialize)]
@@ -125,16 +127,17 @@ fn heading(reach: &Reach, dated: Option<&DatedPolicy>) -> String {
         reach.held_by,
         reach.offices.len(),
         reach.confirmed_by,
-        reach.systems,
+        reach.systems + reach.missing.len() as u64,
     )
 }
 
 fn missing_line(SystemToReplay { missing, remedy }: &SystemToReplay) -> String {
     let system = clean(&missing.system);
     let office = clean(&missing.office_name);
-    let reason = match missing.certain {
-        true => "was not sent this version",
-        false => "was added or changed after this version",
+    let reason = match (missing.certain, &missing.outdated) {
+        (true, _) => "was not sent this version",
+        (false, Some(_)) => "has a filter that may have left out this version",
+        (false, None) => "was added or changed after this version",
     };
     format!(
         "{RED}missing:{RED:#} {system} at {office} {reason}; at {office}, run: {}\n",
@@ -167,12 +170,15 @@ fn is_confirmed_offline(office: &Office, node: &NodeSummary) -> bool {
 fn office_rows(office: &Office, reach: &Reach, status: &Status) -> Vec<[Cell; 4]> {
     let received = match office.holds {
         true => styled("yes", GREEN),
-        false => styled("not confirmed", YELLOW),
+        false => styled("unknown", YELLOW),
     };
-    let mut systems = office
-        .systems
-        .iter()
+    let listed = office.systems.iter();
+    let listed = listed
         .map(|system| (cell(&system.name), confirmation(system, office.office, reach, status)));
+    let missing = reach.missing.iter().map(|system| &system.missing);
+    let missing = missing.filter(|missing| missing.office == office.office);
+    let missing = missing.map(|missing| (cell(&missing.system), styled("missing", RED)));
+    let mut systems = listed.chain(missing);
 
     let (system, confirmed) = systems.next().unwrap_or_else(|| (cell(""), cell("")));
     let mut rows = vec![[cell(&office.name), received, system, confirmed]];
@@ -187,8 +193,14 @@ fn confirmation(system: &System, office: OfficeId, reach: &Reach, status: &Statu
         is_own && reach.dead.iter().any(|dead| dead.certain && dead.system == system.name);
     let counts = if is_own { None } else { status.systems.dead_counts(office, &system.name) };
 
+    let is_web_page =
+        reach.web_pages.iter().any(|reply| reply.office == office && reply.system == system.name);
+
     let queued = since(system.since);
     match (system.status.known(), counts) {
+        (Some(SystemStatus::Confirmed), _) if is_web_page => {
+            styled("yes, but with a web page, which may be a login form or an error", YELLOW)
+        }
         (Some(SystemStatus::Confirmed), _) => styled("yes", GREEN),
         _ if is_dead => styled("dead, needs a replay", RED),
         (Some(SystemStatus::Pending), Some(counts)) => {

@@ -76,7 +76,7 @@ fn list(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Result<St
     if deliveries.is_empty() && args.status.is_none() && args.event.is_none() {
         return Ok("all deliveries are confirmed at this office; list them with --status confirmed, or use --office NAME\n".into());
     }
-    let columns = ["SYSTEM", "EVENT", "TYPE", "STATUS", "STATE", "ATTEMPTS", "WHEN", ""];
+    let columns = ["SYSTEM", "EVENT", "TYPE", "STATUS", "ATTEMPTS", "WHEN", ""];
     let mut out = table(columns, deliveries.iter().map(row).collect());
     if next.is_some() {
         let _ = writeln!(out, "{DIM}more deliveries follow; raise --limit{DIM:#}");
@@ -84,19 +84,23 @@ fn list(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Result<St
     Ok(out)
 }
 
-fn row(delivery: &Delivery) -> [Cell; 8] {
+fn row(delivery: &Delivery) -> [Cell; 7] {
     let style = match delivery.status.as_str() {
         "confirmed" => GREEN,
         "dead" => RED,
         "behind" => YELLOW,
         _ => PLAIN,
     };
+    // The state describes the event, and not its delivery.
+    let kind = match delivery.state.as_str() {
+        state @ ("tentative" | "displaced") => format!("{} ({state})", delivery.kind),
+        _ => delivery.kind.clone(),
+    };
     [
         styled(&delivery.system, BOLD),
         cell(&delivery.uid),
-        cell(&delivery.kind),
+        cell(kind),
         styled(&delivery.status, style),
-        cell(&delivery.state),
         cell(delivery.attempts.to_string()),
         cell(since(delivery.confirmed_at.or(delivery.since))),
         styled(delivery.problem.as_deref().unwrap_or_default(), YELLOW),

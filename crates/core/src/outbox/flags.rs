@@ -1,0 +1,92 @@
+//! Tells other offices the remarks on this office's systems, such as a policy that a filter has left outdated.
+//!
+//! Earlier releases cannot decode a new field or topic in a notice, but they ignore heads that they do not know. So a status
+//! notice lists each [`Flag`] among its heads, as a digest that no entry can have.
+
+use fasti_base::ids::EntryHash;
+use fasti_policy::PolicyKind;
+use fasti_replication::replica::Replica;
+use sha2::{Digest as _, Sha256};
+
+use super::queue::Queue;
+use super::remarks::Remark;
+use crate::model::systems::{Filter, Systems};
+
+/// The maximum number of flags in a notice.
+const FLAGS_MAX: usize = 256;
+/// A system that responded with more web pages than this gets one flag for all policies.
+const WEB_PAGES_MAX: usize = 16;
+
+/// A statement about one system.
+#[derive(Clone, Copy)]
+pub(super) enum Flag<'a> {
+    /// It keeps an earlier version of the policy, meeting or deadline with this UID.
+    Outdated(&'a str),
+    /// It keeps no others, although its filter can leave out changes.
+    NoOtherOutdated,
+    /// It confirmed the policy with this UID with a web page.
+    WebPage(&'a str),
+    /// It usually responds with web pages.
+    WebPages,
+}
+
+impl Flag<'_> {
+    pub(super) fn is_in(self, status: &Systems, system: &str) -> bool {
+        status.heads.contains(&self.digest(system))
+    }
+
+    fn digest(self, system: &str) -> EntryHash {
+        let (tag, uid) = match self {
+            Self::Outdated(uid) => (0, uid),
+            Self::NoOtherOutdated => (1, ""),
+            Self::WebPage(uid) => (2, uid),
+            Self::WebPages => (3, ""),
+        };
+        let digest = Sha256::new().chain_update(b"fasti/system-flag/1\0").chain_update([tag]);
+        EntryHash(digest.chain_update(system).chain_update([0]).chain_update(uid).finalize().into())
+    }
+}
+
+/// The flags of these queues that fit in a number of bytes. Systems with few flags come first, so that one cannot crowd them out.
+pub(super) fn of_queues<'a>(
+    queues: impl Iterator<Item = &'a Queue>,
+    bytes_max: usize,
+) -> Vec<EntryHash> {
+    let mut by_system: Vec<Vec<EntryHash>> = queues.map(of_queue).collect();
+    by_system.sort_by_key(Vec::len);
+
+    let count_max = FLAGS_MAX.min(bytes_max / size_of::<EntryHash>());
+    by_system.into_iter().flatten().take(count_max).collect()
+}
+
+/// [`Flag::NoOtherOutdated`] is last, so a truncated list lacks it.
+fn of_queue(queue: &Queue) -> Vec<EntryHash> {
+    let uids = |wanted: Remark| {
+        let remarks = queue.remarks.iter().filter(move |(_, remark)| **remark == wanted);
+        remarks.map(|(uid, _)| uid.as_str())
+    };
+
+    let mut flags: Vec<Flag<'_>> =
+        uids(Remark::WebPage).map(Flag::WebPage).take(WEB_PAGES_MAX + 1).collect();
+    if flags.len() > WEB_PAGES_MAX {
+        flags = vec![Flag::WebPages];
+    }
+    flags.extend(uids(Remark::OutdatedPolicy).map(Flag::Outdated).take(FLAGS_MAX));
+    if omits_policy_changes(&queue.subscription.filter) {
+        flags.push(Flag::NoOtherOutdated);
+    }
+    flags.into_iter().map(|flag| flag.digest(&queue.subscription.name)).collect()
+}
+
+fn omits_policy_changes(filter: &Filter) -> bool {
+    let takes_all_types = PolicyKind::ALL.iter().all(|kind| filter.accepts(kind.as_str()));
+    !takes_all_types || !filter.offices.is_empty()
+}
+
+/// The flags in one of this office's own notices.
+pub(crate) fn flags<'a>(
+    log: &'a Replica,
+    status: &'a Systems,
+) -> impl Iterator<Item = &'a EntryHash> {
+    status.heads.iter().filter(move |head| log.graph().index(head).is_none())
+}

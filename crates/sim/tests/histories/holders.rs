@@ -1,0 +1,82 @@
+//! Histories in which a system holds a copy that later changes outdate.
+
+use serde_json::json;
+
+use super::run::run;
+use super::sample::{approve, bob, decide, publish, start, update};
+use super::step::Office::{Boston, Core, Denver};
+use super::step::{Actor, Filter, Format, Step, User, Version, ZONE};
+
+#[test]
+fn a_filter_of_types_leaves_a_system_with_an_old_date() {
+    let filter = Filter { types: vec!["policy_start", "policy_end"], ..Filter::default() };
+    assert_passes(&[
+        Step::Webhook(Boston, Version::Effective, Format::Plain),
+        Step::FilteredWebhook(Boston, Version::Effective, Format::Plain, filter),
+        start(),
+        approve(),
+        update(&json!({ "start_date": "2090-03-08" })),
+        approve(),
+        Step::Check,
+        Step::Restart(Boston),
+    ]);
+}
+
+#[test]
+fn a_filter_of_offices_leaves_a_system_with_an_old_event() {
+    let filter = Filter { offices: vec![Core], ..Filter::default() };
+    let event = json!({ "title": "Lunch", "start": "2090-04-03T12:00:00", "timeZone": ZONE, "duration": "PT1H" });
+    let patch = json!({ "start": "2090-04-04T12:00:00" }).as_object().unwrap().clone();
+    assert_passes(&[
+        Step::Webhook(Boston, Version::Working, Format::CloudEvents),
+        Step::FilteredWebhook(Boston, Version::Working, Format::CloudEvents, filter.clone()),
+        Step::MailingList(Boston, filter),
+        Step::CreateEvent { by: bob(Core), uid: "lunch", event },
+        Step::EditEvent { by: bob(Denver), uid: "lunch".into(), patch, is_whole: false },
+    ]);
+}
+
+#[test]
+fn a_list_is_mailed_each_change_of_a_running_policy() {
+    assert_passes(&[
+        Step::MailingList(Boston, Filter::default()),
+        start(),
+        Step::Check,
+        update(&json!({ "limit": 2 })),
+        Step::Check,
+        approve(),
+        decide(Actor(Denver, User::Ann), "revoke"),
+    ]);
+}
+
+#[test]
+fn a_list_is_mailed_an_end_that_has_passed() {
+    assert_passes(&[
+        Step::MailingList(Boston, Filter::default()),
+        start(),
+        publish("policy_end", &json!({ "end_date": "2090-03-10" })),
+    ]);
+}
+
+#[test]
+fn a_working_copy_says_when_a_successor_applies() {
+    let fields = json!({ "start_date": "2090-03-23" }).as_object().unwrap().clone();
+    let by = Actor(Denver, User::Ann);
+    assert_passes(&[
+        Step::Webhook(Boston, Version::Working, Format::Plain),
+        start(),
+        approve(),
+        Step::Publish { by: bob(Core), policy: "B", kind: "policy_start", fields },
+        Step::Decide { by, policy: "B", action: "approve", body: json!({ "supersedes": ["A"] }) },
+        Step::Check,
+        Step::Wait { days: 5 },
+    ]);
+}
+
+#[track_caller]
+fn assert_passes(steps: &[Step]) {
+    let outcome = run(&[&[Step::ActivateLevel5], steps].concat(), None);
+    assert_eq!(outcome.findings.found, []);
+    let mut responses = outcome.responses.iter().flatten();
+    assert!(responses.all(|(status, _)| *status < 300), "{:?}", outcome.responses);
+}
