@@ -394,8 +394,12 @@ impl Oracles {
         let now = &world.offices[at].disk.outbox.owed;
         let empty = BTreeMap::new();
         let before = self.deliveries.before.get(&at).unwrap_or(&empty);
+        // A copy that a filter has left outdated is listed without being owed. The histories check those.
+        let is_owed =
+            |view: &&DeliveryView| view.status != DeliveryStatus::Behind || view.next.is_some();
         let listed: BTreeMap<Key, DeliveryStatus> = deliveries
             .iter()
+            .filter(is_owed)
             .map(|view| ((view.subscription, view.uid.clone()), view.status))
             .collect();
         if let Some(key) =
