@@ -237,6 +237,7 @@ fn has_other_receiver(world: &World, office: Office, policy: &str) -> bool {
     let systems = world.systems.borrow();
     let mut trials = systems.trials.iter().filter(|trial| trial.office == office);
     systems.connections.contains_key(&office)
+        || systems.lists.iter().any(|list| list.office == office)
         || trials.any(|trial| trial.records.contains_key(&policy_uid(policy)))
 }
 
