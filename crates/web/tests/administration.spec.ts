@@ -144,7 +144,17 @@ test('removing an office first shows what it affects', async () => {
   await core.go('offices');
   const row = core.page.getByRole('row', { name: /^Denver/ });
   await row.getByRole('button', { name: 'Remove' }).click();
-  await expect(core.page.getByRole('dialog')).toContainText('Policies affected: 2. Sign-offs: 0.');
+  await expect(core.page.getByRole('dialog')).toContainText(/Policies affected: 2 \(.+, .+\)\. Sign-offs: 0\./);
   await core.choose('Remove');
   await expect(row).toBeHidden();
+});
+
+test('inviting the name of a removed office names the policies that do not follow', async () => {
+  const payload = { policy_id: 'LOCAL', start_date: '2020-01-01', 'fasti:offices': ['Denver'] };
+  await core.post('/v1/publish', { type: 'policy_start', payload });
+  await core.go('offices');
+  await core.button('Invite an office').click();
+  await core.page.getByLabel('Office name').fill('Denver');
+  await core.button('Create invite code').click();
+  await expect(core.page.getByText(/^These policies list the removed office "Denver"/)).toContainText('"LOCAL"');
 });

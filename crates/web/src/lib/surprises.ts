@@ -20,13 +20,18 @@ export class Declined extends Error {
 export const affectsPolicy = (uid: string): boolean => /^(policy|fasti-part)-/.test(uid);
 
 /** The web UI's words for those of the command line. Quoted names are the users' own, so they match first and stay. */
-const JARGON = /"(?:[^"\\]|\\.)*"|\b(a|the) stay\b|deadlines are never dated|sign-off request original/g;
-const PLAIN: Record<string, string> = { 'deadlines are never dated': 'a deadline has one date for all periods', 'sign-off request original': 'first sign-off' };
+const JARGON = /"(?:[^"\\]|\\.)*"|\b(a|the) stay\b|deadlines are never dated|sign-off request original|back, approve it again/g;
+const PLAIN: Record<string, string> = {
+  'deadlines are never dated': 'a deadline has one date for all periods',
+  'sign-off request original': 'first sign-off',
+  // The web UI offers no approval of a superseded policy.
+  'back, approve it again': 'back, approve it again on the command line',
+};
 
 /** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending, and that sign-offs stay. */
 export const readable = (warnings: string[]): string[] =>
   warnings
-    .map((text) => withReadableDays(text).replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti )[^;]*$/g, '').replaceAll(' -> ', ' → '))
+    .map((text) => withReadableDays(text).replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti |publish policy_)[^;]*$/g, '').replaceAll(' -> ', ' → '))
     .map((text) => text.replace(JARGON, (phrase, article?: string) => (article ? `${article} suspension` : (PLAIN[phrase] ?? phrase))))
     .filter((text) => !/fasti:|^this change to .* is pending|^no new sign-off was requested/.test(text))
     .map((text) => text.charAt(0).toUpperCase() + text.slice(1));

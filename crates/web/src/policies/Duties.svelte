@@ -1,7 +1,7 @@
 <!-- The state of each sign-off request at one office. -->
 <script lang="ts">
   import type { Duty } from '../lib/answers';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atWall, isDay } from '../lib/time';
 
   let { duties }: { duties: Duty[] } = $props();

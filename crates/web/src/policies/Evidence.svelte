@@ -6,7 +6,7 @@
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atMoment, atWall, endOf } from '../lib/time';
   import type { Report } from '../lib/types';
   import { signer } from '../views/said';

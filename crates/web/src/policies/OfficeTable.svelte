@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { OverviewOffice } from '../lib/answers';
   import { scrolls } from '../lib/scrolls';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atWall } from '../lib/time';
   import Evidence from './Evidence.svelte';
   import { linkOf, type Row, type Viewpoint } from './overview.svelte';

@@ -4,7 +4,7 @@
   import { hasAllWords } from '../lib/matches';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atWall, isDay, localNow } from '../lib/time';
   import { listRows } from './list.svelte';
   import OfficeTable from './OfficeTable.svelte';

@@ -2,7 +2,7 @@
 <script lang="ts" generics="T">
   import type { Snippet } from 'svelte';
   import { printing } from '../lib/printing.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
 
   let { items, children }: { items: T[]; children: Snippet<[T[]]> } = $props();
 

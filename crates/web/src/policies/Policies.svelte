@@ -10,7 +10,7 @@
 <script lang="ts">
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { typed } from '../lib/typed.svelte';
   import { formOf } from './form';
   import { forms } from './forms.svelte';

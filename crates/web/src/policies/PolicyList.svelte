@@ -1,7 +1,7 @@
 <!-- The sortable list of policies, with each one's next date. -->
 <script lang="ts">
   import { hasAllWords } from '../lib/matches';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atWall } from '../lib/time';
   import FoundPassage from './FoundPassage.svelte';
   import { COLUMNS, order, sortBy, type Column, type Listed } from './list.svelte';

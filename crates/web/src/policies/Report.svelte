@@ -8,7 +8,7 @@
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atMoment, atZonedMoment, endOf, isDay, localNow, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';

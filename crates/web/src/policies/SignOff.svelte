@@ -7,7 +7,7 @@
   import type { Read } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atMoment } from '../lib/time';
   import type { PolicyReport } from '../lib/types';
   import { signer } from '../views/said';

@@ -6,7 +6,7 @@
   import { directory } from '../lib/directory.svelte';
   import type { Read } from '../lib/read.svelte';
   import { route } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atWall, dayAfter, isDay } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { Policy, PolicyReport } from '../lib/types';

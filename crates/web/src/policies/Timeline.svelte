@@ -1,7 +1,7 @@
 <!-- Policies' effective dates, amendments and deadlines over a quarter or a year, in the order in which they come up. -->
 <script lang="ts">
   import { href } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { DAY, atWall, format, wall } from '../lib/time';
   import type { Row } from './overview.svelte';
   import Pager from './Pager.svelte';

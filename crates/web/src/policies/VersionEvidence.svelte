@@ -2,7 +2,7 @@
 <script lang="ts">
   import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atMoment, atWall } from '../lib/time';
   import type { Evidence, PolicyReport, VersionReport } from '../lib/types';
   import { signer } from '../views/said';

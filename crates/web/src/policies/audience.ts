@@ -2,6 +2,7 @@
 
 import { directory } from '../lib/directory.svelte';
 import { isObject } from '../lib/patch';
+import { t } from '../lib/texts';
 import type { CalendarEvent } from '../lib/types';
 
 export interface Office {
@@ -20,8 +21,15 @@ export function audienceOf(content: CalendarEvent): Office[] {
 /** Policies store an office's first key. */
 export const currentKey = ({ office }: Office): string => directory.officeWith(office)?.key ?? office;
 
-/** Policies also store the name that the office had when they were written. */
-export const currentName = (listed: Office): string => directory.officeName(currentKey(listed)) || (directory.officeWith(listed.office)?.name ?? listed.name);
+/** Policies also store the name that the office had when they were written. A removed office is marked if a member now has its name. */
+export function currentName(listed: Office): string {
+  const ofMember = directory.officeName(currentKey(listed));
+  if (ofMember) return ofMember;
+  const known = directory.officeWith(listed.office);
+  if (!known) return listed.name;
+  const hasNamesake = !known.member && directory.offices.some(({ name }) => name === known.name);
+  return hasNamesake ? `${known.name} (${t.evidence.formerMember})` : known.name;
+}
 
 export function appliesTo(content: CalendarEvent, office: string | undefined): boolean {
   const audience = audienceOf(content);

@@ -3,7 +3,7 @@
 import { readableLabel } from '../conflicts/labels';
 import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
 import { isObject } from '../lib/patch';
-import { t } from '../lib/texts';
+import { t } from './texts';
 import { atWall, isDay, withReadableDays } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
 import { linesOf, type Line } from './lines';

@@ -1,7 +1,8 @@
 // The list of policies: each one's next date, and the order that the user chose.
 
 import type { Standing } from '../lib/answers';
-import { readersLocale, t } from '../lib/texts';
+import { readersLocale } from '../lib/texts';
+import { t } from './texts';
 import type { Row } from './overview.svelte';
 import { statusWords } from './status';
 

@@ -2,7 +2,7 @@
 
 import type { Compliance, OfficeDuties, OverviewOffice, PolicyReport, Standing, VersionReport } from '../lib/answers';
 import { login } from '../lib/session.svelte';
-import { t } from '../lib/texts';
+import { t } from './texts';
 import { atWall, isDay } from '../lib/time';
 import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
 import { standingWord, statusWords } from './status';

@@ -5,6 +5,7 @@
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import { difference } from '../lib/patch';
+  import { readable } from '../lib/surprises';
   import { t } from '../lib/texts';
   import type { Member } from '../lib/types';
 
@@ -26,7 +27,8 @@
     if (Object.keys(patch).length === 0) return close();
     try {
       const { body } = await ask<{ name: string; warnings?: string[] }>('PATCH', `/v1/members/${segment(member.office)}`, patch);
-      notices.tell([t.network.updated(body.name), ...(body.warnings ?? [])].join(' '));
+      notices.tell(t.network.updated(body.name));
+      for (const text of readable(body.warnings ?? [])) notices.show({ text, isReminder: true });
       close();
     } catch (error) {
       problem = explain(error);

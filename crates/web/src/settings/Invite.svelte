@@ -1,6 +1,8 @@
 <!-- Inviting an office: a ticket, and what to do with it there. -->
 <script lang="ts">
+  import type { Invitation } from '../lib/answers';
   import { explain, post } from '../lib/api';
+  import { readable } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
   import ToCopy from '../lib/ToCopy.svelte';
@@ -9,14 +11,14 @@
   const ROLES = ['office', 'approver', 'admin', 'auditor'] as const;
   const empty = { name: '', roles: ['office'] };
   let form = $state({ ...empty });
-  let made = $state<{ name: string; ticket: string; expires: number } | null>(null);
+  let made = $state<(Invitation & { name: string }) | null>(null);
   let problem = $state<string | null>(null);
 
   async function invite(event: SubmitEvent) {
     event.preventDefault();
     problem = null;
     try {
-      made = { name: form.name, ...(await post<{ ticket: string; expires: number }>('/v1/invite', form)) };
+      made = { name: form.name, ...(await post<Invitation>('/v1/invite', form)) };
       form = { ...empty };
     } catch (error) {
       problem = explain(error);
@@ -38,7 +40,9 @@
 </form>
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 {#if made}
+  {@const warnings = readable(made.warnings)}
   <div role="status">
+    {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
     <p>{t.network.send(made.name, atMoment(made.expires))}</p>
     <ToCopy name={t.network.lines} text={`fasti join ${made.ticket}\nfasti run`} />
   </div>

@@ -20,10 +20,21 @@
   let isInviting = $state(false);
   let editing = $state.raw<Member | null>(null);
 
+  /** The number of policies or rooms that a confirmation names. */
+  const NAMED_MAX = 10;
+
+  /** Such as `2 (Travel, Meals)`. `omitted` counts the items that `names` lacks. */
+  function counted(names: string[], omitted = 0): string {
+    const count = names.length + omitted;
+    const shown = count > NAMED_MAX ? [...names.slice(0, NAMED_MAX), '…'] : names;
+    return count === 0 ? '0' : `${count.toLocaleString()} (${shown.join(', ')})`;
+  }
+
   async function remove({ name, office }: Member) {
     const path = `/v1/members/${segment(office)}`;
     const { connected, policies, more_policies, sign_offs, resources } = await get<RemovalPreview>(`${path}/removal`);
-    const affected = t.network.affected(policies.length + more_policies, sign_offs, resources.length);
+    const titles = policies.map(({ title }) => title);
+    const affected = t.network.affected(counted(titles, more_policies), sign_offs, counted(resources));
     await confirmRemoval(name, path, `${t.network.sure(name)} ${affected} ${connected ? '' : t.network.losesChanges}`);
   }
 

@@ -1,8 +1,8 @@
-// All texts, including those that only the settings use.
+// The common texts, and those that only the settings use.
 
 import { t as loaded } from '../lib/texts';
 import english from '../texts/en-settings';
-import type { Texts } from '../texts/en';
+import type { FirstTexts } from '../texts/en';
 
 /** A translation has every text, and so replaces the English ones. */
-export const t: Texts = { ...english, ...loaded };
+export const t: FirstTexts & typeof english = { ...english, ...loaded };

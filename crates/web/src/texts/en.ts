@@ -1,5 +1,6 @@
 // The English texts, in the vocabulary of Outlook and Google Calendar. The compiler checks that translations have the same keys.
 
+import type policies from './en-policies';
 import type settings from './en-settings';
 
 export const s = (count: number, one: string, many: string) => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
@@ -432,6 +433,9 @@ const en = {
     newest: 'The latest version of each event is sent.',
     deliverAgain: 'Resend',
     missing: (name: string, office: string) => `${name} at ${office} was added or changed after this version, and may lack it.`,
+    outdated: (name: string, office: string) => `${name} at ${office} was not sent this version, for example because of its filter.`,
+    webPage: (name: string, office: string) => `${name} at ${office} responded with a web page, which may be a login form or an error.`,
+    getsUnapproved: (name: string, option: string) => `${name} gets changes to policies before they are approved. To prevent that, edit it and turn off “${option}”.`,
     missingRemedy: (office: string, steps: string) => `An administrator at ${office} can send it with ${steps}.`,
     missesPolicies: (name: string, count: number, action: string) => `${name} will not get ${s(count, 'current policy', 'current policies')}. To send everything, choose ${action}`,
     drops: (count: number) => `${s(count, 'queued delivery', 'queued deliveries')} will be dropped.`,
@@ -455,7 +459,7 @@ const en = {
     unknown: 'Unknown while the office is offline',
   },
   network: {
-    affected: (policies: number, signOffs: number, rooms: number) => `Policies affected: ${policies}. Sign-offs: ${signOffs}. Rooms: ${rooms}.`,
+    affected: (policies: string, signOffs: number, rooms: string) => `Policies affected: ${policies}. Sign-offs: ${signOffs}. Rooms: ${rooms}.`,
     losesChanges: 'It is offline, so its unsynced changes will be lost.',
     invite: 'Invite an office',
     ticket: 'Each office runs Fasti on its own server. An invite code lets one office join.',
@@ -855,22 +859,6 @@ const en = {
     conflicts: (fields: string) => `Unresolved conflicts: ${fields}`,
     flag: (who: string, fields: string) => `Changed without approval by ${who}: ${fields}`,
   },
-  signOff: {
-    title: 'Sign-off',
-    total: (some: number, all: number) => `Offices signed off: ${some} of ${all}`,
-    due: (day: string) => `Due ${day}`,
-    overdue: 'Overdue',
-    explanation: 'Sign off when your office has implemented this policy. Reports keep every sign-off.',
-    request: 'Terms to sign off',
-    notThePending: 'It covers the previous version, not the pending change.',
-    note: 'Note (optional)',
-    signOff: 'Sign off',
-    signed: (title: string) => `Your office signed off on “${title}”.`,
-    signedBy: (who: string, when: string) => `${who} signed off, ${when}`,
-    notHere: 'This policy does not apply to your office.',
-    report: 'View report by office',
-    asAmended: (day: string) => `You sign off on today’s terms, which include the amendment of ${day}.`,
-  },
   evidence: {
     version: (number: string, title: string) => `Version ${number}: ${title}`,
     current: 'current',
@@ -889,42 +877,6 @@ const en = {
     allVersions: (count: number) => `Show all ${count} versions`,
     omitted: (count: number) => `Older unapproved versions not listed: ${count}. Choose an earlier date to see them.`,
     proof: 'Proof of receipt',
-  },
-  overview: {
-    leastProgress: 'Least progress',
-    byOffice: 'By office',
-    filters: {
-      all: 'All policies',
-      current: 'In force',
-      overdue: 'Overdue',
-      missing: 'Not yet received',
-      unsigned: 'Awaiting sign-off',
-      pending: 'Pending approval',
-    },
-    stages: {
-      signed: 'Signed off',
-      confirmed: 'Confirmed by integrations',
-      received: 'Received',
-      missing: 'Not yet received',
-      overdue: 'Overdue',
-      late: 'Signed off late',
-      missed: 'Missed',
-      open: 'Awaiting sign-off',
-      exempt: 'Not applicable',
-    },
-    count: (count: number, day: string) => `${s(count, 'policy', 'policies')} as of ${day}`,
-    loading: (count: number) => `Loading… ${s(count, 'policy', 'policies')} so far`,
-    page: (page: number, pages: number) => `Page ${page} of ${pages}`,
-    refresh: 'Refresh',
-    export: 'Export CSV',
-    note: 'Note',
-    earlier: 'Earlier',
-    later: 'Later',
-    noDates: 'No policies in this date range.',
-    nextDate: 'Next date',
-    takesEffect: 'Takes effect',
-    amendment: 'Amendment',
-    signOffOverdue: 'Sign-off overdue',
   },
   meeting: {
     attendees: 'Attendees',
@@ -1046,6 +998,6 @@ const en = {
 };
 
 export type FirstTexts = typeof en;
-/** A translation is one script, so it has the texts of the settings too. */
-export type Texts = FirstTexts & typeof settings;
+/** A translation is one script, so it has the texts of the settings and the policy views too. */
+export type Texts = FirstTexts & typeof settings & typeof policies;
 export default en;

@@ -1,0 +1,58 @@
+// The English texts that only the policy views use. They load with those views.
+
+import { s } from './en';
+
+export default {
+  signOff: {
+    title: 'Sign-off',
+    total: (some: number, all: number) => `Offices signed off: ${some} of ${all}`,
+    due: (day: string) => `Due ${day}`,
+    overdue: 'Overdue',
+    explanation: 'Sign off when your office has implemented this policy. Reports keep every sign-off.',
+    request: 'Terms to sign off',
+    notThePending: 'It covers the previous version, not the pending change.',
+    note: 'Note (optional)',
+    signOff: 'Sign off',
+    signed: (title: string) => `Your office signed off on “${title}”.`,
+    signedBy: (who: string, when: string) => `${who} signed off, ${when}`,
+    notHere: 'This policy does not apply to your office.',
+    report: 'View report by office',
+    asAmended: (day: string) => `You sign off on today’s terms, which include the amendment of ${day}.`,
+  },
+  overview: {
+    leastProgress: 'Least progress',
+    byOffice: 'By office',
+    filters: {
+      all: 'All policies',
+      current: 'In force',
+      overdue: 'Overdue',
+      missing: 'Not yet received',
+      unsigned: 'Awaiting sign-off',
+      pending: 'Pending approval',
+    },
+    stages: {
+      signed: 'Signed off',
+      confirmed: 'Confirmed by integrations',
+      received: 'Received',
+      missing: 'Not yet received',
+      overdue: 'Overdue',
+      late: 'Signed off late',
+      missed: 'Missed',
+      open: 'Awaiting sign-off',
+      exempt: 'Not applicable',
+    },
+    count: (count: number, day: string) => `${s(count, 'policy', 'policies')} as of ${day}`,
+    loading: (count: number) => `Loading… ${s(count, 'policy', 'policies')} so far`,
+    page: (page: number, pages: number) => `Page ${page} of ${pages}`,
+    refresh: 'Refresh',
+    export: 'Export CSV',
+    note: 'Note',
+    earlier: 'Earlier',
+    later: 'Later',
+    noDates: 'No policies in this date range.',
+    nextDate: 'Next date',
+    takesEffect: 'Takes effect',
+    amendment: 'Amendment',
+    signOffOverdue: 'Sign-off overdue',
+  },
+};
