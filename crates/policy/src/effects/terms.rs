@@ -194,9 +194,14 @@ impl Change {
 
 /// Applies an amendment's value to a field. Only a custom field's objects merge.
 fn apply(name: &str, value: &mut Value, patch: &Value) {
-    match (Term::named(name).map(|term| term.kind), &mut *value, patch) {
-        (None, Value::Object(object), Value::Object(patch)) => amendments::merge(object, patch),
-        (Some(Kind::Stay), _, Value::Bool(false)) => *value = Value::Null,
+    match (Term::named(name).map(|term| term.kind), patch) {
+        (None, Value::Object(_)) => {
+            let field = |value| Object::from_iter([(name.to_owned(), value)]);
+            let mut merged = field(value.take());
+            amendments::merge(&mut merged, &field(patch.clone()));
+            *value = merged.shift_remove(name).unwrap_or_default();
+        }
+        (Some(Kind::Stay), Value::Bool(false)) => *value = Value::Null,
         _ => *value = patch.clone(),
     }
 }
