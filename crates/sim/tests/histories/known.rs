@@ -1,13 +1,18 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::Fault;
+use super::oracles::{Fault, merges};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[
+    // One office adds an amendment and rejects it, while another adds one for the same day. The merge keeps the whole amendment, so
+    // the rejected sentence is pending again, in a listed conflict.
+    (merges::DAMAGED, &[700_087]),
+    (merges::UNMERGED, &[700_087]),
+];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))

@@ -125,7 +125,14 @@ pub(crate) fn check_values(entry: &Value, policy: &Value, findings: &mut Finding
     versions.push(documents::adopted(policy));
 
     let shown = Terms::of_document(entry);
-    let differences = versions.into_iter().map(|version| shown.differences(&Terms::of(version)));
+    let differences = versions.into_iter().map(|version| {
+        // The document shows a missing description as an empty one.
+        let mut version = version.clone();
+        if version["description"] == "" {
+            version["description"] = Value::Null;
+        }
+        shown.differences(&Terms::of(&version))
+    });
     let smallest = differences.min_by_key(BTreeSet::len).unwrap();
     findings.compare(VALUES, &subject, BTreeSet::new(), smallest);
 }
