@@ -2,9 +2,9 @@
 
 import { IndexedDBStorageAdapter } from '@automerge/automerge-repo-storage-indexeddb';
 import type { EditorView } from '@codemirror/view';
-import { type Calendar, type Conflict, connect, type Draft, type ReplacedDraft } from 'fasti-client';
+import { type Calendar, type Conflict, connect, type Draft, FastiError, type ReplacedDraft } from 'fasti-client';
 import { bindForm } from './editor';
-import { changeItems, label, officeMarks, outcomeItems, policyItem, replacedSection } from './views';
+import { changeItems, label, officeMarks, policyItem, proposalItem, replacedSection, resultItems, warningItems } from './views';
 
 const byId = (id: string): HTMLElement => document.getElementById(id)!;
 const form = document.querySelector('form')!;
@@ -12,14 +12,13 @@ const reasonInput = form.elements.namedItem('reason') as HTMLInputElement;
 
 let calendar: Calendar;
 let open: { draft: Draft; editor: EditorView } | undefined;
+/** The drafts whose values have awaited approval. They stay listed after the decision. */
+const proposals = new Set<Draft>();
 /** The inputs from which each list was last built. */
 const drawn = new Map<string, unknown[]>();
 
 function render(): void {
-  if (open && !calendar.drafts.includes(open.draft)) {
-    open.editor.destroy();
-    open = undefined;
-  }
+  if (open && !calendar.drafts.includes(open.draft)) closeForm();
 
   byId('diverged').hidden = !calendar.divergence;
   form.hidden = !open;
@@ -28,8 +27,10 @@ function render(): void {
   const { offices, policies, replacedDrafts } = calendar;
   const isEditing = Boolean(open);
   const unsent = replacedDrafts.map((replaced) => replaced.unsent);
+  const listed = [...proposals];
   draw('offices', offices.map(({ state }) => state), () => officeMarks(offices));
   draw('replaced', [isEditing, ...unsent], () => replacedDrafts.map((replaced) => replacedItem(replaced, isEditing)));
+  draw('proposals', [isEditing, ...listed.flatMap(({ state, outcomes }) => [state, ...outcomes])], () => listed.map((draft) => listedProposal(draft, isEditing)));
   draw('changes', [policies], () => changeItems(calendar.doc));
   draw('policies', [policies, isEditing], () => Object.keys(policies).sort().map((id) => listedPolicy(id, isEditing)));
 }
@@ -59,6 +60,17 @@ function listedPolicy(id: string, isEditing: boolean): HTMLElement {
   });
 }
 
+function listedProposal(draft: Draft, isEditing: boolean): HTMLElement {
+  const edit = (): void => openDraft(draft, draft.outcomes[0].policy!);
+  const dismiss = (): void => {
+    if (draft.unsent.length > 0 && !confirm('Discard this draft?')) return;
+    proposals.delete(draft);
+    draft.discard();
+    render();
+  };
+  return proposalItem(draft.outcomes, { disabled: isEditing, edit: draft.state === 'open' ? edit : undefined, dismiss });
+}
+
 /** Opens a draft that assigns the shown value again. Submitting it settles the conflict. */
 function keepShownValue(id: string, { path, shown }: Conflict): void {
   const draft = calendar.draft();
@@ -85,6 +97,7 @@ function replacedItem(replaced: ReplacedDraft, isEditing: boolean): HTMLElement 
 }
 
 function openDraft(draft: Draft, id: string): void {
+  closeForm();
   form.reset();
   open = { draft, editor: bindForm(form, draft, id) };
 
@@ -97,21 +110,36 @@ function openDraft(draft: Draft, id: string): void {
   form.scrollIntoView({ block: 'nearest' });
 }
 
+function closeForm(): void {
+  open?.editor.destroy();
+  open = undefined;
+}
+
 async function submit(draft: Draft, reason?: string): Promise<void> {
   byId('refusal').textContent = '';
   try {
-    byId('outcomes').replaceChildren(...outcomeItems(await draft.submit(reason || undefined)));
-    // This page has one draft at a time, so it does not keep one that only awaits approval.
-    if (draft.unsent.length === 0) draft.discard();
+    const submitted = await draft.submit(reason || undefined);
+    if (draft.outcomes.some(({ pending }) => pending)) {
+      proposals.add(draft);
+      byId('outcomes').replaceChildren(...warningItems(submitted.warnings));
+      // The form is free for another draft while this one waits.
+      if (open?.draft === draft && draft.unsent.length === 0) closeForm();
+    } else {
+      proposals.delete(draft);
+      byId('outcomes').replaceChildren(...resultItems(submitted));
+    }
+    render();
   } catch (error) {
     // A draft that was discarded or replaced has already left the form.
     if (draft.state === 'open') byId('refusal').textContent = `Your draft is kept. It was not submitted: ${(error as Error).message}.`;
   }
 }
 
-/** Continues with the draft that an earlier page load has left. */
+/** Continues with a draft that an earlier page load has left. */
 function resume(draft: Draft): void {
   const [edit] = draft.unsent;
+  const hasOutcomes = draft.state === 'open' && draft.outcomes.length > 0;
+  if (hasOutcomes) return void proposals.add(draft);
   if (!edit) return draft.discard();
   openDraft(draft, edit.policy);
   if (draft.state === 'submitting') void submit(draft);
@@ -126,15 +154,21 @@ function takeOffices(): string[] {
   return urls.split(',');
 }
 
+/** One tab at a time can use the storage. */
+async function connectWhenFree(offices: string[]): Promise<Calendar> {
+  const storage = new IndexedDBStorageAdapter('fasti');
+  for (;;) {
+    try {
+      return await connect(offices, { storage });
+    } catch (error) {
+      if (!(error instanceof FastiError && error.code === 'storage-in-use')) throw error;
+      byId('offices').textContent = 'Waiting for another tab to close';
+    }
+  }
+}
+
 async function main(): Promise<void> {
-  const offices = takeOffices();
-
-  // One tab at a time uses the storage. Otherwise a tab could discard another one's edits.
-  byId('offices').textContent = 'Waiting for another tab to close';
-  await new Promise((acquired) => navigator.locks.request('fasti', () => new Promise(() => acquired(undefined))));
-
-  byId('offices').textContent = 'Connecting';
-  calendar = await connect(offices, { storage: new IndexedDBStorageAdapter('fasti') });
+  calendar = await connectWhenFree(takeOffices());
   calendar.subscribe(render);
 
   form.onsubmit = (event) => {
@@ -144,7 +178,7 @@ async function main(): Promise<void> {
   byId('discard').onclick = () => confirm('Discard this draft?') && open!.draft.discard();
   byId('reset').onclick = () => calendar.reset();
 
-  if (calendar.drafts.length > 0) resume(calendar.drafts[0]);
+  for (const draft of calendar.drafts) resume(draft);
   render();
 }
 

@@ -2,7 +2,7 @@
 
 import { type Doc, getChangesMetaSince } from '@automerge/automerge';
 import { termsOn } from 'fasti-client';
-import type { Calendar, Conflict, Json, NetworkDocument, Office, OfficeState, ReplacedDraft, Submitted } from 'fasti-client';
+import type { Calendar, Conflict, Json, NetworkDocument, Office, OfficeState, Outcome, ReplacedDraft, Submitted } from 'fasti-client';
 
 const CHANGES_SHOWN = 10;
 const OUTCOMES = { applied: 'Applied', pending: 'Awaits approval', conflict: 'Conflict', not_applied: 'Not applied', already_written: 'Already written' };
@@ -30,6 +30,13 @@ interface PolicyActions {
   disabled: boolean;
   edit(): void;
   keep(conflict: Conflict): void;
+}
+
+interface ProposalActions {
+  disabled: boolean;
+  /** Absent once the draft has ended. */
+  edit?(): void;
+  dismiss(): void;
 }
 
 interface ReplacedActions {
@@ -108,14 +115,26 @@ export function changeItems(doc: Doc<NetworkDocument>): HTMLElement[] {
   });
 }
 
-export function outcomeItems({ outcomes, warnings, isShown }: Submitted): HTMLElement[] {
-  const lines = outcomes.map(({ policy, field, outcome, reason }) => {
-    const subject = [policy, field && label(field)].filter(Boolean).join(' · ');
-    return element('p', '', element('span', `mark ${outcome}`, OUTCOMES[outcome]), reason ? `${subject}: ${reason}` : subject);
-  });
+/** A draft that awaits approval, or the decision about it. */
+export function proposalItem(outcomes: readonly Outcome[], { disabled, edit, dismiss }: ProposalActions): HTMLElement {
+  const editButton = edit ? [button('Edit this draft', { disabled, onclick: edit }), ' '] : [];
+  return element('section', '', ...outcomes.map(outcomeItem), element('div', '', ...editButton, button('Dismiss', { disabled, onclick: dismiss })));
+}
+
+export function resultItems({ outcomes, warnings, isShown }: Submitted): HTMLElement[] {
+  const lines = outcomes.map(outcomeItem);
   if (lines.length === 0) lines.push(element('p', '', 'The draft changed nothing.'));
   if (!isShown) lines.push(element('p', 'warning', 'The office has your changes. The list can take a while to show them.'));
-  return [...lines, ...warnings.map((warning) => element('p', 'warning', `Warning: ${warning}`))];
+  return [...lines, ...warningItems(warnings)];
+}
+
+export function warningItems(warnings: string[]): HTMLElement[] {
+  return warnings.map((warning) => element('p', 'warning', `Warning: ${warning}`));
+}
+
+function outcomeItem({ policy, field, outcome, reason }: Outcome): HTMLElement {
+  const subject = [policy, field && label(field)].filter(Boolean).join(' · ');
+  return element('p', '', element('span', `mark ${outcome}`, OUTCOMES[outcome]), reason ? `${subject}: ${reason}` : subject);
 }
 
 export function label(field: string): string {

@@ -6,7 +6,7 @@ import { statSync, truncateSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { becomes, control, main } from './harness.mjs';
-import { Automerge, connect, draftOf, editorUrls, hasPolicies, hasStates, NodeFSStorageAdapter, open, storedFiles, storedPolicyIds, summary } from './module.mjs';
+import { Automerge, connect, draftOf, editorUrls, hasPolicies, hasStates, NodeFSStorageAdapter, open, storedFiles, storedPolicyIds, summary, watch } from './module.mjs';
 
 const rules = (count) => Array.from({ length: count }, (_, at) => `Rule ${at + 1} applies to all staff.`).join('\n\n');
 const TEXT = `Pay 100 dollars.\n\n${rules(20)}\n\nAsk Ann.`;
@@ -72,16 +72,87 @@ async function pendingDraft(ohio) {
   const calendar = await connect(await editorUrls('A', ohio));
   const draft = draftOf(calendar, 'A', ({ terms }) => Object.assign(terms, { budget: 900, owner: 'Ann' }));
 
-  // `isShown` would be false after a wait for a result that never comes.
   const submitted = await draft.submit();
-  deepStrictEqual([summary(submitted), submitted.isShown], [['terms/budget: pending', 'terms/owner: pending'], true]);
+  deepStrictEqual([summary(submitted), submitted.isShown], [['terms/budget: pending', 'terms/owner: pending'], false]);
   deepStrictEqual([draft.state, draft.unsent, calendar.policies.A.terms.budget], ['open', [], 1]);
 
   ohio.cli('policy', 'reject', 'A', '--reason', 'Too much');
   draft.change(({ policies }) => (policies.A.terms.budget = 90));
-  await draft.submit();
+
+  // Ann does not know of the rejection yet, so this submit must not propose the owner again.
+  const entries = (await ohio.history('A')).length;
+  deepStrictEqual(summary(await draft.submit()), ['terms/budget: not_applied', 'terms/owner: not_applied']);
+  strictEqual((await ohio.history('A')).length, entries);
+
+  deepStrictEqual(summary(await draft.submit()), ['terms/budget: pending', 'terms/owner: pending']);
   ohio.approve('A');
-  await becomes(() => [calendar.policies.A.terms.budget, calendar.policies.A.terms.owner], [90, 'Ann']);
+  await becomes(() => [calendar.policies.A.terms.budget, calendar.policies.A.terms.owner, draft.state], [90, 'Ann', 'closed']);
+}
+
+async function decisions(ohio) {
+  for (const id of ['A', 'B', 'C']) {
+    await ohio.create(id, { budget: 1, description: TEXT });
+    ohio.approve(id);
+  }
+  const [url] = await editorUrls('C', ohio);
+  let calendar = await open(url);
+  const edited = TEXT.replace('100', '150');
+  for (const id of ['A', 'B', 'C']) await draftOf(calendar, id, ({ terms }) => (terms.description = edited)).submit();
+  const unsent = (policy) => [{ policy, path: ['terms', 'description'], value: edited }];
+
+  // A submit without an edit only asks for the decision.
+  const [first] = calendar.drafts;
+  deepStrictEqual(summary(await first.submit('Act 12')), ['terms/description: pending']);
+  ohio.cli('policy', 'reject', 'A', '--reason', 'No funds');
+  const entries = (await ohio.history('A')).length;
+  deepStrictEqual(summary(await first.submit()), ['terms/description: not_applied']);
+  deepStrictEqual([first.unsent, (await ohio.history('A')).length], [unsent('A'), entries]);
+
+  await calendar.close();
+  ohio.cli('policy', 'reject', 'B', '--reason', 'No funds');
+  calendar = await open(url);
+  const [, rejected, approved] = calendar.drafts;
+  const shown = watch(calendar, () => summary(rejected).join());
+  await becomes(() => shown, ['terms/description: pending', 'terms/description: not_applied']);
+  match(rejected.outcomes[0].reason, /rejected/);
+  deepStrictEqual(rejected.unsent, unsent('B'));
+
+  // The approved text differs from the draft's, because it has a colleague's edit too.
+  await draftOf(calendar, 'C', ({ terms }) => (terms.description = TEXT.replace('Ann', 'Bob'))).submit();
+  deepStrictEqual(summary(approved), ['terms/description: pending']);
+  ohio.approve('C');
+  await becomes(() => [approved.state, summary(approved)], ['closed', ['terms/description: applied']]);
+  strictEqual(calendar.policies.C.terms.description, edited.replace('Ann', 'Bob'));
+}
+
+async function checksInPartition(ohio, texas) {
+  await ohio.create('A', { budget: 1 });
+  const calendar = await connect(await editorUrls('A', ohio, texas));
+  await hasStates(calendar, 'connected', 'connected');
+  await control('partition');
+  const draft = draftOf(calendar, 'A', ({ terms }) => Object.assign(terms, { budget: 2, 'fasti:review': 'proposal' }));
+  await draft.submit();
+
+  // Texas lacks Ohio's entry, so it would write the draft.
+  await control('kill Ohio');
+  const entries = (await texas.history('A')).length;
+  deepStrictEqual(summary(await draft.submit()), ['terms/budget: pending']);
+  strictEqual((await texas.history('A')).length, entries);
+}
+
+async function sharedStorage(ohio) {
+  await ohio.create('A', {});
+  const [url] = await editorUrls('A', ohio);
+  await rejects(open('no URL'), TypeError);
+
+  const attempts = await Promise.allSettled([open(url), open(url)]);
+  deepStrictEqual(attempts.map(({ reason }) => reason?.code), [undefined, 'storage-in-use']);
+  await connect(url, { storage: new NodeFSStorageAdapter('other') });
+
+  const { value: first } = attempts[0];
+  draftOf(first, 'A', ({ terms }) => (terms.budget = 5));
+  await first.close();
+  deepStrictEqual((await open(url)).drafts[0].unsent, [{ policy: 'A', path: ['terms', 'budget'], value: 5 }]);
 }
 
 async function resultNeverArrives(ohio) {
@@ -185,12 +256,12 @@ async function replacement(ohio) {
   deepStrictEqual([calendar.drafts, replaced.reason], [[], 'Act 12']);
   strictEqual((await ohio.terms('2016/679')).description, TEXT.replace('Ann', 'Bob'));
 
-  await replaced.restore().submit(replaced.reason);
+  const { outcomes } = await replaced.restore().submit(replaced.reason);
+  const refused = outcomes.filter(({ outcome }) => outcome === 'not_applied');
+  deepStrictEqual(refused, [{ policy: 'GONE', field: 'terms/title', outcome: 'not_applied', reason: 'the policy no longer exists' }]);
   deepStrictEqual(Object.keys(calendar.policies), ['2016/679', 'NEW']);
   const { description, owner } = await ohio.terms('2016/679');
   deepStrictEqual([description, owner ?? null], [edited.replace('Ann', 'Bob'), null]);
-  deepStrictEqual(replaced.unsent, [erasedEdit]);
-  replaced.discard();
   await calendar.close();
   deepStrictEqual([calendar.replacedDrafts, storedDraftFiles()], [[], []]);
 }
@@ -285,4 +356,4 @@ async function reverts(ohio, texas) {
   match(outcomeOf('description').reason, /another office may have written an earlier value/);
 }
 
-await main({ ownWrites, reverts, pendingDraft, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
+await main({ ownWrites, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });

@@ -191,7 +191,7 @@ async function revokedUrl(ohio) {
   draftOf(calendar, 'A', ({ terms }) => (terms.budget = 5));
   ohio.cli('feed', 'remove', id);
   await hasStates(calendar, 'revoked');
-  await rejects(calendar.drafts[0].submit(), { code: 'revoked' });
+  await rejects(calendar.drafts[0].submit(), { code: 'revoked', message: /--edit/ });
 
   // After a reload, the office refuses the handshake, which makes the stock client throw.
   await calendar.close();

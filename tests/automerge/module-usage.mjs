@@ -91,10 +91,13 @@ async function guide(ohio) {
   deepStrictEqual((await ohio.get('/v1/conflicts')).conflicts, []);
 
   draftOf(calendar, 'PARK-1', ({ terms }) => (terms.fine = 40));
+  draftOf(calendar, 'GONE', ({ terms }) => (terms.fine = 50));
   await ohio.eraseFromNetwork('GONE');
   await hasPolicies(calendar, 'PARK-1', 'YSP-2024');
   await offerUnsentValues(() => true);
   strictEqual((await ohio.terms('PARK-1')).fine, 40);
+  deepStrictEqual(printed.at(-1)[0].map(({ policy, outcome }) => [policy, outcome]), [['GONE', 'not_applied']]);
+  deepStrictEqual([calendar.replacedDrafts, calendar.drafts], [[], []]);
   await offerFreshCopy(() => ok(false, 'the copy has not diverged'));
 }
 

@@ -19,8 +19,17 @@ class App {
   static async start(urls) {
     const app = new App();
     app.page = await (await newProfile()).newPage();
-    await app.page.goto(await serveApp(`${repository}/examples/automerge`, urls));
+    app.address = await serveApp(`${repository}/examples/automerge`, urls);
+    await app.page.goto(app.address);
     return app;
+  }
+
+  /** Opens the app again in the same profile. */
+  async newTab() {
+    const tab = new App();
+    tab.page = await this.page.context().newPage();
+    await tab.page.goto(this.address);
+    return tab;
   }
 
   shows(selector, ...expected) {
@@ -268,4 +277,44 @@ async function restoreAndRevocation(ohio) {
   await app.shows('#error', '');
 }
 
-await main({ offlineDraft, erasure, slashInId, amendmentAndConflict, restoreAndRevocation });
+async function rejection(ohio) {
+  await ohio.create('A', { title: 'Meals' });
+  ohio.approve('A');
+  const app = await App.start([(await ohio.networkEditor('ann')).websocket]);
+  await app.page.clock.install();
+  await app.click('Edit A');
+  await app.page.getByLabel('Title').fill('Lunches');
+  await app.click('Submit');
+  await app.shows('#proposals .mark', 'Awaits approval');
+
+  // Nothing but the periodic check tells the page of a rejection.
+  ohio.cli('policy', 'reject', 'A', '--reason', 'Too narrow');
+  await app.page.clock.fastForward(15_000);
+  await app.shows('#proposals .mark', 'Not applied');
+  await app.picture('rejected');
+
+  await app.click('Edit this draft');
+  await app.page.getByLabel('Title').fill('Meals and snacks');
+  await app.click('Submit');
+  await app.shows('#proposals .mark', 'Awaits approval');
+  ohio.approve('A');
+  await app.shows('#proposals .mark', 'Applied');
+  await app.shows('#policies h3', 'Meals and snacks');
+  await app.shows('#error', '');
+}
+
+async function twoTabs(ohio) {
+  await ohio.create('A', { title: 'Meals' });
+  const first = await App.start([(await ohio.networkEditor('ann')).websocket]);
+  await first.click('Edit A');
+  const second = await first.newTab();
+  await second.shows('#offices', 'Waiting for another tab to close');
+
+  await first.page.getByLabel('Title').fill('Lunches');
+  await first.shows('#saved', 'Saved in this browser');
+  await first.page.close();
+  await second.shows('#unsent', 'To submit: Title');
+  await second.shows('#error', '');
+}
+
+await main({ rejection, twoTabs, offlineDraft, erasure, slashInId, amendmentAndConflict, restoreAndRevocation });

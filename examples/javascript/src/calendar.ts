@@ -15,7 +15,7 @@ import { type Divergence, type Office, Replica } from './replica.js';
 import { Store } from './storage.js';
 
 export interface ConnectOptions {
-  /** A storage adapter of automerge-repo. With it, the copy and the drafts survive a reload. Use it for one calendar at a time. */
+  /** A storage adapter of automerge-repo. With it, the copy and the drafts survive a reload. One calendar at a time can use it. */
   storage?: StorageAdapterInterface;
   /** Ends the wait for the first copy. */
   signal?: AbortSignal;
@@ -29,14 +29,16 @@ export async function connect(websockets: string | readonly string[], { storage,
   const urls = [websockets].flat();
   if (urls.length === 0) throw new TypeError("expected at least one office's URL");
 
-  const calendar = new Calendar(urls, await Store.open(storage));
+  const store = await Store.open(storage);
+  let calendar: Calendar | undefined;
   try {
+    calendar = new Calendar(urls, store);
     await calendar.waitForCopy(undefined, signal);
+    return calendar;
   } catch (error) {
-    await calendar.close();
+    await (calendar ?? store).close();
     throw error;
   }
-  return calendar;
 }
 
 /** The network's adopted policies. It is read-only: edit a `draft()`. */
@@ -144,7 +146,7 @@ export class Calendar extends Observable {
     this.#closing.abort(cause);
     this.#replica.close();
     for (const draft of this.#drafts) draft.end(cause);
-    await this.#store.flush();
+    await this.#store.close();
   }
 
   /** @internal Waits for a copy other than `old`. Throws if no office can ever send one. */

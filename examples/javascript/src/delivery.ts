@@ -32,7 +32,7 @@ export interface Outcome {
 export interface Submitted {
   outcomes: Outcome[];
   warnings: string[];
-  /** `false` if the office has written the draft, but the calendar did not show the result within ten seconds. */
+  /** `false` if a value awaits approval, or if the calendar did not show the written values within ten seconds. */
   isShown: boolean;
 }
 
@@ -104,6 +104,13 @@ export async function deliver(replica: Replica, delivery: Delivery): Promise<Ans
   }
 }
 
+/** @internal Makes one attempt at one office. `undefined` if that fails for any reason. */
+export async function deliverOnce(office: Connection, delivery: Omit<Delivery, 'onDelay'>): Promise<Answer | undefined> {
+  if (office.isFinal) return undefined;
+  const response = await send(office, delivery).catch(() => undefined);
+  return response?.status === 200 ? (response.body as unknown as Answer) : undefined;
+}
+
 /** @internal Resolves to whether the copy shows the result in time. A pending change has no result to show. */
 export function waitForResult(replica: Replica, answer: Answer, base: Heads, signal: AbortSignal): Promise<boolean> {
   const adopted = answer.outcomes.filter(({ outcome, pending }) => outcome !== 'not_applied' && !pending);
@@ -121,7 +128,7 @@ export function waitForResult(replica: Replica, answer: Answer, base: Heads, sig
 
 /** @internal */
 export function revokedError(): FastiError {
-  return new FastiError('revoked', 'the URL is wrong or was revoked; create one with fasti feed automerge --network');
+  return new FastiError('revoked', 'the URL is wrong or was revoked; create one with fasti feed automerge --network, and add --edit to submit drafts');
 }
 
 /** Connected offices come first. The others are tried too, because a proxy may block only WebSockets. */
@@ -136,7 +143,7 @@ function countConnected(replica: Replica): number {
 }
 
 /** `undefined` if the office does not answer. */
-async function send(office: Connection, { document, name, prepare, signal }: Delivery): Promise<JsonResponse | undefined> {
+async function send(office: Connection, { document, name, prepare, signal }: Omit<Delivery, 'onDelay'>): Promise<JsonResponse | undefined> {
   const { body, elsewhere } = await prepare(office.address);
   const url = office.submitUrl();
   url.searchParams.set('document', document);

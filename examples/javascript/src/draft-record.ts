@@ -3,6 +3,7 @@
 import type { Heads } from '@automerge/automerge';
 import { generateAutomergeUrl } from '@automerge/automerge-repo/slim';
 import type { Copy } from './copy.js';
+import type { Outcome } from './delivery.js';
 import type { Edit } from './model.js';
 import type { Log, Store } from './storage.js';
 
@@ -30,6 +31,20 @@ export interface OpenRecord {
   wasAnswered: boolean;
   /** By office address, the heads with which it was sent there. That office may have written them. */
   sent: Record<string, Heads>;
+  /** The latest outcome of each value of the last submit, and of earlier values that were still pending then. */
+  outcomes: Outcome[];
+  /** The submitted values of the policies that have a pending outcome. */
+  proposed: Path[];
+  /** The last submit that can be repeated as a check. */
+  repeatable?: RepeatableSubmit;
+  /** The values of a replaced draft that had no place in this one. The result of each submit names them. */
+  dropped: Outcome[];
+}
+
+export interface RepeatableSubmit {
+  /** The address of the office that wrote it. Another office may lack its entries, and would write it again. */
+  office: string;
+  changeCount: number;
 }
 
 export interface Submission {
@@ -55,7 +70,8 @@ export type DraftRecord = OpenRecord | ReplacedRecord;
 
 export function newRecord(copy: Copy, base: Heads): OpenRecord {
   const name = generateAutomergeUrl().replace('automerge:', '');
-  return { kind: 'open', name, created: Date.now(), document: copy.url, base, checkpoint: copy.checkpoint, edited: [], wasAnswered: false, sent: {} };
+  const origin = { document: copy.url, base, checkpoint: copy.checkpoint };
+  return { kind: 'open', name, created: Date.now(), ...origin, edited: [], wasAnswered: false, sent: {}, outcomes: [], proposed: [], dropped: [] };
 }
 
 /** The stored records, oldest first. */

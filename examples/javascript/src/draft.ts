@@ -1,22 +1,28 @@
-// A draft's life cycle: it is edited, stored with each change, submitted until an office answers, and then closed.
+// A draft's life cycle: it is edited, stored with each change, submitted until an office answers, checked while it awaits approval,
+// and then closed.
 
 import * as Automerge from '@automerge/automerge';
+import type { Connection } from './connection.js';
 import type { Doc } from './copy.js';
-import { type Answer, type Attempt, deliver, type Submitted, waitForResult } from './delivery.js';
+import { type Answer, type Attempt, deliver, deliverOnce, type Outcome, type Submitted, waitForResult } from './delivery.js';
 import { changeLog, deleteDraft, type OpenRecord, type Path, type ReplacedRecord, saveRecord, type Submission, withPaths } from './draft-record.js';
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
 import { Observable } from './observable.js';
+import { afterCheck, afterSubmit, approvedEntries, asApproved, isPending, isRefused, isRepeatable } from './outcomes.js';
 import { entriesOf, policiesOf, valueAt } from './reading.js';
 import type { Replica } from './replica.js';
 import { concat, type Store } from './storage.js';
 import { bindText, type TextBinding } from './text-binding.js';
 
+/** No office announces a rejection, so a draft with pending values asks this often. */
+const CHECK_INTERVAL_MS = 15_000;
+
 /**
  * - `open`: it can be edited and submitted.
  * - `submitting`: it is being sent, and can still be edited.
- * - `closed`: an office has written all of it, or it was discarded, or its calendar was closed.
+ * - `closed`: all of it is written and none awaits approval, or it was discarded, or its calendar was closed.
  * - `replaced`: its document was replaced. Its unsent values are in `Calendar.replacedDrafts`.
  */
 export type DraftState = 'open' | 'submitting' | 'closed' | 'replaced';
@@ -29,6 +35,9 @@ export interface DraftHost {
   closing: AbortSignal;
 }
 
+/** Stops a submit that would propose a value again whose rejection the app has not seen. */
+class UnseenRejection extends Error {}
+
 /** A private clone of the calendar. It takes no newer changes: the office merges those when the draft is submitted. */
 export class Draft extends Observable {
   readonly #host: DraftHost;
@@ -40,6 +49,14 @@ export class Draft extends Observable {
   #policies: Policies;
   #sending?: Promise<Submitted>;
   #delay?: string;
+  /** The latest check. Checks run one at a time. */
+  #checking = Promise.resolve();
+  #checkTimer?: ReturnType<typeof setTimeout>;
+  /** The state of the copy and the office that caused the last check. */
+  #checkedState?: string;
+  /** Whether a check has found a rejection since the current submit began. */
+  #hasUnseenRejection = false;
+  readonly #unsubscribe: () => void;
 
   /** @internal `base` is a clone at the record's base, which the draft then owns. */
   constructor(host: DraftHost, record: OpenRecord, base: Doc) {
@@ -55,6 +72,9 @@ export class Draft extends Observable {
 
     // The app can ask for the result with `submit`, but need not.
     if (record.submission) this.#startSending().catch(() => {});
+
+    this.#unsubscribe = host.replica.subscribe(() => this.#checkIfChanged());
+    this.#checkIfChanged();
   }
 
   get state(): DraftState {
@@ -67,10 +87,15 @@ export class Draft extends Observable {
     return this.#policies;
   }
 
-  /** The values that no office has taken yet. */
+  /** The values that no office has taken yet, or that were rejected. */
   get unsent(): Edit[] {
     const paths = withPaths(this.#record.submission?.paths ?? [], this.#record.edited);
     return paths.map(([policy, ...path]) => ({ policy, path, value: valueAt(this.#policies, [policy, ...path]) }));
+  }
+
+  /** What became of the submitted values. A pending one turns `applied` after an approval, and `not_applied` after a rejection. */
+  get outcomes(): readonly Outcome[] {
+    return [...this.#record.outcomes, ...this.#record.dropped];
   }
 
   /** Why the last attempt to submit has failed, while the draft is `submitting`. */
@@ -107,11 +132,19 @@ export class Draft extends Observable {
    * Sends the draft's changes so far, and retries until an office answers, also after a reload. Resolves when the calendar shows the
    * result, or at once if that awaits approval. The draft then closes, unless a value is pending or was not applied, or it was edited
    * meanwhile. While the draft is `submitting`, a call without a reason or new edits only waits for the result.
+   *
+   * If an earlier value turns out to be rejected, it sends nothing, and resolves with that outcome. Another call proposes it again.
    */
   async submit(reason?: string): Promise<Submitted> {
     this.#ending.signal.throwIfAborted();
     const { submission, edited } = this.#record;
     if (this.#sending && edited.length === 0 && reason === undefined) return this.#sending;
+
+    const onlyAwaitsApproval = !this.#sending && edited.length === 0 && this.#awaitsApproval;
+    if (onlyAwaitsApproval && this.#record.repeatable) {
+      await this.#check();
+      return this.#latestResult();
+    }
 
     // The last change's message is the reason.
     const message = reason ?? submission?.reason;
@@ -136,6 +169,11 @@ export class Draft extends Observable {
     return this.#record;
   }
 
+  /** @internal */
+  reportDropped(dropped: Outcome[]): void {
+    if (dropped.length > 0) this.#updateRecord({ dropped });
+  }
+
   /** @internal Stores only the unsent values, and returns their record if there are any. The caller then ends the draft. */
   reduceToValues(): ReplacedRecord | undefined {
     const { name, created, submission, wasAnswered } = this.#record;
@@ -156,8 +194,19 @@ export class Draft extends Observable {
   end(cause: FastiError): void {
     if (this.#ending.signal.aborted) return;
     this.#ending.abort(cause);
+    this.#unsubscribe();
+    clearTimeout(this.#checkTimer);
     Automerge.free(this.#doc);
     this.notify();
+  }
+
+  get #awaitsApproval(): boolean {
+    return this.#record.outcomes.some(isPending);
+  }
+
+  /** The office at which a check writes nothing. */
+  get #checkingOffice(): Connection | undefined {
+    return this.#host.replica.connections.find(({ address }) => address === this.#record.repeatable?.office);
   }
 
   /** Takes a version that has one more change. */
@@ -176,31 +225,46 @@ export class Draft extends Observable {
 
   #startSending(): Promise<Submitted> {
     this.#delay = undefined;
+    this.#hasUnseenRejection = false;
     this.#sending = this.#send();
     return this.#sending;
   }
 
   async #send(): Promise<Submitted> {
     const answer = await this.#deliverLatest();
-    const { outcomes, warnings } = answer;
-    const isShown = await waitForResult(this.#host.replica, answer, this.#record.base, this.#host.closing);
+    if (!answer) return this.#latestResult();
 
-    // A pending draft stays, so that its user can correct it after a rejection.
-    const needsUser = outcomes.some(({ outcome, pending }) => outcome === 'not_applied' || pending);
-    if (!needsUser && this.state === 'open' && this.#record.edited.length === 0) this.discard();
-    else this.notify();
-    return { outcomes, warnings, isShown };
+    const { outcomes, warnings } = answer;
+    const hasArrived = await waitForResult(this.#host.replica, answer, this.#record.base, this.#host.closing);
+    const result = { outcomes: [...outcomes, ...this.#record.dropped], warnings, isShown: hasArrived && !this.#awaitsApproval };
+
+    this.#closeIfDone();
+    this.#scheduleCheck();
+    return result;
   }
 
-  /** Delivers the submission, and any that the app makes meanwhile. Returns all of their outcomes. */
-  async #deliverLatest(): Promise<Answer> {
+  /** The result of a submit that has sent nothing new. */
+  #latestResult(): Submitted {
+    return { outcomes: [...this.outcomes], warnings: [], isShown: !this.#awaitsApproval };
+  }
+
+  /** A pending draft stays, so that its user can correct it after a rejection. Notifies the listeners either way. */
+  #closeIfDone(): void {
+    const needsUser = this.#awaitsApproval || this.#record.outcomes.some(isRefused);
+    if (!needsUser && this.state === 'open' && this.#record.edited.length === 0) this.discard();
+    else this.notify();
+  }
+
+  /** Delivers the submission, and any that the app makes meanwhile. Returns all of their outcomes, unless a rejection stops it. */
+  async #deliverLatest(): Promise<Answer | undefined> {
     const { store, replica } = this.#host;
     const { document, name } = this.#record;
     const all: Answer = { outcomes: [], warnings: [] };
-    let sent: Submission | undefined;
-    const prepare = (office: string): Promise<Attempt> => {
-      sent = this.#record.submission;
-      return this.#prepareAttempt(office);
+    let last!: { office: string; submission: Submission };
+    const prepare = async (office: string): Promise<Attempt> => {
+      await this.#checkBeforeAttempt(office);
+      last = { office, submission: this.#record.submission! };
+      return this.#prepareAttempt(office, last.submission.changeCount);
     };
     const onDelay = (cause: string): void => {
       this.#delay = cause;
@@ -212,25 +276,27 @@ export class Draft extends Observable {
         // Meanwhile, `submit` adds the submission's last change.
         await store.flush();
         const answer = await deliver(replica, { document, name, prepare, onDelay, signal: this.#ending.signal });
+        this.#takeAnswer(answer, last.office, last.submission);
         all.outcomes.push(...answer.outcomes);
         all.warnings.push(...answer.warnings);
         all.heads = answer.heads;
-      } while (sent !== this.#record.submission);
+      } while (last.submission !== this.#record.submission);
     } catch (error) {
       this.#endSubmission(() => true);
+      this.#scheduleCheck();
       this.notify();
+      if (error instanceof UnseenRejection) return undefined;
       throw error;
     }
 
-    const refused = all.outcomes.filter(({ outcome }) => outcome === 'not_applied');
-    this.#record.wasAnswered = true;
+    const refused = all.outcomes.filter(isRefused);
     this.#endSubmission(([id]) => refused.some(({ policy }) => policy === id));
     return all;
   }
 
-  async #prepareAttempt(office: string): Promise<Attempt> {
+  async #prepareAttempt(office: string, changeCount: number): Promise<Attempt> {
     this.#ending.signal.throwIfAborted();
-    const changes = this.#changes.slice(0, this.#record.submission!.changeCount);
+    const changes = this.#changes.slice(0, changeCount);
     const head = Automerge.decodeChange(changes.at(-1)!).hash;
 
     const { [office]: own = [], ...others } = this.#record.sent;
@@ -241,6 +307,13 @@ export class Draft extends Observable {
     return { body: concat(changes), elsewhere: [...new Set(Object.values(others).flat())] };
   }
 
+  #takeAnswer(answer: Answer, office: string, { changeCount, paths }: Submission): void {
+    const outcomes = afterSubmit(this.#record.outcomes, answer.outcomes);
+    const proposed = ofPolicies(withPaths(this.#record.proposed, paths), outcomes.filter(isPending));
+    const repeatable = isRepeatable(answer.outcomes) ? { office, changeCount } : this.#record.repeatable;
+    this.#updateRecord({ wasAnswered: true, outcomes, proposed, repeatable });
+  }
+
   #endSubmission(staysUnsent: (path: Path) => boolean): void {
     this.#sending = undefined;
     // A draft whose calendar has closed continues to submit after the next start.
@@ -249,6 +322,86 @@ export class Draft extends Observable {
     const unsent = this.#record.submission!.paths.filter(staysUnsent);
     this.#updateRecord({ submission: undefined, edited: withPaths(this.#record.edited, unsent) });
   }
+
+  /** An office takes any new submit as its user's wish to propose the rejected values again. */
+  async #checkBeforeAttempt(target: string): Promise<void> {
+    const office = this.#checkingOffice;
+    // An unreachable office must not delay a submit at another one.
+    if (office && (office.address === target || this.#host.replica.stateOf(office) === 'connected')) await this.#check();
+    if (this.#hasUnseenRejection) throw new UnseenRejection();
+  }
+
+  /** Checks when a pending policy has changed, or the office has connected. */
+  #checkIfChanged(): void {
+    if (!this.#awaitsApproval) return;
+    const { replica } = this.#host;
+    const office = this.#checkingOffice;
+    const isConnected = office !== undefined && replica.stateOf(office) === 'connected';
+    const versions = this.#record.outcomes.filter(isPending).map(({ policy }) => replica.copy!.policies[policy!]?.version);
+
+    const state = [isConnected, ...versions].join();
+    if (state === this.#checkedState) return;
+    this.#checkedState = state;
+    void this.#check();
+  }
+
+  #scheduleCheck(): void {
+    clearTimeout(this.#checkTimer);
+    if (this.#ending.signal.aborted || !this.#awaitsApproval) return;
+    this.#checkTimer = setTimeout(() => void this.#check(), CHECK_INTERVAL_MS);
+  }
+
+  /** Learns of decisions about the pending values, as outcomes.ts describes. */
+  #check(): Promise<void> {
+    this.#checking = this.#checking.then(async () => {
+      if (this.#ending.signal.aborted || !this.#awaitsApproval) return;
+      const { outcomes } = this.#record;
+      const answer = await this.#repeatSubmit();
+
+      const isCurrent = !this.#ending.signal.aborted && outcomes === this.#record.outcomes;
+      if (isCurrent) this.#takeDecisions(answer);
+      this.#scheduleCheck();
+    });
+    return this.#checking;
+  }
+
+  async #repeatSubmit(): Promise<Answer | undefined> {
+    const { document, name, repeatable } = this.#record;
+    const office = this.#checkingOffice;
+    if (!office || !repeatable) return undefined;
+
+    const prepare = (address: string): Promise<Attempt> => this.#prepareAttempt(address, repeatable.changeCount);
+    return deliverOnce(office, { document, name, prepare, signal: this.#ending.signal });
+  }
+
+  #takeDecisions(answer: Answer | undefined): void {
+    const { base, edited, outcomes: earlier, proposed } = this.#record;
+    const checked = afterCheck(earlier, answer?.outcomes ?? []);
+    const rejected = checked.filter((outcome) => isRefused(outcome) && !earlier.includes(outcome));
+
+    // An approval also lists an entry whose value a colleague had replaced. Only an answer rules that out.
+    const approved = answer ? approvedEntries(this.#host.replica.copy!.readOnly, base) : [];
+    const isApproved = ({ policy, entry }: Outcome): boolean => approved.includes(entry!) || this.#showsProposed(policy!);
+    const outcomes = checked.map((outcome) => (isPending(outcome) && isApproved(outcome) ? asApproved(outcome) : outcome));
+    if (Automerge.equals(outcomes, earlier)) return;
+
+    if (rejected.length > 0) this.#hasUnseenRejection = true;
+    this.#updateRecord({ outcomes, edited: withPaths(edited, ofPolicies(proposed, rejected)), proposed: ofPolicies(proposed, outcomes.filter(isPending)) });
+    this.#closeIfDone();
+  }
+
+  /** Whether the copy has exactly the values that the draft has proposed for a policy. */
+  #showsProposed(policy: string): boolean {
+    const isEditedSince = this.unsent.some((edit) => edit.policy === policy);
+    const paths = this.#record.proposed.filter(([id]) => id === policy);
+    const isShown = (path: Path): boolean => Automerge.equals(valueAt(this.#host.replica.copy!.policies, path), valueAt(this.#policies, path));
+    return !isEditedSince && paths.length > 0 && paths.every(isShown);
+  }
+}
+
+/** The paths within the policies that the outcomes name. */
+function ofPolicies(paths: Path[], outcomes: Outcome[]): Path[] {
+  return paths.filter(([id]) => outcomes.some(({ policy }) => policy === id));
 }
 
 /** The value that a patch changes, if it is in a policy. A text or a list counts as one value. */

@@ -6,8 +6,9 @@
  * - `invalid`: the office refuses the draft as a whole. The message has the remedy.
  * - `replaced`: the draft's document was replaced. Its unsent values are in `Calendar.replacedDrafts`.
  * - `closed`: the draft or the calendar is no longer open.
+ * - `storage-in-use`: another calendar uses the storage that was passed to `connect`.
  */
-export type ErrorCode = 'revoked' | 'forbidden' | 'invalid' | 'replaced' | 'closed';
+export type ErrorCode = 'revoked' | 'forbidden' | 'invalid' | 'replaced' | 'closed' | 'storage-in-use';
 
 /** A failure that a retry cannot fix. */
 export class FastiError extends Error {

@@ -10,6 +10,7 @@
 // | replica.ts | Syncs the copy with the offices, through connection.ts |
 // | succession.ts | Decides which of the offices' documents is the current one |
 // | draft.ts | A draft's life cycle, with editing.ts for its changes and delivery.ts for its submits |
+// | outcomes.ts | Follows a draft's pending values until they are approved or rejected |
 // | replaced-draft.ts | The unsent values of a draft whose document was replaced |
 
 export { type Calendar, type ConnectOptions, connect } from './calendar.js';

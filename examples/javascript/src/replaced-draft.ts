@@ -4,8 +4,9 @@
 
 import { type Doc, equals, getChangesMetaSince, type Heads, view } from '@automerge/automerge';
 import type { Copy } from './copy.js';
+import type { Outcome } from './delivery.js';
 import type { Draft } from './draft.js';
-import { deleteDraft, type ReplacedRecord, saveRecord } from './draft-record.js';
+import { deleteDraft, type ReplacedRecord } from './draft-record.js';
 import type { Edit, NetworkDocument } from './model.js';
 import { entryOf, isMap, plain, valueAt } from './reading.js';
 import type { Store } from './storage.js';
@@ -40,28 +41,24 @@ export class ReplacedDraft {
 
   /**
    * Moves the values into a new draft, which is not submitted yet. Call it only after the user has confirmed them. A value whose
-   * policy or amendment no longer exists stays here.
+   * policy or amendment no longer exists is deleted, and is `not_applied` in that draft's outcomes and in the result of its submit.
    */
   restore(): Draft {
     const copy = this.#host.copy();
     const restorable = this.#record.edits.filter((edit) => hasPlace(copy.policies, edit));
-    const remaining = this.#record.edits.filter((edit) => !restorable.includes(edit));
+    const dropped = this.#record.edits.filter((edit) => !restorable.includes(edit));
 
     const draft = this.#host.startDraft(this.#chooseBase(copy, restorable));
     // A change for each value keeps them within the limit on one change.
     for (const edit of restorable) draft.change(({ policies }) => apply(policies, edit));
-    this.#keepOnly(remaining);
+    draft.reportDropped(dropped.map((edit) => droppedOutcome(copy.policies, edit)));
+    this.discard();
     return draft;
   }
 
   discard(): void {
-    this.#keepOnly([]);
-  }
-
-  #keepOnly(edits: Edit[]): void {
-    this.#record.edits = edits;
-    if (edits.length > 0) saveRecord(this.#host.store, this.#record);
-    else deleteDraft(this.#host.store, this.#record.name);
+    this.#record.edits = [];
+    deleteDraft(this.#host.store, this.#record.name);
     this.#host.onChange();
   }
 
@@ -110,6 +107,11 @@ function parentOf(policies: object, { policy, path }: Edit): unknown {
 
 function hasPlace(policies: object, edit: Edit): boolean {
   return isMap(parentOf(policies, edit));
+}
+
+function droppedOutcome(policies: object, { policy, path }: Edit): Outcome {
+  const missing = Object.hasOwn(policies, policy) ? path.slice(0, -1).join('/') : 'the policy';
+  return { policy, field: path.join('/'), outcome: 'not_applied', reason: `${missing} no longer exists` };
 }
 
 function apply(policies: object, edit: Edit): void {

@@ -5,6 +5,7 @@
 
 import { cbor, type StorageAdapterInterface } from '@automerge/automerge-repo/slim';
 import { Observable } from './observable.js';
+import { lockStorage, type Release } from './storage-lock.js';
 
 const ROOT_KEY = 'fasti';
 
@@ -21,13 +22,22 @@ export class Store extends Observable {
   readonly #logs = new Map<string, Log>();
   #queue = Promise.resolve();
   #queueLength = 0;
+  #release?: Release;
 
-  /** Without an adapter, nothing is stored. */
+  /** Keeps the storage to itself until `close`. Without an adapter, nothing is stored. */
   static async open(adapter?: StorageAdapterInterface): Promise<Store> {
     const store = new Store(adapter);
-    for (const { key, data } of (await adapter?.loadRange([ROOT_KEY])) ?? []) {
-      const [, log, chunkName] = key;
-      if (data) store.log(log).restore(chunkName, data);
+    if (!adapter) return store;
+
+    store.#release = await lockStorage(adapter);
+    try {
+      for (const { key, data } of await adapter.loadRange([ROOT_KEY])) {
+        const [, log, chunkName] = key;
+        if (data) store.log(log).restore(chunkName, data);
+      }
+    } catch (error) {
+      await store.close();
+      throw error;
     }
     return store;
   }
@@ -59,6 +69,13 @@ export class Store extends Observable {
   /** Resolves when every earlier write has succeeded or failed. */
   flush(): Promise<void> {
     return this.#queue;
+  }
+
+  /** Finishes the writes, and leaves the storage to the next calendar. */
+  async close(): Promise<void> {
+    await this.flush();
+    this.#release?.();
+    this.#release = undefined;
   }
 
   enqueue(write: (adapter: StorageAdapterInterface) => Promise<void>): void {

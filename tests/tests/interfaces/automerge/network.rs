@@ -114,6 +114,24 @@ fn the_client_resolves_a_pending_submit_and_keeps_its_draft() {
 
 #[test]
 #[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reports_the_decision_on_a_pending_draft() {
+    run("module-drafts.mjs", "decisions", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_checks_a_pending_draft_only_at_the_office_that_wrote_it() {
+    run("module-drafts.mjs", "checksInPartition", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_refuses_a_storage_that_another_calendar_uses() {
+    run("module-drafts.mjs", "sharedStorage", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_learns_of_a_revert_only_if_another_office_may_have_the_value() {
     run("module-drafts.mjs", "reverts", &["Ohio", "Texas"]);
 }
@@ -200,6 +218,18 @@ fn the_app_keeps_the_typed_text_of_an_id_with_a_slash() {
 #[ignore = "needs Node.js, Chromium and the example's packages"]
 fn the_app_shows_amended_terms_and_settles_a_conflict() {
     run("network-app.mjs", "amendmentAndConflict", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and the example's packages"]
+fn the_app_shows_the_rejection_and_the_approval_of_a_draft() {
+    run("network-app.mjs", "rejection", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and the example's packages"]
+fn the_app_waits_for_another_tab_and_continues_its_draft() {
+    run("network-app.mjs", "twoTabs", &["Ohio"]);
 }
 
 #[test]
