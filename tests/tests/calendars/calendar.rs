@@ -158,7 +158,9 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     cluster.wait_until_equal().unwrap();
     let shown = says(&denver, &["policy", "show", "YSP"]);
     assert!(shown.contains("superseded") && shown.contains("superseded by  NEW"), "{shown}");
-    assert!(says(&core, &["policy", "withdraw", "NEW"]).contains("revoked"));
+    let revoked = fasti().says(&core, &["policy", "withdraw", "NEW"]).unwrap();
+    assert!(revoked.status == 0 && revoked.out.contains("revoked"), "{revoked:?}");
+    assert!(revoked.err.contains(r#"neither "NEW" nor its predecessor "YSP""#), "{revoked:?}");
 }
 
 #[test]

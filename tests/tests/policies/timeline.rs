@@ -406,7 +406,7 @@ fn status_shows_dead_deliveries_at_every_office() {
     run(texas, "policy publish policy_start --policy A --start 2024-01-01");
     wait_for_output(ohio, "system deliveries --office Texas", "policy-A");
     // A later state would be queued anew.
-    wait_for_output(texas, "system deliveries", "settled");
+    wait_for_output(texas, "system deliveries --json", "settled");
     assert!(!run(ohio, "status --policy A").contains("dead"));
     ohio.stop().unwrap();
     texas.stop().unwrap();

@@ -1,4 +1,4 @@
-//! Whoever was mailed a policy or a meeting is mailed its changes.
+//! Each recipient of a policy or a meeting is mailed its changes.
 #![allow(clippy::unwrap_used)]
 
 use fasti_tests::mocks::SmtpSink;

@@ -74,7 +74,8 @@ fn a_feed_url_never_becomes_a_webhook_by_accident() {
         assert!(shown.contains("imports events from"), "{shown}");
     }
 
-    let added = add_webhook(dir, &["CRM", &format!("http://{address}/hook")]);
+    let hook = format!("http://{address}/hook");
+    let added = cluster.nodes[0].call(&["system", "add", "CRM", &hook]).unwrap();
     assert!(added.contains("sends events to"), "{added}");
     refuses(dir, &["system", "edit", "CRM", "--url", &url], "--kind feed");
     let shown = says(dir, &["system", "edit", "CRM", "--url", &url, "--kind", "feed"]);

@@ -311,8 +311,8 @@ mod tests {
         first.operations.iter().for_each(|operation| table.apply(operation));
 
         let second = plan(&table, 10_002_000, &json!({ "description": text(150) }));
-        // It inserts and deletes three digits, and writes `version`.
-        assert_eq!(second.encoder.size(), 3 + 3 + 1);
+        // It inserts and deletes three digits. Both plans have the same `version`.
+        assert_eq!(second.encoder.size(), 3 + 3);
     }
 
     fn plan(table: &Table, first_counter: u64, terms: &Value) -> Plan {

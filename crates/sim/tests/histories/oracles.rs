@@ -139,7 +139,7 @@ impl fmt::Display for Fault {
             Rule::WritesReadBack => "A write reads back, or the writer is told why not",
             Rule::FiltersSelect => "A filter selects the matching changes",
             Rule::HoldersAreCurrent => {
-                "Whoever holds a copy has the current version, or the status names it as behind"
+                "Each holder of a copy has the current version, or the status names it as behind"
             }
             Rule::NewestWins => "The newest timed change wins in every order of arrival",
             Rule::MergesKeepPassages => "A merge invents, doubles and loses no passage",

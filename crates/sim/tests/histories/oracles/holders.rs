@@ -1,4 +1,4 @@
-//! Whoever holds a copy has the current version, or the status names it as behind.
+//! Each holder of a copy has the current version, or the status names it as behind.
 //!
 //! A webhook's current version is what its twin without a filter holds, which `agreement` compares with the terms. A mailing
 //! list's is what a calendar app shows. The only excuse is a status: a policy's at every office, and for any other event the
