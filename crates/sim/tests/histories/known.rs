@@ -1,7 +1,7 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, Rule, merges};
+use super::oracles::{Fault, merges};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
@@ -12,8 +12,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // the rejected sentence is pending again, in a listed conflict.
     (merges::DAMAGED, &[700_087]),
     (merges::UNMERGED, &[700_087]),
-    // A policy's history is erased, and it is then approved. An office with a type filter writes an entry after it has been idle.
-    (Fault(Rule::TrafficStops, "a synced calendar's reformatting"), &[1_000_204]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {

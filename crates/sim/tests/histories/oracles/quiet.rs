@@ -22,11 +22,8 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
         world.writes(),
     );
 
-    for (office, body) in unedited_deliveries(world) {
-        echo(world, "a system's echo", &body.to_string(), findings, |world| {
-            world.send(office.operator(), "POST /v1/publish", &body);
-        });
-    }
+    echo_deliveries(world, findings);
+
     let by = Actor(Office::Boston, User::Bob);
     for (path, object) in views::app_calendar(world, by) {
         let input = match object.response(ROOM_ADDRESS) {
@@ -70,17 +67,42 @@ pub(crate) fn echo(
     send(world);
     if world.network.entries() != before {
         world.settle();
-        let admin = Office::Core.operator();
-        let changes = world.get(admin, "/v1/changes");
-        let of_events =
-            items(&changes["changes"]).iter().filter(|change| change["uids"][0].is_string());
-        let uid = of_events
-            .max_by_key(|change| change["number"].as_u64())
-            .map_or("", |change| text(&change["uids"][0]));
-        let edit = world.find(admin, &format!("/v1/events/{uid}/history?limit=1"));
+        let change = last_change_of_event(world);
+        let uid = text(&change["uids"][0]);
+        let edit =
+            world.find(Office::Core.operator(), &format!("/v1/events/{uid}/history?limit=1"));
         findings
             .add(Fault(Rule::TrafficStops, input), format!("{subject}\n  wrote to {uid}: {edit}"));
     }
+}
+
+/// A system that echoes an outdated record is sent the current one. Its office may then sign a receipt, and nothing else.
+fn echo_deliveries(world: &mut World, findings: &mut Findings) {
+    let input = "a system's echo";
+    let (entries, deliveries) = world.writes();
+    let last_change = last_change_of_event(world);
+
+    for (office, body) in unedited_deliveries(world) {
+        echo(world, input, &body.to_string(), findings, |world| {
+            world.send(office.operator(), "POST /v1/publish", &body);
+        });
+    }
+    world.wait(IDLE_SECONDS);
+
+    let fault = Fault(Rule::TrafficStops, input);
+    findings.compare(fault, "The last change", last_change, last_change_of_event(world));
+    let (entries_after, deliveries_after) = world.writes();
+    if deliveries_after == deliveries {
+        findings.compare(fault, "The entries without a delivery", entries, entries_after);
+    }
+}
+
+/// Null if there is none.
+fn last_change_of_event(world: &mut World) -> Value {
+    let changes = world.get(Office::Core.operator(), "/v1/changes");
+    let of_events =
+        items(&changes["changes"]).iter().filter(|change| change["uids"][0].is_string());
+    of_events.max_by_key(|change| change["number"].as_u64()).cloned().unwrap_or_default()
 }
 
 /// Each system's oldest and newest delivery of each policy, unless the system has changed it.
