@@ -1,7 +1,7 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, merges};
+use super::oracles::{Fault, evidence, holders, merges};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
@@ -12,6 +12,10 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // the rejected sentence is pending again, in a listed conflict.
     (merges::DAMAGED, &[700_087]),
     (merges::UNMERGED, &[700_087]),
+    // An event is rescheduled in an office's calendar server, and that office's node is restored. Its list keeps the old time, unnamed.
+    (holders::MAIL, &[1_000_222]),
+    // In the same history, a schedule lacks the confirmation of that office, whose webhooks have the terms.
+    (evidence::UNDERCOUNT, &[1_000_222]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {

@@ -19,7 +19,7 @@ use crate::histories::world::{World, items, text};
 
 const WEBHOOK: Fault = Fault(Rule::HoldersAreCurrent, "a webhook with a filter");
 const STANDING: Fault = Fault(Rule::HoldersAreCurrent, "a supersession or a stay");
-const MAIL: Fault = Fault(Rule::HoldersAreCurrent, "a mailing list");
+pub(crate) const MAIL: Fault = Fault(Rule::HoldersAreCurrent, "a mailing list");
 
 /// A copy that differs from the current version.
 struct Difference {
