@@ -50,8 +50,13 @@ impl Outbox {
                 && !was_left_unmailed(queue, &desired, &input.known.row)
         };
         let Some(kind) = kind.filter(is_due) else {
+            let has_unrecorded_copy = || {
+                restored::may_hold_earlier(&self.pages, &queue.subscription, current)
+                    .then_some(true)
+            };
             if slot.is_none()
-                && let Some(is_outdated) = remarks::is_outdated(&desired, &input.known.row)
+                && let Some(is_outdated) =
+                    remarks::is_outdated(&desired, &input.known.row).or_else(has_unrecorded_copy)
             {
                 self.set_outdated(id, current, is_outdated);
             }

@@ -1,4 +1,4 @@
-//! The policies that an external system may hold after this node was restored from a backup.
+//! The events that an external system may hold after this node was restored from a backup.
 //!
 //! The node has no record of deliveries after its backup. For example, a policy is published, delivered and erased after it.
 //! The system still needs the cancellation, so this file infers from the log what it may have received. To *catch up* is to
@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::disk::Pages;
 use fasti_events::event::unflatten;
+use fasti_events::place::{CALENDAR, DEFAULT_CALENDAR};
 use fasti_policy::fields::{OFFICES, Term};
 use fasti_policy::timeline::Timeline;
 use fasti_policy::{self as policy, PolicyKind, parts};
@@ -17,6 +18,7 @@ use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
+use serde_json::Value;
 
 use super::current::Current;
 use super::interest::Interest;
@@ -94,6 +96,44 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
         return receipts.any(|at| log.is_own_key(&log.graph().author(at)));
     }
     !calendars.projection().is_draft(uid) && ever_covered_this_office(log, calendars, uid, &entries)
+}
+
+/// Whether a system may have received, before a restore, an earlier version of an event whose newest its filter leaves out.
+///
+/// For example, a filter selects Boston's changes. After the backup, Boston creates an event, which is delivered, and Denver moves
+/// it. The restored node has no record of that copy. Policies need no such guess, because their earlier changes are sent again.
+pub(super) fn may_hold_earlier(
+    pages: &Pages,
+    subscription: &Subscription,
+    current: &Current<'_>,
+) -> bool {
+    let Subscription { id, filter, target, .. } = subscription;
+    if current.is_policy() || target.mails_attendees() {
+        return false;
+    }
+    let Some((first, caught_up_at)) = CATCH_UP.get(pages, *id) else { return false };
+
+    let Current { log, calendars, source, uid, .. } = current;
+    let facts = current.facts(subscription.into());
+    let was_selected = |edit: Index| {
+        let may_have_moved = source == uid && !filter.calendars.is_empty();
+        let earlier_calendar = may_have_moved.then(|| calendar_after(current, edit));
+        let calendar = earlier_calendar.as_deref().unwrap_or(facts.calendar);
+        let office = log.graph().author(edit);
+        filter.matches(&Facts { kind: "event_update", office, calendar, ..facts })
+    };
+
+    let mut earlier = history::edits(log, calendars, source);
+    earlier.pop();
+    earlier.into_iter().filter(|edit| (first..caught_up_at).contains(edit)).any(was_selected)
+}
+
+/// The calendar that an event was in after one of its edits.
+fn calendar_after(current: &Current<'_>, edit: Index) -> String {
+    let Current { log, calendars, uid, .. } = current;
+    let fields = history::fields_at(log, calendars, uid, |at| log.graph().is_ancestor(at, &[edit]));
+    let event = unflatten(&fields.unwrap_or_default());
+    event.get(CALENDAR).and_then(Value::as_str).unwrap_or(DEFAULT_CALENDAR).to_owned()
 }
 
 /// Finds the policy of a removed meeting, deadline or marker by the prefix of its UID. Only a delivery's row names that policy,

@@ -5,6 +5,7 @@ mod confirmations;
 mod discards;
 mod erasures;
 mod formats;
+mod holders;
 mod marks;
 mod missing;
 mod proposals;
