@@ -6,6 +6,7 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper::{Request, Response};
 use jiff::Timestamp;
+use lettre::message::Mailbox;
 use mail_parser::{MessageParser, MimeHeaders as _};
 
 type Server = Box<dyn FnMut(Request<String>) -> Response<String>>;
@@ -16,7 +17,7 @@ thread_local! {
 }
 
 /// From now on, `server` gets every HTTP request that a connector makes on this thread. It gets each mail as a POST of
-/// its iCalendar part to the mail server's host.
+/// its iCalendar part to the mail server's host, with a `to` header for each recipient.
 pub fn serve_on_this_thread(server: impl FnMut(Request<String>) -> Response<String> + 'static) {
     SERVER.set(Some(Box::new(server)));
 }
@@ -37,14 +38,17 @@ pub(crate) fn now() -> Option<Timestamp> {
 }
 
 /// Whether the test's server accepts a message. `None` if this thread has no server.
-pub(crate) fn submit_mail(host: &str, message: &[u8]) -> Option<bool> {
+pub(crate) fn submit_mail(host: &str, message: &[u8], to: &[Mailbox]) -> Option<bool> {
     SERVER.with_borrow_mut(|server| {
         let server = server.as_mut()?;
         let message = MessageParser::default().parse(message)?;
         let calendar = message.parts.iter().find(|part| part.is_content_type("text", "calendar"));
         let body = calendar.and_then(|part| part.text_contents()).unwrap_or_default();
 
-        let request = Request::post(format!("http://{host}/")).body(body.to_owned()).ok()?;
-        Some(server(request).status().is_success())
+        let mut request = Request::post(format!("http://{host}/"));
+        for mailbox in to {
+            request = request.header("to", mailbox.email.to_string());
+        }
+        Some(server(request.body(body.to_owned()).ok()?).status().is_success())
     })
 }

@@ -43,6 +43,8 @@ pub(super) struct Audience {
     /// Lowercase addresses that get no mail, not even a cancellation of an earlier invitation.
     pub(super) exempt: BTreeSet<String>,
     pub(super) organizer: Option<Guest>,
+    /// Whether the recipients come from a `to` option, and not from the event.
+    pub(super) is_list: bool,
 }
 
 impl Audience {
@@ -71,7 +73,7 @@ impl Audience {
                 recipients.extend(guest.mailbox().map(|mailbox| (key.clone(), mailbox)));
             }
         }
-        Self { guests, recipients, exempt, organizer }
+        Self { guests, recipients, exempt, organizer, is_list: false }
     }
 
     /// The addresses of a `to` option. A private event goes only to those that are its attendees.
@@ -81,7 +83,8 @@ impl Audience {
         if Privacy::of(event) != Privacy::Public {
             let Self { guests, mut recipients, .. } = Self::attendees(event, sender);
             recipients.retain(|key, _| listed.contains_key(key));
-            return Self { guests, recipients, exempt: BTreeSet::new(), organizer: None };
+            let exempt = BTreeSet::new();
+            return Self { guests, recipients, exempt, organizer: None, is_list: true };
         }
 
         // The listed addresses are the only guests. They keep the kind and response that the event has for them.
@@ -96,7 +99,7 @@ impl Audience {
             (key.clone(), Guest { id: String::new(), address: mailbox.email.to_string(), fields })
         };
         let guests = BTreeMap::from([(SERIES.to_owned(), listed.iter().map(guest).collect())]);
-        Self { guests, recipients: listed, exempt: BTreeSet::new(), organizer: None }
+        Self { guests, recipients: listed, exempt: BTreeSet::new(), organizer: None, is_list: true }
     }
 
     /// The guests of one scope.

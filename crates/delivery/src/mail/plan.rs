@@ -128,7 +128,10 @@ impl<'a> Plan<'a> {
         let is_policy = Policy::of(event).is_some();
         let needs_correction = receipt.has_recipients() && (is_policy || !receipt.has_ended(now));
 
-        let is_silent = is_invited_elsewhere(event)
+        // Another system that invites the guests neither tells a list of a policy, nor updates a copy that Fasti has mailed it.
+        let is_owed_to_list = audience.is_list && (is_policy || receipt.has_recipients());
+
+        let is_silent = (is_invited_elsewhere(event) && !is_owed_to_list)
             // The event is delivered again when its room's office has answered.
             || delivery.awaits_booking
             || Kind::of(event) == Kind::Journal

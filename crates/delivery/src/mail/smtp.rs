@@ -65,7 +65,7 @@ impl Mail {
         sent: &mut Submission,
     ) -> Result<(), DeliveryError> {
         #[cfg(feature = "testing")]
-        if let Some(is_accepted) = crate::testing::submit_mail(&self.host, message) {
+        if let Some(is_accepted) = crate::testing::submit_mail(&self.host, message, &to) {
             if !is_accepted {
                 let host = self.host.clone();
                 return Err(MailError::Timeout { host, timeout: self.timeout }.into());
