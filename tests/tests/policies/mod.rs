@@ -9,6 +9,7 @@ mod evidence;
 mod lifecycle;
 mod office_lists;
 pub(crate) mod publish_subscribe;
+mod quarter;
 mod reasons;
 mod timeline;
 mod timeline_model;

@@ -9,7 +9,7 @@
 //! | Schedule | One row for each adopted policy, streamed as text or CSV | `schedule_stream` |
 //! | Bundle, receipts | Signed log entries, which can be verified offline | The core |
 //!
-//! `as_of` limits a report to what was known at an earlier point. Other routes parse it with [`as_of`] too.
+//! `as_of` limits a report to what was known at an earlier point. Other routes parse it with [`policies_as_of`] too.
 
 mod assembly;
 mod compliance;
@@ -29,6 +29,7 @@ mod wording;
 
 use axum::http::header;
 use axum::{Extension, Json};
+use fasti_calendar::Zone;
 use fasti_core::EntryHash;
 use fasti_core::command::{
     AsOf, DatedReport, EvidenceQuery, PolicySettings, ReceiptProofQuery, ReportQuery, ReportView,
@@ -65,7 +66,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 pub(crate) struct ReportParameters {
     /// Report only this policy.
     policy: Option<String>,
-    /// The end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes. The default is everything that the node holds.
+    /// The end of a day in the network's time zone, an RFC 3339 time, or comma-separated entry hashes. The default is everything that the node holds.
     #[schemars(example = &"2024-04-01")]
     as_of: Option<String>,
     /// The default is `json`.
@@ -167,7 +168,7 @@ pub(crate) async fn report(
     if parameters.bom && !matches!(parameters.format, Some(Format::Csv)) {
         return Err(Problem::malformed("a byte order mark needs the format csv"));
     }
-    let as_of = parameters.as_of.as_deref().map_or(Ok(AsOf::Now), as_of)?;
+    let as_of = policies_as_of(&app, parameters.as_of.as_deref()).await?;
     let policy = parameters.policy.clone();
 
     if let None | Some(Format::Json) = parameters.format {
@@ -243,11 +244,18 @@ async fn stream_schedule(
 async fn nearest_day(app: &AppState, as_of: &AsOf, days: &Days) -> Result<Date, Problem> {
     let today = match as_of {
         AsOf::Time(time) => {
-            Timestamp::from_millisecond(*time).map(|time| TimeZone::UTC.to_datetime(time).date())
+            let zone = network_zone(app).await?;
+            Timestamp::from_millisecond(*time).map(|time| zone.to_local(time).date())
         }
         _ => app.handle.ask(PolicySettings).await?.today.parse(),
     };
     Ok(today.map_err(|_| Problem::unexpected())?.clamp(*days.start(), *days.end()))
+}
+
+/// The time zone in which policies' days begin.
+async fn network_zone(app: &AppState) -> Result<Zone, Problem> {
+    let name = app.handle.ask(PolicySettings).await?.time_zone;
+    Ok(Zone::iana(&name).unwrap_or_else(Zone::utc))
 }
 
 fn render(
@@ -271,6 +279,18 @@ fn render(
         }
         Format::Json | Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
     })
+}
+
+/// Like [`as_of`], for a question about policies. A day ends in the network's time zone, as their days do.
+pub(crate) async fn policies_as_of(app: &AppState, text: Option<&str>) -> Result<AsOf, Problem> {
+    let Some(text) = text else { return Ok(AsOf::Now) };
+    let last_day = day("as_of", Some(text.to_owned())).ok().flatten();
+    let Some(next_day) = last_day.and_then(|day| day.tomorrow().ok()) else { return as_of(text) };
+
+    match network_zone(app).await?.to_timestamp(next_day.into()) {
+        Some(midnight) => Ok(AsOf::Time(midnight.as_millisecond() - 1)),
+        None => as_of(text),
+    }
 }
 
 /// Parses entry hashes, a day in UTC, or a time. A day, a minute and a second each mean their end.

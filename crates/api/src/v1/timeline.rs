@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    AsOf, EditPolicySettings, NumberedVersion, PendingCollisions, PolicyReview, PolicySettings,
+    EditPolicySettings, NumberedVersion, PendingCollisions, PolicyReview, PolicySettings,
     PolicySettingsView, ReadPlan, ReadScope, TermsView, Viewpoint,
 };
 use schemars::JsonSchema;
@@ -26,7 +26,7 @@ pub(crate) struct TermsQuery {
     on: Option<String>,
     /// An office's name or key. The default is this office.
     office: Option<String>,
-    /// Answer as known then: the end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes.
+    /// Answer as known then: the end of a day in the network's time zone, an RFC 3339 time, or comma-separated entry hashes.
     as_of: Option<String>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) async fn terms(
     Query(TermsQuery { on, office, as_of }): Query<TermsQuery>,
 ) -> Result<Json<TermsView>, Problem> {
     let Viewpoint { on, office } = viewpoint(on, office)?;
-    let as_of = as_of.as_deref().map_or(Ok(AsOf::Now), report::as_of)?;
+    let as_of = report::policies_as_of(&app, as_of.as_deref()).await?;
     let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
         plan.terms(disk, on, office.as_deref(), as_of)
     });

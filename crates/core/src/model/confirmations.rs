@@ -40,8 +40,10 @@ pub struct PeriodConfirmation {
     pub until: Option<String>,
     /// What the log shows.
     pub state: ConfirmationState,
-    /// The office's receipt. Null without one.
+    /// The office's first receipt for the period's terms, even under an earlier version. Null without one.
     pub evidence: Option<EvidenceView>,
+    /// Whether that receipt is from a later day than the period's first, the adoption of its terms and the office's admission.
+    pub late: bool,
 }
 
 /// What a policy's period means for an office's systems.

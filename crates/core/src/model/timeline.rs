@@ -498,6 +498,9 @@ pub struct OfficeDuties {
     pub name: String,
     /// Whether it is an auditor, which does not sign off.
     pub auditor: bool,
+    /// Whether it joined the network after the report's day. Absent if it did not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub joined_later: bool,
     /// Its standing on the report's day.
     pub standing: Standing,
     /// Its own periods, without `changes`, if they differ from the policy's. Empty in an overview.

@@ -631,7 +631,7 @@ pub struct ReportArgs {
     /// Report on one policy [default: all policies]
     #[arg(long)]
     pub policy: Option<String>,
-    /// As known then: ignore everything entered after a date (end of day, UTC), a UTC date-time, or comma-separated entry hashes [default: now]
+    /// As known then: ignore everything entered after a date (end of day in the network's time zone), a UTC date-time, or comma-separated entry hashes [default: now]
     #[arg(long, value_name = "WHEN")]
     pub as_of: Option<AsOf>,
     /// The output format

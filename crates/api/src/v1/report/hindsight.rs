@@ -3,6 +3,7 @@
 //! For example, a policy is approved in September with January 1 as its first day. The schedule for June lists it as in
 //! force, although no office could have followed it then.
 
+use fasti_calendar::Zone;
 use fasti_core::command::{Compliance, VersionReport};
 use jiff::Timestamp;
 use jiff::civil::Date;
@@ -55,8 +56,17 @@ pub(super) fn later_adoption(section: Section<'_>, compliance: &Compliance) -> O
     (adopted > day).then_some(adopted)
 }
 
-/// In the network's time zone.
+/// Whether a version was adopted by the end of a day.
+pub(super) fn is_adopted_by(version: &VersionReport, compliance: &Compliance, day: Date) -> bool {
+    adoption_day(version, compliance).is_some_and(|adopted| adopted <= day)
+}
+
+/// The day of a Unix time in milliseconds, in the network's time zone.
+pub(super) fn day_at(time: i64, compliance: &Compliance) -> Option<Date> {
+    let time = Timestamp::from_millisecond(time).ok()?;
+    Some(Zone::iana(&compliance.time_zone)?.to_local(time).date())
+}
+
 fn adoption_day(version: &VersionReport, compliance: &Compliance) -> Option<Date> {
-    let time = Timestamp::from_millisecond(version.by.time).ok()?;
-    Some(time.in_tz(&compliance.time_zone).ok()?.date())
+    day_at(version.by.time, compliance)
 }

@@ -29,7 +29,7 @@ use super::compliance::has_duty;
 use super::hindsight;
 use super::progress::{Progress, has_signed_off, owes};
 use super::wording::{Section, content, reported, sections};
-use super::{ENTRIES_MAX, as_of, viewpoint};
+use super::{ENTRIES_MAX, policies_as_of, viewpoint};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
@@ -47,7 +47,7 @@ pub(crate) struct OverviewQuery {
     on: Option<String>,
     /// An office's name or key. Each row then describes only that office. The default is all members.
     office: Option<String>,
-    /// Answer as known then: the end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes. The default is now.
+    /// Answer as known then: the end of a day in the network's time zone, an RFC 3339 time, or comma-separated entry hashes. The default is now.
     #[schemars(example = &"2024-04-01")]
     as_of: Option<String>,
     /// The `next` value of the previous page. All pages describe the same state.
@@ -152,7 +152,7 @@ pub(crate) async fn overview(
     app: AppState,
     Query(query): Query<OverviewQuery>,
 ) -> Result<Json<Overview>, Problem> {
-    let as_of = query.as_of.as_deref().map_or(Ok(AsOf::Now), as_of)?;
+    let as_of = policies_as_of(&app, query.as_of.as_deref()).await?;
     let viewpoint = viewpoint(query.on, query.office)?;
     let limit = query.limit.unwrap_or(PAGE_DEFAULT);
     if !(1..=PAGE_MAX).contains(&limit) {

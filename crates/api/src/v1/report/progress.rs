@@ -7,11 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use fasti_core::OfficeId;
-use fasti_core::command::{Compliance, ConfirmationState, OfficeDuties, VersionReport};
+use fasti_core::command::{
+    Compliance, ConfirmationState, EvidenceView, OfficeDuties, PeriodConfirmation, VersionReport,
+};
 use fasti_core::policy::{DutyState, Standing};
 use jiff::civil::Date;
 
 use super::compliance::has_duty;
+use super::hindsight;
 use super::wording::Section;
 
 /// The offices' valid evidence.
@@ -30,7 +33,7 @@ impl Progress {
     ) -> Self {
         let confirmations = section.compliance.map(|compliance| confirmations(compliance, days));
         Self {
-            received: received(section, standing),
+            received: received(section, standing, days.map(|days| *days.end())),
             confirmations: confirmations.unwrap_or_default(),
         }
     }
@@ -64,36 +67,72 @@ pub(super) fn owes(office: &OfficeDuties) -> bool {
 }
 
 /// The offices that have the latest version, or the revocation if that causes the listed standing.
-fn received(section: Section<'_>, standing: Standing) -> BTreeSet<OfficeId> {
+///
+/// A receipt counts only up to `last_day`, unless the version was adopted after that.
+fn received(
+    section: Section<'_>,
+    standing: Standing,
+    last_day: Option<Date>,
+) -> BTreeSet<OfficeId> {
     if standing == Standing::Cancelled && section.revocation().is_some() {
         // The holders of a revoked policy are the offices that should have the revocation.
         let holders = section.policy.holders.iter().filter(|holder| holder.since.is_some());
         return holders.map(|holder| holder.office).collect();
     }
 
-    let rows = section.latest().into_iter().flat_map(|version| &version.offices);
-    let valid = rows.filter(|row| row.received.as_ref().is_some_and(|found| !found.cut_off));
+    let Some(version) = section.latest() else { return BTreeSet::new() };
+    let is_too_late = |time: i64| {
+        section.compliance.zip(last_day).is_some_and(|(compliance, last_day)| {
+            let is_later = hindsight::day_at(time, compliance).is_some_and(|day| day > last_day);
+            is_later && hindsight::is_adopted_by(version, compliance, last_day)
+        })
+    };
+
+    let is_valid = |receipt: &EvidenceView| !receipt.cut_off && !is_too_late(receipt.time);
+    let valid = version.offices.iter().filter(|row| row.received.as_ref().is_some_and(is_valid));
     valid.map(|row| row.office).collect()
+}
+
+/// For each office that lacked a period on some of these days and then confirmed it: the day of its last such receipt.
+pub(super) fn late_confirmations(
+    compliance: &Compliance,
+    days: &RangeInclusive<Date>,
+) -> BTreeMap<OfficeId, Date> {
+    let mut late = BTreeMap::new();
+    for period in periods_in(compliance, Some(days)).filter(|period| period.late) {
+        let receipt = period.evidence.as_ref();
+        let day = receipt.and_then(|receipt| hindsight::day_at(receipt.time, compliance));
+        late.extend(day.filter(|day| day > days.start()).map(|day| (period.office, day)));
+    }
+    late
 }
 
 fn confirmations(
     compliance: &Compliance,
     days: Option<&RangeInclusive<Date>>,
 ) -> BTreeMap<OfficeId, ConfirmationState> {
+    let mut states = BTreeMap::new();
+    for period in periods_in(compliance, days) {
+        let worst = states.entry(period.office).or_insert(period.state);
+        *worst = period.state.max(*worst);
+    }
+    states
+}
+
+/// All offices' periods that overlap some days, or else the report's day.
+fn periods_in<'a>(
+    compliance: &'a Compliance,
+    days: Option<&RangeInclusive<Date>>,
+) -> impl Iterator<Item = &'a PeriodConfirmation> + use<'a> {
     // Days are ISO 8601 texts, which sort by date.
     let [first, last] = match days {
         Some(days) => [days.start().to_string(), days.end().to_string()],
         None => [compliance.day.clone(), compliance.day.clone()],
     };
 
-    let mut states = BTreeMap::new();
-    for period in &compliance.confirmations {
+    compliance.confirmations.iter().filter(move |period| {
         let has_begun = period.from.as_ref().is_none_or(|from| *from <= last);
         let is_over = period.until.as_ref().is_some_and(|until| *until < first);
-        if has_begun && !is_over {
-            let worst = states.entry(period.office).or_insert(period.state);
-            *worst = period.state.max(*worst);
-        }
-    }
-    states
+        has_begun && !is_over
+    })
 }

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::compliance::office_label;
 use super::live::Live;
-use super::progress::{Progress, has_signed_off, signed_other_version};
+use super::progress::{Progress, has_signed_off, late_confirmations, signed_other_version};
 use super::wording::{Section, as_of_words, clean, day, missing, sections, signer, utc, word};
 use super::{hindsight, periods};
 use crate::client::Client;
@@ -69,7 +69,7 @@ impl Selection {
     fn counts_note(&self) -> Option<&'static str> {
         self.days.as_ref()?;
         Some(if self.live.is_past() {
-            "receipts are as of the report's time, and confirmations of the requested days up to then"
+            "receipts and confirmations count up to the last requested day, unless the terms were adopted later"
         } else {
             "receipts and confirmations are as of the report's time, and cover no later day"
         })
@@ -186,6 +186,7 @@ impl Row {
         };
         all_notes.extend(notes(section, compliance));
         all_notes.extend(periods::unapproved_note(compliance));
+        all_notes.extend(days.and_then(|days| lateness_note(compliance, days, &offices)));
         all_notes.extend(sign_off_note(version, &offices));
         all_notes.extend(removal_note(version, &offices));
 
@@ -369,8 +370,15 @@ fn audience<'a>(
     compliance: &'a Compliance,
     days: Option<&Days>,
 ) -> Vec<AudienceOffice<'a>> {
+    // The days of an imported policy can precede every office's admission. Its row says that it was adopted later.
+    let first_version = section.policy.versions.first();
+    let was_adopted_then = days
+        .zip(first_version)
+        .is_some_and(|(days, version)| hindsight::is_adopted_by(version, compliance, *days.end()));
+    let was_member = |office: &&OfficeDuties| !(office.joined_later && was_adopted_then);
+
     let mut audience = Vec::new();
-    for office in compliance.offices.iter().chain(&compliance.former_offices) {
+    for office in compliance.offices.iter().chain(&compliance.former_offices).filter(was_member) {
         // An office has a timeline only if it differs from the policy's.
         let periods =
             if office.timeline.is_empty() { &compliance.timeline } else { &office.timeline };
@@ -400,6 +408,20 @@ fn audience<'a>(
         }
     }
     audience
+}
+
+/// Names the offices whose systems lacked the terms on some of the row's days, and took them afterward.
+fn lateness_note(
+    compliance: &Compliance,
+    days: &Days,
+    counted: &[AudienceOffice<'_>],
+) -> Option<String> {
+    let late = late_confirmations(compliance, days);
+    let describe = |office: &AudienceOffice<'_>| {
+        Some(format!("{} on {}", office.duties.name, late.get(&office.duties.office)?))
+    };
+    let offices: Vec<String> = counted.iter().filter_map(describe).collect();
+    (!offices.is_empty()).then(|| format!("confirmed late by {}", offices.join(", ")))
 }
 
 /// Names the offices whose sign-off still counts, although it was given for other terms than the row's.

@@ -15,6 +15,7 @@ use fasti_policy::duties::Request;
 use fasti_policy::timeline::Timeline;
 use fasti_replication::bodies::receipts::{Claim, RECEIPTS};
 use fasti_replication::log::graph::Index;
+use fasti_replication::membership::roster::Member;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::{Role, Statement};
 use jiff::civil::Date;
@@ -55,6 +56,8 @@ pub(super) struct Office {
     member_keys: Vec<OfficeId>,
     pub(super) newest_key: OfficeId,
     pub(super) is_auditor: bool,
+    /// The time of its first admission, in Unix milliseconds.
+    admitted: i64,
     /// For an office in [`Offices::closures`], the entry that removed its last key.
     pub(super) removal: Option<Index>,
 }
@@ -85,14 +88,24 @@ impl Office {
         let newest = keys.iter().min_by_key(|key| (!members.contains(key), is_replaced(key), *key));
         let member = newest.and_then(|key| roster.known(key));
 
+        let known = keys.iter().filter_map(|key| roster.known(key));
+        let admissions = known.flat_map(Member::admissions);
+        let admitted = admissions.map(|at| log.graph().node(at).time).min();
+
         Self {
             origin,
             member_keys: keys.iter().copied().filter(|key| members.contains(key)).collect(),
             newest_key: newest.copied().unwrap_or(origin.first_key()),
             is_auditor: member.is_some_and(|member| member.roles == [Role::Auditor]),
+            admitted: admitted.unwrap_or_default(),
             keys,
             removal: None,
         }
+    }
+
+    /// The day on which it became a member.
+    pub(super) fn joined(&self, scope: Scope<'_>) -> Date {
+        scope.day_at(self.admitted)
     }
 
     pub(super) fn has_key(&self, key: &OfficeId) -> bool {

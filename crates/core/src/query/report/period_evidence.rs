@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 use fasti_base::error::Object;
 use fasti_base::ids::EntryHash;
 use fasti_events::status::Status;
-use fasti_policy::fields::Scope as TermScope;
+use fasti_policy::fields::{AMENDMENTS, END, Scope as TermScope};
 use fasti_policy::{self as policy, Term, amendments};
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::Index;
@@ -94,7 +94,7 @@ impl PeriodEvidence<'_, '_> {
         periods::up_to(&while_open, &office.origin, *closed)
     }
 
-    /// `None` for a period that was over before its terms were adopted, which no system could have taken.
+    /// `None` for a period that was over before its terms were adopted or the office joined, which no system could have taken.
     fn confirmation(&self, office: &Office, period: &Period) -> Option<PeriodConfirmation> {
         let today = self.record.today;
         let last_day = self.last_day(period);
@@ -103,19 +103,35 @@ impl PeriodEvidence<'_, '_> {
         let deadline = if is_backdated || last_day == today { Date::MAX } else { last_day };
 
         let mut findings = Findings::default();
-        for position in positions {
+        for position in positions.clone() {
             self.examine(office, period, position, deadline, &mut findings);
         }
+
+        // A later amendment must not make an office look late for the terms that it held all along.
+        let first_with_terms = self.first_with_same_terms(period, *positions.start(), last_day);
+        if findings.confirmations.iter().any(|evidence| !evidence.cut_off) {
+            for position in first_with_terms..*positions.start() {
+                self.examine(office, period, position, deadline, &mut findings);
+            }
+        }
+
+        let scope = self.record.scope;
+        let joined = office.joined(scope);
+        let was_out_of_reach = period.until.is_some_and(|until| is_backdated || until < joined);
 
         let evidence = findings.confirmations.into_iter().min_by_key(rank);
         let state = match &evidence {
             Some(evidence) if !evidence.cut_off => ConfirmationState::Confirmed,
-            None if is_backdated && period.until.is_some() => return None,
+            None if was_out_of_reach => return None,
             None if findings.may_be_unrecorded && !findings.was_recording => {
                 ConfirmationState::NotRecorded
             }
             _ => ConfirmationState::Unconfirmed,
         };
+
+        let first_day = period.from.unwrap_or(self.record.timeline().first);
+        let due = first_day.max(self.adoption_day(first_with_terms)).max(joined);
+        let late = evidence.as_ref().is_some_and(|evidence| scope.day_at(evidence.time) > due);
 
         Some(PeriodConfirmation {
             office: office.newest_key,
@@ -125,6 +141,7 @@ impl PeriodEvidence<'_, '_> {
             until: period.until.map(|day| day.to_string()),
             state,
             evidence,
+            late,
         })
     }
 
@@ -148,6 +165,26 @@ impl PeriodEvidence<'_, '_> {
             first -= 1;
         }
         first..=self.latest
+    }
+
+    /// The position of the earliest version since which a period's terms have been those of the version at `position`.
+    fn first_with_same_terms(&self, period: &Period, position: usize, day: Date) -> usize {
+        // The receipt for an earlier version's cancellation is about another act.
+        if period.subject == PeriodSubject::Cancellation {
+            return position;
+        }
+        let listed = &self.record.versions().listed;
+        let terms = |position: usize| {
+            let mut terms = terms_on(&listed[position].content, day);
+            // A new last day does not concern a period that is over.
+            if period.until.is_some() {
+                terms.remove(END.name);
+            }
+            terms
+        };
+
+        let same = (0..position).rev().take_while(|earlier| terms(*earlier) == terms(earlier + 1));
+        same.last().unwrap_or(position)
     }
 
     /// Adds what an office had signed for one version by the end of the day `deadline`.
@@ -234,7 +271,14 @@ impl PeriodEvidence<'_, '_> {
 
 /// A version's terms on a day, without those that hold for all days, such as the last day.
 fn dated_terms(content: &Object, day: Date) -> Object {
-    let mut terms = policy::published(&amendments::on(content, day)).unwrap_or_default();
+    let mut terms = terms_on(content, day);
     terms.retain(|name, _| Term::named(name).is_none_or(|term| term.scope == TermScope::Dated));
+    terms
+}
+
+/// A version's terms on a day, without its list of amendments.
+fn terms_on(content: &Object, day: Date) -> Object {
+    let mut terms = policy::published(&amendments::on(content, day)).unwrap_or_default();
+    terms.remove(AMENDMENTS.name);
     terms
 }

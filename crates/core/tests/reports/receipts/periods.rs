@@ -1,6 +1,6 @@
 //! The receipts for amendments and endings, as an outsider reads them from a bundle.
 
-use fasti_core::command::{ConfirmationState, PeriodSubject, Revoke};
+use fasti_core::command::{ConfirmationState, PeriodConfirmation, PeriodSubject, Revoke};
 use jiff::{Timestamp, ToSpan as _};
 
 use super::*;
@@ -9,12 +9,15 @@ use ConfirmationState::{Confirmed, Unconfirmed};
 use PeriodSubject::{Cancellation, Terms};
 
 /// An office's periods in a verified bundle.
-fn proven(world: &mut World, office: OfficeId) -> Vec<(PeriodSubject, ConfirmationState)> {
+fn proven_periods(world: &mut World, office: OfficeId) -> Vec<PeriodConfirmation> {
     let evidence = world.ask(office, EvidenceQuery { policy: Some("A".into()), as_of: AsOf::Now });
     let report = verified(world, office, &evidence.unwrap()).dated_report();
     let periods = report.compliance[0].iter().flat_map(|compliance| &compliance.confirmations);
-    let own = periods.filter(|period| period.office == office);
-    own.map(|period| (period.subject, period.state)).collect()
+    periods.filter(|period| period.office == office).cloned().collect()
+}
+
+fn proven(world: &mut World, office: OfficeId) -> Vec<(PeriodSubject, ConfirmationState)> {
+    proven_periods(world, office).iter().map(|period| (period.subject, period.state)).collect()
 }
 
 fn amend(world: &mut World, core: OfficeId, days: i32) {
@@ -80,6 +83,28 @@ fn a_later_version_keeps_the_receipts_of_the_periods_that_it_does_not_change() {
     world.settle();
     let expected = [(Terms, Confirmed), (Terms, Confirmed), (Terms, Unconfirmed)];
     assert_eq!(proven(&mut world, office), expected);
+}
+
+#[test]
+fn a_later_version_keeps_the_times_of_unchanged_periods() {
+    let receipts = |world: &mut World, office| {
+        let periods = proven_periods(world, office).into_iter();
+        periods
+            .map(|period| (period.evidence.map(|found| found.time), period.late))
+            .collect::<Vec<_>>()
+    };
+    let (mut world, core, office) = amended_policy();
+
+    // The system takes the amendment a day late.
+    world.sleep(3 * DAY);
+    accept(&mut world, office);
+    let before = receipts(&mut world, office);
+    assert!(matches!(before[..], [(Some(_), false), (Some(_), true)]), "{before:?}");
+
+    world.sleep(2 * DAY);
+    amend(&mut world, core, 9);
+    accept(&mut world, office);
+    assert_eq!(receipts(&mut world, office), before);
 }
 
 #[test]

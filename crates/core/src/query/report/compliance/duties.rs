@@ -83,6 +83,7 @@ impl<'a, 'r> Builder<'a, 'r> {
             office: office.newest_key,
             name: record.scope.log.name_of(&office.newest_key),
             auditor: office.is_auditor,
+            joined_later: record.scope.rules.has_periods && office.joined(record.scope) > day,
             standing: timeline.standing(&office.origin, day),
             timeline: self.own_periods(office),
             next_due,
