@@ -1,11 +1,11 @@
 //! Histories in which a system holds a copy that later changes outdate.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::run::run;
 use super::sample::{approve, bob, decide, publish, start, update};
 use super::step::Office::{Boston, Core, Denver};
-use super::step::{Actor, Filter, Format, Step, User, Version, ZONE};
+use super::step::{Actor, Filter, Format, Office, Step, User, Version, ZONE};
 
 #[test]
 fn a_filter_of_types_leaves_a_system_with_an_old_date() {
@@ -25,14 +25,51 @@ fn a_filter_of_types_leaves_a_system_with_an_old_date() {
 #[test]
 fn a_filter_of_offices_leaves_a_system_with_an_old_event() {
     let filter = Filter { offices: vec![Core], ..Filter::default() };
-    let event = json!({ "title": "Lunch", "start": "2090-04-03T12:00:00", "timeZone": ZONE, "duration": "PT1H" });
-    let patch = json!({ "start": "2090-04-04T12:00:00" }).as_object().unwrap().clone();
     assert_passes(&[
         Step::Webhook(Boston, Version::Working, Format::CloudEvents),
         Step::FilteredWebhook(Boston, Version::Working, Format::CloudEvents, filter.clone()),
         Step::MailingList(Boston, filter),
-        Step::CreateEvent { by: bob(Core), uid: "lunch", event },
-        Step::EditEvent { by: bob(Denver), uid: "lunch".into(), patch, is_whole: false },
+        create_lunch(),
+        edit_lunch(Denver, &json!({ "start": "2090-04-04T12:00:00" })),
+    ]);
+}
+
+#[test]
+fn a_restore_hides_no_outdated_copy() {
+    let filter = Filter { offices: vec![Core], ..Filter::default() };
+    assert_passes(&[
+        Step::Webhook(Boston, Version::Working, Format::CloudEvents),
+        Step::FilteredWebhook(Boston, Version::Working, Format::CloudEvents, filter.clone()),
+        Step::MailingList(Boston, filter),
+        Step::BackUpNode(Boston),
+        create_lunch(),
+        edit_lunch(Denver, &json!({ "start": "2090-04-04T12:00:00" })),
+        Step::RestoreNode(Boston),
+    ]);
+}
+
+#[test]
+fn guests_and_lists_follow_a_meeting() {
+    let guest =
+        json!({ "sendTo": { "imip": "mailto:guest@example.org" }, "roles": { "attendee": true } });
+    assert_passes(&[
+        Step::GuestMail(Boston),
+        Step::MailingList(Boston, Filter::default()),
+        create_lunch(),
+        edit_lunch(Core, &json!({ "participants": { "1": guest } })),
+        Step::Check,
+        edit_lunch(Denver, &json!({ "start": "2090-04-04T12:00:00" })),
+        Step::Check,
+    ]);
+}
+
+#[test]
+fn a_list_follows_an_event_that_another_system_begins_to_mail() {
+    assert_passes(&[
+        Step::MailingList(Boston, Filter::default()),
+        create_lunch(),
+        Step::Check,
+        edit_lunch(Denver, &json!({ "start": "2090-04-05T12:00:00", "fasti:invite": false })),
     ]);
 }
 
@@ -71,6 +108,16 @@ fn a_working_copy_says_when_a_successor_applies() {
         Step::Check,
         Step::Wait { days: 5 },
     ]);
+}
+
+fn create_lunch() -> Step {
+    let event = json!({ "title": "Lunch", "start": "2090-04-03T12:00:00", "timeZone": ZONE, "duration": "PT1H" });
+    Step::CreateEvent { by: bob(Core), uid: "lunch", event }
+}
+
+fn edit_lunch(office: Office, patch: &Value) -> Step {
+    let patch = patch.as_object().unwrap().clone();
+    Step::EditEvent { by: bob(office), uid: "lunch".into(), patch, is_whole: false }
 }
 
 #[track_caller]

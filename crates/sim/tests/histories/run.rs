@@ -246,6 +246,7 @@ impl Run {
             Step::MailingList(office, filter) => {
                 return self.world.add_mailing_list(*office, filter.clone());
             }
+            Step::GuestMail(office) => return self.world.add_guest_mail(*office),
             Step::OpenApps => return self.apps = Some(Apps::open()),
             Step::ActivateLevel4 => {
                 self.world.expect(admin, "PUT /v1/level", &json!({ "level": 4, "force": true }));

@@ -5,7 +5,8 @@ use super::step::Step;
 /// Removes runs of steps, then single steps, then crashes and single fields, for as long as the history still fails.
 pub(crate) fn shrink(mut history: Vec<Step>, mut fails: impl FnMut(&[Step]) -> bool) -> Vec<Step> {
     // Subscriptions make every run slower, and few failures need them.
-    let kinds: [fn(&Step) -> bool; 2] = [
+    let kinds: [fn(&Step) -> bool; 3] = [
+        |step| matches!(step, Step::GuestMail(_)),
         |step| {
             matches!(step, Step::Webhook(..) | Step::FilteredWebhook(..) | Step::MailingList(..))
         },

@@ -76,6 +76,8 @@ pub(crate) enum Step {
     FilteredWebhook(Office, Version, Format, Filter),
     /// A mail subscription with a fixed recipient.
     MailingList(Office, Filter),
+    /// A mail subscription that invites each meeting's own guests.
+    GuestMail(Office),
     SyncCalendar(Office),
     Connect(Connection),
     AddRoom(Office),
@@ -467,6 +469,7 @@ impl fmt::Display for Step {
             Self::FilteredWebhook(office, version, format, filter) => {
                 write!(f, "{office} adds a webhook: {version:?}, {format:?}, {filter:?}")
             }
+            Self::GuestMail(office) => write!(f, "{office} mails the guests of meetings"),
             Self::MailingList(office, filter) => write!(f, "{office} mails a list: {filter:?}"),
             Self::ActivateLevel4 => write!(f, "Core activates level 4"),
             Self::ActivateLevel5 => write!(f, "Core activates level 5"),

@@ -9,11 +9,21 @@ use super::calendar_server::{CalendarServer, status};
 use super::icalendar::Calendar;
 use super::step::{Connection, Fields, Filter, Format, Office, Version};
 
+/// The name of the subscription that mails guests.
+pub(crate) const GUEST_MAIL: &str = "guests";
+
+/// A person's last invitation for each UID, unless a cancellation followed it.
+pub(crate) type Invitations = BTreeMap<String, Calendar>;
+
 #[derive(Default)]
 pub(crate) struct Systems {
     pub(crate) webhooks: Vec<Webhook>,
     pub(crate) trials: Vec<Trial>,
     pub(crate) lists: Vec<MailingList>,
+    /// The office that mails the guests of meetings.
+    pub(crate) guest_mailer: Option<Office>,
+    /// By address.
+    pub(crate) guests: BTreeMap<String, Invitations>,
     /// By host.
     pub(crate) calendars: BTreeMap<Office, CalendarServer>,
     /// By the office that subscribes.
@@ -47,8 +57,7 @@ pub(crate) struct Trial {
 pub(crate) struct MailingList {
     pub(crate) office: Office,
     pub(crate) filter: Filter,
-    /// The last invitation for each UID, unless a cancellation followed it.
-    pub(crate) invitations: BTreeMap<String, Calendar>,
+    pub(crate) invitations: Invitations,
 }
 
 #[derive(Clone)]
@@ -59,7 +68,7 @@ pub(crate) struct Record {
 }
 
 impl Systems {
-    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid`, `list-N.invalid` and `calendar-N.invalid`.
+    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid`, `list-N.invalid`, `guests-N.invalid` and `calendar-N.invalid`.
     pub(crate) fn respond(&mut self, request: &Request<String>) -> Response<String> {
         let host = request.uri().host().unwrap().strip_suffix(".invalid").unwrap();
         let (kind, number) = host.split_once('-').unwrap();
@@ -83,7 +92,14 @@ impl Systems {
             return self.calendars.get_mut(&office).unwrap().respond(request);
         }
         if kind == "list" {
-            self.lists[number].receive(request.body());
+            receive_mail(&mut self.lists[number].invitations, request.body());
+            return status(204);
+        }
+        if kind == "guests" {
+            for address in request.headers().get_all("to") {
+                let guest = self.guests.entry(address.to_str().unwrap().into()).or_default();
+                receive_mail(guest, request.body());
+            }
             return status(204);
         }
         self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
@@ -102,15 +118,13 @@ impl Systems {
     }
 }
 
-impl MailingList {
-    fn receive(&mut self, text: &str) {
-        let invitation = Calendar::parse(text);
-        let uid = invitation.uid().to_owned();
-        if text.lines().any(|line| line == "METHOD:CANCEL") {
-            self.invitations.remove(&uid);
-        } else {
-            self.invitations.insert(uid, invitation);
-        }
+fn receive_mail(invitations: &mut Invitations, text: &str) {
+    let invitation = Calendar::parse(text);
+    let uid = invitation.uid().to_owned();
+    if text.lines().any(|line| line == "METHOD:CANCEL") {
+        invitations.remove(&uid);
+    } else {
+        invitations.insert(uid, invitation);
     }
 }
 

@@ -20,7 +20,7 @@ use super::node::{Storage, office_id};
 use super::step::{
     Actor, Connection, FIRST_DAY, Filter, Format, Office, ROOM, User, Version, ZONE,
 };
-use super::systems::{MailingList, Systems, Webhook};
+use super::systems::{GUEST_MAIL, MailingList, Systems, Webhook};
 use super::transcript;
 
 /// The list and the schedule, whose texts a node caches.
@@ -148,6 +148,15 @@ impl World {
         });
         let list = MailingList { office, filter, invitations: BTreeMap::new() };
         self.systems.borrow_mut().lists.push(list);
+        self.expect(office.operator(), "POST /v1/subscriptions", &settings);
+    }
+
+    pub(crate) fn add_guest_mail(&mut self, office: Office) {
+        let settings = json!({
+            "name": GUEST_MAIL, "callback_url": format!("smtp://guests-{}.invalid", office as u8),
+            "start": "beginning", "options": { "from": "fasti@guests.invalid" },
+        });
+        self.systems.borrow_mut().guest_mailer = Some(office);
         self.expect(office.operator(), "POST /v1/subscriptions", &settings);
     }
 

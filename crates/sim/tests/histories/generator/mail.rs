@@ -1,4 +1,4 @@
-//! Adds a list that is mailed invitations.
+//! Adds a list that is mailed invitations, and sometimes mail for the guests of meetings.
 
 use super::Generator;
 use crate::histories::step::{Filter, Office, Step};
@@ -20,5 +20,9 @@ impl Generator {
             _ => {}
         }
         self.steps.insert(at, Step::MailingList(office, filter));
+
+        if seed % 5 >= 3 {
+            self.steps.insert(at, Step::GuestMail(office));
+        }
     }
 }

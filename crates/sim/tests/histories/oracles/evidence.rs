@@ -1,7 +1,7 @@
 //! Once receipts have settled, every count in a schedule is true of the receivers' records at its time, or has a note. A report
 //! about the past changes only if earlier entries arrive.
 //!
-//! The oracle reads no receipt. It compares the records of webhooks with the terms that their own office shows.
+//! The oracle reads no receipt. It compares the records of webhooks and mailing lists with the terms that their own office shows.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use super::{Fault, Findings, Rule, tables};
+use super::{Fault, Findings, Rule, holders, tables};
 use crate::histories::step::{Format, Office, POLICIES, Version, policy_uid};
 use crate::histories::systems::Record;
 use crate::histories::views;
@@ -35,6 +35,8 @@ type Row = BTreeMap<String, String>;
 pub(crate) struct Audits {
     /// The schedules as of earlier times, by query.
     past: BTreeMap<String, Vec<Row>>,
+    /// The number of offices that had received a policy on a past day, by query and policy.
+    received: BTreeMap<[String; 2], String>,
     /// The last reading.
     last: Option<Reading>,
     /// The readings after which nothing happened on their day.
@@ -60,7 +62,7 @@ struct OfficeHolding {
     has_outdated_copy: bool,
     /// The same for a system that gets the working copy.
     has_other_working_copy: bool,
-    /// The office has webhooks, all of them hold the terms, and no system is down.
+    /// The office has webhooks, they and its lists hold the terms, and no system is down.
     is_complete: bool,
 }
 
@@ -87,6 +89,7 @@ impl Audits {
         }
         self.check_past_times(world, &reading, findings);
         self.check_past_days(world, findings);
+        self.check_range(world, findings);
         self.last = Some(reading);
     }
 
@@ -117,15 +120,40 @@ impl Audits {
         self.past.insert(query, rows);
     }
 
-    fn check_past_days(&self, world: &mut World, findings: &mut Findings) {
+    fn check_past_days(&mut self, world: &mut World, findings: &mut Findings) {
         for reading in &self.ends_of_days {
             let query = format!("&on={}", reading.day);
             for row in schedule(world, &query) {
                 // Such a row says that it has other terms than those of that day.
                 let has_later_terms = row["notes"].contains("for the schedule as known then");
-                if !has_later_terms {
-                    reading.check_row(&row, &query, findings);
+                if has_later_terms {
+                    continue;
                 }
+                reading.check_row(&row, &query, findings);
+
+                let key = [query.clone(), row["policy"].clone()];
+                if let Some(before) = self.received.insert(key, row["received"].clone()) {
+                    findings.compare(
+                        CHANGED,
+                        &format!("Receipts of{query}"),
+                        &before,
+                        &row["received"],
+                    );
+                }
+            }
+        }
+    }
+
+    /// A row for several days is true of each of them since its approval.
+    fn check_range(&self, world: &mut World, findings: &mut Findings) {
+        let [first, .., last] = &self.ends_of_days[..] else { return };
+        let query = format!("&from={}&to={}", first.day, last.day);
+
+        for row in schedule(world, &query) {
+            let approved = row["approved_at"].get(..10).and_then(|day| day.parse::<Date>().ok());
+            let Some(approved) = approved else { continue };
+            for reading in self.ends_of_days.iter().filter(|reading| reading.day >= approved) {
+                reading.check_row(&row, &format!("{query}, on {}", reading.day), findings);
             }
         }
     }
@@ -146,10 +174,12 @@ impl Reading {
     fn check_row(&self, row: &Row, schedule: &str, findings: &mut Findings) {
         let holdings = &self.holdings[row["policy"].as_str()];
         let unapproved = note(row, "unapproved");
+        let late = note(row, "confirmed late");
         let may_count = |holding: &&OfficeHolding| {
-            let is_excused = unapproved.contains(&holding.office.to_string());
-            let has_unnoted_copy = holding.has_other_working_copy && !is_excused;
-            holding.has_receiver && !holding.has_outdated_copy && !has_unnoted_copy
+            let office = holding.office.to_string();
+            let has_unnoted_copy = holding.has_other_working_copy && !unapproved.contains(&office);
+            let has_terms = holding.has_receiver && !holding.has_outdated_copy && !has_unnoted_copy;
+            has_terms || late.contains(&office)
         };
 
         if confirmed(row) > holdings.iter().filter(may_count).count() {
@@ -199,13 +229,26 @@ impl OfficeHolding {
         let is_down = world.systems.borrow().down.contains(&office);
         // A policy that is over may also have been superseded before its end.
         let is_over = standing == "ended";
+
+        // A calendar keeps a policy that no longer applies, so only a limit in force is compared.
+        let uid = policy_uid(policy);
+        let limit = terms["payload"].get("limit").map(Value::to_string);
+        let has_old_limit = standing == "in_force"
+            && holders::mailed_limits(world, office, &uid).iter().any(|mailed| *mailed != limit);
+        let has_outdated_webhook = all.iter().any(|held| !held.is_working_copy && is_wrong(held));
+
+        let webhooks_have_terms = !all.is_empty() && all.iter().all(has_terms);
+        let is_complete = webhooks_have_terms
+            && !is_down
+            && !is_over
+            && !holders::is_outdated_in_list(world, office, &uid);
         Some(Self {
             office,
             has_receiver: all.iter().any(|held| held.record.is_some())
                 || has_other_receiver(world, office, policy),
-            has_outdated_copy: all.iter().any(|held| !held.is_working_copy && is_wrong(held)),
+            has_outdated_copy: has_outdated_webhook || has_old_limit,
             has_other_working_copy: all.iter().any(|held| held.is_working_copy && is_wrong(held)),
-            is_complete: !all.is_empty() && all.iter().all(has_terms) && !is_down && !is_over,
+            is_complete,
         })
     }
 }

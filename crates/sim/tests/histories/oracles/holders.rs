@@ -1,7 +1,7 @@
 //! Each holder of a copy has the current version, or the status names it as behind.
 //!
-//! A webhook's current version is what its twin without a filter holds, which `agreement` compares with the terms. A mailing
-//! list's is what a calendar app shows. The only excuse is a status: a policy's at every office, and for any other event the
+//! A webhook's current version is what its twin without a filter holds, which `agreement` compares with the terms. That of a
+//! mailing list or a guest is what a calendar app shows. The only excuse is a status: a policy's at every office, and for any other event the
 //! deliveries at the system's office.
 
 use std::collections::BTreeSet;
@@ -13,13 +13,14 @@ use super::{Fault, Findings, Rule};
 use crate::histories::icalendar::Calendar;
 use crate::histories::step::{Actor, Filter, Office, POLICIES, User, Version, policy_uid};
 use crate::histories::stored::Terms;
-use crate::histories::systems::{Record, Webhook};
+use crate::histories::systems::{GUEST_MAIL, Record, Webhook};
 use crate::histories::views::{self, plain, without_label};
 use crate::histories::world::{World, items, text};
 
 const WEBHOOK: Fault = Fault(Rule::HoldersAreCurrent, "a webhook with a filter");
 const STANDING: Fault = Fault(Rule::HoldersAreCurrent, "a supersession or a stay");
 pub(crate) const MAIL: Fault = Fault(Rule::HoldersAreCurrent, "a mailing list");
+const GUEST: Fault = Fault(Rule::HoldersAreCurrent, "a guest who was mailed");
 
 /// A copy that differs from the current version.
 struct Difference {
@@ -35,6 +36,7 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
     for office in Office::ALL {
         let mut differences = in_webhooks(world, office);
         differences.extend(in_lists(world, office));
+        differences.extend(at_guests(world, office));
 
         for Difference { fault, system, uid, held, current } in differences {
             if let Some(asked) = silent_office(world, office, &system, &uid) {
@@ -138,6 +140,18 @@ fn summary(record: &Record) -> Value {
     summary
 }
 
+/// Whether a list of an office lacks the version of an event that calendars show there.
+pub(super) fn is_outdated_in_list(world: &mut World, office: Office, uid: &str) -> bool {
+    in_lists(world, office).iter().any(|difference| difference.uid == uid)
+}
+
+/// The `limit` in each invitation to a policy that an office's lists hold.
+pub(super) fn mailed_limits(world: &World, office: Office, uid: &str) -> Vec<Option<String>> {
+    let systems = world.systems.borrow();
+    let lists = systems.lists.iter().filter(|list| list.office == office);
+    lists.filter_map(|list| list.invitations.get(uid)).map(mailed_limit).collect()
+}
+
 fn in_lists(world: &mut World, office: Office) -> Vec<Difference> {
     if world.systems.borrow().lists.iter().all(|list| list.office != office) {
         return Vec::new();
@@ -172,6 +186,30 @@ fn in_lists(world: &mut World, office: Office) -> Vec<Difference> {
             if held != current {
                 let (system, uid) = (format!("list-{number}"), uid.clone());
                 differences.push(Difference { fault: MAIL, system, uid, held, current });
+            }
+        }
+    }
+    differences
+}
+
+fn at_guests(world: &mut World, office: Office) -> Vec<Difference> {
+    if world.systems.borrow().guest_mailer != Some(office) {
+        return Vec::new();
+    }
+    let today = world.today();
+    let app = views::app_calendar(world, Actor(office, User::Rita));
+
+    let mut differences = Vec::new();
+    for (address, invitations) in &world.systems.borrow().guests {
+        for (uid, mailed) in invitations {
+            let shown = app.values().find(|calendar| calendar.uid() == uid);
+            let invited_to = shown.filter(|calendar| calendar.response(address).is_some());
+            let held = upcoming(Some(mailed), today);
+            let current = upcoming(invited_to, today);
+
+            if held != current {
+                let (system, uid) = (GUEST_MAIL.to_owned(), uid.clone());
+                differences.push(Difference { fault: GUEST, system, uid, held, current });
             }
         }
     }

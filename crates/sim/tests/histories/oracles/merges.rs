@@ -120,6 +120,7 @@ impl Partition {
                 && starts.iter().flatten().all(|start| *start == base)
                 && sides.iter().chain([&base]).all(|side| side.conflicts.is_empty())
                 && sides.iter().all(|side| side.periods.len() >= base.periods.len())
+                && !merged.conflicts.iter().any(is_about_removal)
             {
                 let (sides, has_conflict) =
                     (sides.map(|side| side.on(day)), value_conflicts(merged) > 0);
@@ -326,8 +327,13 @@ pub(crate) fn value_conflicts(field: &Field) -> usize {
     field.conflicts.iter().filter(|conflict| !is_about_amendment(conflict)).count()
 }
 
+/// Whether a conflict is between an amendment and its removal. A side that added one and then rejected it looks unchanged, but
+/// the merge has its text, pending, until someone settles this conflict.
+fn is_about_removal(conflict: &Value) -> bool {
+    text(&conflict["path"]).ends_with("removed")
+}
+
 /// Whether a conflict is between an amendment and its removal or an earlier period.
 pub(super) fn is_about_amendment(conflict: &Value) -> bool {
-    text(&conflict["problem"]).starts_with("the amendment from")
-        || text(&conflict["path"]).ends_with("removed")
+    text(&conflict["problem"]).starts_with("the amendment from") || is_about_removal(conflict)
 }
