@@ -74,6 +74,29 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await Promise.all([denver.close(), boston.close()]);
 });
 
+test('the report and the evidence name the offices whose integrations lack a revocation', async ({ browser }) => {
+  const { page } = core;
+  const [denver, boston] = [await Office.open(browser, nodes()[1]!), await Office.open(browser, nodes()[2]!)];
+  for (const office of [denver, boston]) await office.post('/v1/subscriptions', { name: 'Archive', callback_url: `file://${office.node.dir}` });
+  await core.post('/v1/publish', publication('FEES', { title: 'Fees', 'fasti:offices': ['Boston', 'Denver'] }));
+  await core.approve('FEES');
+  await core.go('compliance');
+  await expect(cells(/Fees/)).toHaveText(['Confirmed by integrations', 'Not applicable', 'Confirmed by integrations']);
+
+  await boston.api.patch('/v1/subscriptions/Archive', { data: { paused: true } });
+  await core.post('/v1/policies/FEES/revoke', {});
+  await core.go('report/now/FEES');
+  const revocations = page.getByRole('table', { name: 'Confirmations by period' }).getByRole('row', { name: /^Revocation from/ });
+  await expect(revocations.filter({ hasText: 'Denver' })).toContainText(/\d:\d\d/);
+  await expect(revocations.filter({ hasText: 'Boston' })).toContainText('No confirmation');
+  await look(page, 'report-periods', true);
+
+  await core.go('compliance');
+  await cells(/Fees/).first().getByRole('button').click();
+  await expect(page.getByRole('region', { name: 'Boston' })).toContainText(/No confirmation Revocation from/);
+  await Promise.all([denver.close(), boston.close()]);
+});
+
 test('web addresses in a policy are links, and other schemes stay text', async () => {
   const description = 'Read https://example.org/a_(b)?c=1. (Also https://example.org/d) but not javascript:alert(1)';
   await core.post('/v1/publish', publication('LINKS', { description, form: 'https://example.org/form' }));

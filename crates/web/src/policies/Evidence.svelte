@@ -10,6 +10,7 @@
   import { atMoment, atWall, endOf } from '../lib/time';
   import type { Report } from '../lib/types';
   import { signer } from '../views/said';
+  import { describeConfirmation, hasLaterPeriod, periodName } from './confirmations';
   import { requestName } from './differences';
   import type { Row, Viewpoint } from './overview.svelte';
   import { describeProgress, numberedOf, stagesOf, versionName } from './progress';
@@ -29,6 +30,8 @@
   {#each offices as { office, name } (office)}
     {@const evidence = version?.offices.find((other) => other.office === office)}
     {@const duties = report.value?.compliance?.offices.find((other) => other.office === office)}
+    {@const compliance = report.value?.compliance}
+    {@const periods = compliance?.confirmations?.filter((other) => other.office === office) ?? []}
     {@const member = directory.offices.find((other) => other.office === office)}
     <section class="proof" aria-label={name}>
       <h3>{name} <span data-stage={stagesOf(row.progress[office])[0]}>{describeProgress(row, office).join(', ')}</span></h3>
@@ -39,8 +42,15 @@
             {when(evidence?.received)}
             {#if !evidence?.received && !knownOn && member && !member.self && !member.connected}<span class="quiet">{t.review.notConnected}{member.last_seen ? ` ${t.review.lastContact(atMoment(member.last_seen))}` : ''}</span>{/if}
           </dd>
-          <dt>{t.evidence.confirmed}</dt>
-          <dd>{when(evidence?.confirmed)}</dd>
+          {#if compliance && hasLaterPeriod(periods)}
+            {#each periods as period, place (place)}
+              <dt>{t.evidence.confirmed}</dt>
+              <dd>{describeConfirmation(period)} <span class="quiet">{periodName(compliance, period)}</span></dd>
+            {/each}
+          {:else}
+            <dt>{t.evidence.confirmed}</dt>
+            <dd>{when(evidence?.confirmed)}</dd>
+          {/if}
           {#each duties?.duties.filter(({ state }) => state !== 'not_required') ?? [] as { request, due } (request)}
             <dt>{t.terms.due}</dt>
             <dd>{atWall(due, true)} <span class="quiet">{requestName(request)}</span></dd>

@@ -13,6 +13,7 @@
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedContent, amendmentsOf, contentOn, isUnadopted } from './amendments';
+  import Confirmations from './Confirmations.svelte';
   import { differencesOf } from './differences';
   import Differences from './Differences.svelte';
   import Duties from './Duties.svelte';
@@ -161,6 +162,7 @@
         {/snippet}
       </Rejections>
       {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} {hasOneDueDate} report={it} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
+      {#if it.compliance}<Confirmations compliance={it.compliance} />{/if}
       {#if !policy && !printing.isActive && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
       {:else if it.omitted_versions > 0}

@@ -908,6 +908,23 @@ const de: Texts = {
     report: 'Bericht nach Ämtern anzeigen',
     asAmended: (day) => `Sie bescheinigen die heutigen Regeln, einschließlich der Änderung zum ${day}.`,
   },
+  confirmations: {
+    title: 'Bestätigungen nach Zeitraum',
+    period: 'Zeitraum',
+    subjects: {
+      original: 'Ursprüngliche Bestimmungen',
+      terms: 'Bestimmungen',
+      amendment: 'Änderung',
+      stay: 'Aussetzung',
+      supersession: 'Ablösung',
+      cancellation: 'Aufhebung',
+      revocation: 'Widerruf',
+    },
+    from: (subject, day) => `${subject} ab ${day}`,
+    none: 'Keine Bestätigung',
+    notRecorded: 'Nicht erfasst',
+    unapproved: (offices) => `Eine Integration enthält nicht genehmigte Werte: ${offices}.`,
+  },
   evidence: {
     version: (number, title) => `Fassung ${number}: ${title}`,
     current: 'aktuell',

@@ -3,6 +3,23 @@
 import { s } from './en';
 
 export default {
+  confirmations: {
+    title: 'Confirmations by period',
+    period: 'Period',
+    subjects: {
+      original: 'Original terms',
+      terms: 'Terms',
+      amendment: 'Amendment',
+      stay: 'Stay',
+      supersession: 'Supersession',
+      cancellation: 'Cancellation',
+      revocation: 'Revocation',
+    },
+    from: (subject: string, day: string) => `${subject} from ${day}`,
+    none: 'No confirmation',
+    notRecorded: 'Not recorded',
+    unapproved: (offices: string) => `An integration holds unapproved values at ${offices}.`,
+  },
   signOff: {
     title: 'Sign-off',
     total: (some: number, all: number) => `Offices signed off: ${some} of ${all}`,

@@ -908,6 +908,23 @@ const es: Texts = {
     report: 'Ver el informe por oficina',
     asAmended: (day) => `Certifica las condiciones de hoy, que incluyen la enmienda del ${day}.`,
   },
+  confirmations: {
+    title: 'Confirmaciones por período',
+    period: 'Período',
+    subjects: {
+      original: 'Términos originales',
+      terms: 'Términos',
+      amendment: 'Enmienda',
+      stay: 'Suspensión',
+      supersession: 'Sustitución',
+      cancellation: 'Cancelación',
+      revocation: 'Revocación',
+    },
+    from: (subject, day) => `${subject} desde el ${day}`,
+    none: 'Sin confirmación',
+    notRecorded: 'No registrado',
+    unapproved: (offices) => `Una integración tiene valores no aprobados en ${offices}.`,
+  },
   evidence: {
     version: (number, title) => `Versión ${number}: ${title}`,
     current: 'actual',

@@ -908,6 +908,23 @@ const fr: Texts = {
     report: 'Voir le rapport par bureau',
     asAmended: (day) => `Vous attestez les dispositions du jour, qui incluent la modification du ${day}.`,
   },
+  confirmations: {
+    title: 'Confirmations par période',
+    period: 'Période',
+    subjects: {
+      original: 'Dispositions initiales',
+      terms: 'Dispositions',
+      amendment: 'Amendement',
+      stay: 'Suspension',
+      supersession: 'Remplacement',
+      cancellation: 'Annulation',
+      revocation: 'Révocation',
+    },
+    from: (subject, day) => `${subject} à partir du ${day}`,
+    none: 'Aucune confirmation',
+    notRecorded: 'Non enregistré',
+    unapproved: (offices) => `Une intégration contient des valeurs non approuvées : ${offices}.`,
+  },
   evidence: {
     version: (number, title) => `Version ${number} : ${title}`,
     current: 'actuelle',
