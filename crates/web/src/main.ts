@@ -1,6 +1,7 @@
 import { mount } from 'svelte';
 import App from './App.svelte';
 import { explain } from './lib/api';
+import { keepStoredOrder } from './lib/direction';
 import { notices } from './lib/notices.svelte';
 import { t } from './lib/texts';
 import './style.css';
@@ -17,6 +18,7 @@ addEventListener('error', ({ error }) => {
   if (error && !notices.all.some((notice) => notice.text === text)) notices.fail(text);
 });
 
+keepStoredOrder();
 mount(App, { target: document.getElementById('page')! });
 
 // Browsers allow it over HTTPS and on this machine alone. Without it all works, but opening the page without a connection.
