@@ -237,6 +237,12 @@ fn changes_are_reviewed_and_meetings_moved() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_change_reads_as_its_author_meant_it() {
+    run_fast_tests("wording", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn a_policy_is_changed_approved_and_reverted() {
     run_fast_tests("change", &["Core", "Denver"]);
 }

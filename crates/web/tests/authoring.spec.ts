@@ -99,7 +99,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await page.getByLabel('Sign-off due').fill('2080-01-15');
   await submit();
   await openReview('TRAVEL');
-  await expect(review().locator('.of-text p')).toHaveText([/^Section 28Limit 28 is \$5075\./]);
+  await expect(review().locator('.of-text p')).toHaveText(['Section 28', /^\s*Limit 28 is \$5075\./]);
   await expect(review()).toContainText('Boston, Core, and Denver must sign off by Jan 15, 2080.');
   await reader.go('policies/TRAVEL');
   await expect(prose(reader)).toContainText('Limit 28 is $50');

@@ -61,7 +61,7 @@ test('a date moves without a question, and an approver decides, reverts and goes
   await dan.button('Change').click();
   await dan.page.getByLabel('Effective date').fill('2024-06-01');
   await dan.page.getByLabel('Reason (optional)').fill('The fields open late.');
-  await expect(dan.page.getByText('From when?')).toBeHidden();
+  await expect(dan.page.getByLabel('As a correction'), 'dates need no answer').toHaveJSProperty('validity.valueMissing', false);
   await dan.button('Save and request approval').click();
   await expect(marks(dan)).toHaveText(['Apr 1, 2024', 'Jun 1, 2024']);
   await expect(decision(dan)).toContainText(/Waiting for an approver at Core.*Your office does not approve policies/s);

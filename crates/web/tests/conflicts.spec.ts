@@ -75,6 +75,7 @@ test('each kind of value reads the same in every view, and each choice gives the
     ['Dates', 'start_date', ['2020-01-01', '2020-02-01', '2020-03-01'], ['Feb 1, 2020', 'Mar 1, 2020']],
     ['Text', 'description', [rates(50), rates(60), rates(70)], ['$60', '$70']],
   ];
+  const originals = ['0', 'Parks', '1', '1', 'Apr 1, 2080', '8 to 9 AM Mountain Time', 'Jan 1, 2020', '$50'];
   const fieldsOf = (index: number) => Object.fromEntries(cases.map(([, field, values]) => [field, values[index]]));
   const names = ['Core', 'Denver'];
   for (const id of names) await publish(id, fieldsOf(0));
@@ -87,6 +88,10 @@ test('each kind of value reads the same in every view, and each choice gives the
     for (const view of side === 0 ? ['today', `network/policy-${id}`, `policies/${id}`] : [`network/policy-${id}`]) {
       await core.go(view);
       for (const [label, , , texts] of cases) await expect(results(cardOf(label).getByRole('group', { name: id })), label).toContainText(texts[side]!);
+      for (const [index, [label]] of cases.entries()) {
+        await cardOf(label).scrollIntoViewIfNeeded();
+        await expect.soft(cardOf(label).locator('.earlier'), label).toContainText(originals[index]!);
+      }
       await expect(core.conflict(`“${id}”`).getByRole('group', { name: 'Denver' }).getByText('Current')).toHaveCount(cases.length);
       if (side === 0) await look(core.page, `conflict-values-${view}`, view.startsWith('network'));
     }

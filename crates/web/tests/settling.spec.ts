@@ -86,6 +86,7 @@ test('a request credits only the value’s own author, and approving a side adop
   await expect(request).not.toContainText('Carl');
   const carls = sideOf(alan.conflict('Hotels'), 'Carl');
   await expect(carls).toContainText('City: London Accommodation: £220');
+  await expect(alan.conflict('Hotels').locator('.earlier')).toContainText('City: London Accommodation: £200');
   await look(alan.page, 'settle-row');
 
   await approve(carls);
@@ -103,6 +104,7 @@ test('amendments from two days show each amount with its day and author', async 
   await expect(sideOf(card, 'Carl')).toContainText(/From Mar 1, 2080.*£1,500/s);
   await expect(sideOf(card, 'Priya')).toContainText(/From Feb 1, 2080.*£1,200/s);
   await expect(card.locator('mark')).toHaveText(['1,500', '1,200']);
+  await expect(card.locator('.earlier')).toHaveText('Officers may spend £1,000 a year on guests.');
   await expect(card).not.toContainText('Premium economy');
   await look(alan.page, 'settle-amendments', true);
 
@@ -136,6 +138,7 @@ test('a value and an object are two sides of one card @slow', async () => {
   const card = alan.conflict('Fleet');
   await expect(sideOf(card, 'Carl')).toContainText('Amount: 150');
   await expect(sideOf(card, 'Priya')).toContainText('5000');
+  await expect(card.locator('.earlier')).toHaveText('100');
   await look(alan.page, 'settle-object');
   await approve(sideOf(card, 'Priya'));
   await expect.poll(() => termsOn('Fleet')).toMatchObject({ budget: 5000 });

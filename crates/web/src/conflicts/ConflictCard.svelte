@@ -1,4 +1,4 @@
-<!-- A conflict, as every view shows it: the field, and each choice with its author and result. -->
+<!-- A conflict, as every view shows it: the field and its original value, and each choice with its author, result and reason. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { segment } from '../lib/api';
@@ -8,12 +8,14 @@
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { eventHref, href, route } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
   import { localAt } from '../lib/time';
   import type { Conflict, Policy } from '../lib/types';
   import { describeRequest } from '../policies/pending';
+  import { t } from '../policies/texts';
   import { approveSide } from './approve';
-  import { choicesOf, labelOf, type Choice } from './choices';
+  import { readBackground, type Background } from './background';
+  import { choicesOf, labelOf, originalOf, type Choice } from './choices';
+  import Excerpts from './Excerpts.svelte';
   import PendingChanges from './PendingChanges.svelte';
   import { resolve } from './resolve';
   import Side from './Side.svelte';
@@ -44,6 +46,21 @@
     if (kind === 'dispute' && subject) return versionsOf(conflict, subject, policy !== undefined);
     return { choices: card && !hasVersions ? choicesOf(conflict, card) : [], notes: [] };
   });
+
+  const hasBackground = $derived(isOfPolicy(conflict) && ['field', 'time', 'cancelled'].includes(kind));
+  // The path only names this state of the card, so that the background is read again when a side changes.
+  const backgroundRead = reading(
+    () => hasBackground && (isNear || policy) && `/v1/conflicts/${segment(conflict.id)}#${card?.etag}/${conflict.values.map(({ entry }) => entry).join()}`,
+    (answer: Background) => answer,
+    ({ uids }) => uids.has(uid),
+    undefined,
+    async (_, signal) => JSON.stringify(await readBackground(conflict, card!, signal)),
+  );
+  const background = $derived(backgroundRead.value);
+  /** No side is approved before its reason and the original value are shown. */
+  const isInformed = $derived(!hasBackground || background !== undefined);
+  const original = $derived(card && background?.original && originalOf(conflict, card, background.original.value));
+
   const review = $derived(href('policies', policy ? route.parts[1]! : uid, 'review'));
   /** The version whose approval the node refused. The approver can then still choose a side, and approve it later. */
   let refusedEtag = $state('');
@@ -60,7 +77,8 @@
     const done = resolved;
     isBusy = true;
     const given = reason.trim() || undefined;
-    const options = { reason: given, refused: () => (refusedEtag = card?.etag ?? '') };
+    const adopted = background?.original?.isAdopted ? background.original.value : undefined;
+    const options = { reason: given, adopted, refused: () => (refusedEtag = card?.etag ?? '') };
     const isSettled = mayApprove ? await decide(() => approveSide(conflict, choice.offer, options)) : await resolve(conflict, choice, given);
     if (isSettled) await done();
     isBusy = false;
@@ -71,7 +89,7 @@
   {#if mayApprove}
     <!-- Some choices, such as keeping a cancellation, are described only by their action. -->
     {#if choice.button !== t.needs.keep}<p id="{description}-action">{choice.button}</p>{/if}
-    <button type="button" class="primary" aria-describedby="{description} {description}-action" aria-disabled={isBusy} onclick={(event) => choose(choice, event)}>{t.needs.approveSide}</button>
+    <button type="button" class="primary" disabled={!isInformed} aria-describedby="{description} {description}-action" aria-disabled={isBusy} onclick={(event) => choose(choice, event)}>{t.needs.approveSide}</button>
   {:else if choice.offer.may}
     {#if choice.offer.makes_author}<p class="quiet">{t.needs.makesAuthor}</p>{/if}
     <button type="button" aria-describedby={description} aria-disabled={isBusy} onclick={(event) => choose(choice, event)}>{choice.button}</button>
@@ -85,14 +103,20 @@
     <p>{policy && hasVersions ? describeRequest(policy, card?.authors) : summaryOf(conflict)} {#if !policy && !hasVersions}<a href={link}>{t.frame.show}</a>{/if}</p>
     {#if hasVersions && route.parts[2] !== 'review'}<a class="button small" class:primary={policy && awaitsUser(conflict)} href={review}>{t.needs.read}</a>{/if}
   </div>
-  {#if read.problem}<p class="problem">{read.problem}</p>{/if}
+  {#if read.problem ?? backgroundRead.problem}<p class="problem">{read.problem ?? backgroundRead.problem}</p>{/if}
   {#if card?.conflicts?.length}<p class="note">{t.needs.includesConflict}</p>{/if}
   {#if kind === 'approval' && subject?.changed}<PendingChanges policy={subject} authors={card?.authors} />{/if}
   {#if card && choices.some(hasDetails)}
     {#if !hasVersions}<p class="label">{labelOf(conflict, card)} {#if card.blocks_approval && !mayApprove}<span class="badge warning">{t.needs.blocks}</span>{/if}</p>{/if}
+    {#if original}
+      <div class="original">
+        <p class="quiet">{background?.original?.isAdopted ? t.wording.adopted : t.wording.original}</p>
+        <div><Excerpts excerpts={original} kind="earlier" /></div>
+      </div>
+    {/if}
     <div class="alternatives">
       {#each choices.filter(hasDetails) as choice, index (index)}
-        <Side name={choice.name} day={choice.day} note={choice.note} badge={choice.badge} result={choice.result}>
+        <Side name={choice.name} day={choice.day} note={choice.note} badge={choice.badge} result={choice.result} reasons={background?.reasons[choice.offer.by?.entry ?? '']}>
           {#snippet children(description)}{@render button(choice, description)}{/snippet}
         </Side>
       {/each}

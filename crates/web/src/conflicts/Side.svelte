@@ -3,6 +3,7 @@
   import type { Snippet } from 'svelte';
   import { t } from '../lib/texts';
   import Prose from '../policies/Prose.svelte';
+  import Excerpts from './Excerpts.svelte';
   import type { Result } from './results';
 
   interface Props {
@@ -11,10 +12,12 @@
     note?: string | undefined;
     badge?: string | undefined;
     result: Result;
+    /** Its author's reasons. */
+    reasons?: string[] | undefined;
     /** Gets the ID of the element that describes the control. */
     children: Snippet<[string]>;
   }
-  let { name, day, note, badge, result, children }: Props = $props();
+  let { name, day, note, badge, result, reasons = [], children }: Props = $props();
   const id = $props.id();
   let showsWhole = $state(false);
 </script>
@@ -24,14 +27,8 @@
     {#if name || badge}<p class="author"><strong>{name}</strong> {#if badge}<span class="badge">{badge}</span>{/if}</p>{/if}
     {#if day}<p class="from-day">{day}</p>{/if}
     {#if note}<p class="quiet">{note}</p>{/if}
-    {#each result.excerpts as { label, before, runs, after }, index (index)}
-      {#if label}<p class="label">{label}</p>{/if}
-      <p class="result">
-        <span class="context">{before}</span>
-        {#each runs as { text, differs }, index (index)}{#if differs}<mark>{text}</mark>{:else}{text}{/if}{:else}<mark><i>{t.needs.noPassage}</i></mark>{/each}
-        <span class="context">{after}</span>
-      </p>
-    {/each}
+    <Excerpts excerpts={result.excerpts} kind="result" />
+    {#each reasons as reason (reason)}<blockquote class="why" dir="auto"><span class="quiet">{t.rejection.reason}</span> {reason}</blockquote>{/each}
   </div>
   {#if result.whole}
     <details bind:open={showsWhole}>

@@ -14,12 +14,14 @@ import UnseenTerms from './UnseenTerms.svelte';
 
 interface Options {
   reason: string | undefined;
+  /** The field's adopted value, if it is known. */
+  adopted: unknown;
   /** Called if the node does not allow the approval, as when another conflict blocks it. */
   refused: () => void;
 }
 
 /** Returns whether the conflict was settled. */
-export async function approveSide({ id, title, card }: Conflict, offer: Offer, { reason, refused }: Options): Promise<boolean> {
+export async function approveSide({ id, title, card }: Conflict, offer: Offer, { reason, adopted, refused }: Options): Promise<boolean> {
   const path = `/v1/conflicts/${segment(id)}/approve`;
   // With the ETag, the approval fails if the policy has changed since the card was read.
   const choice = { keep: offer.keep, etag: card!.etag };
@@ -28,7 +30,7 @@ export async function approveSide({ id, title, card }: Conflict, offer: Offer, {
   let unseen: Unseen;
   try {
     preview = await post<SideApproval>(`${path}?dry_run=true`, { ...choice, with_others: true });
-    unseen = await unseenTerms(card!, offer, preview);
+    unseen = await unseenTerms(card!, offer, preview, adopted);
   } catch (error) {
     notices.fail(isStale(error) ? t.policies.stale : error);
     if (error instanceof Problem && error.status === 403) refused();

@@ -5,11 +5,12 @@ import { atWall, atZonedMoment, dayAfter, format, isKnownZone, momentIn, readers
 import type { Conflict } from '../lib/types';
 import { listOf } from '../policies/schedule';
 import { signer, timesOf } from '../views/said';
-import { compare, describeTerms, labelOfTerm, type Result } from './results';
+import { compare, describeTerms, labelOfTerm, originalExcerpts, type Excerpt, type Result } from './results';
 import { hasRivalAmendment, isOfPolicy, isOfRemoval, isOutdated, outlastedErasure } from './summary';
 
 export type Card = NonNullable<Conflict['card']>;
 export type Offer = Card['choices'][number];
+type Days = NonNullable<Offer['days']>;
 
 export interface Choice {
   offer: Offer;
@@ -35,15 +36,7 @@ export function labelOf(conflict: Conflict, { label, field, amendment }: Card): 
 
 export function choicesOf(conflict: Conflict, card: Card): Choice[] {
   const offers = offersOf(conflict, card);
-  const field = isOfRemoval(conflict) ? 'description' : card.field;
-  const terms = field ? describeTerms(field, offers.map(({ value }) => value), card.amendment ?? '') : [];
-  const texts = offers.map((offer, index) => {
-    if (offer.time || offer.days) return describeSchedule(offer, offers);
-    if (offer.value !== undefined && terms[index]) return terms[index];
-    // The button says as much as the node's English.
-    return actionOf(conflict, offer) && conflict.kind !== 'time' && !isOutdated(conflict) ? undefined : offer.text;
-  });
-  const results = compare(texts, card.passages);
+  const results = compare(textsOf(conflict, card), card.passages, fieldOf(conflict, card) === 'description');
   return offers.map((offer, index) => ({
     offer,
     name: nameOf(conflict, offer),
@@ -53,6 +46,29 @@ export function choicesOf(conflict: Conflict, card: Card): Choice[] {
     result: results[index]!,
     button: actionOf(conflict, offer) ?? t.needs.keep,
   }));
+}
+
+/** The value before the conflict, reduced to the same passages as the choices. */
+export function originalOf(conflict: Conflict, card: Card, value: unknown): Excerpt[] {
+  const hasDays = card.choices.some(({ days }) => days);
+  const field = fieldOf(conflict, card) ?? '';
+  const text = hasDays ? describeDays(value as Days) : describeTerms(field, [value], card.amendment ?? '')[0]!;
+  return originalExcerpts(text, textsOf(conflict, card), card.passages, field === 'description');
+}
+
+const fieldOf = (conflict: Conflict, { field }: Card): string | undefined => (isOfRemoval(conflict) ? 'description' : field);
+
+/** Each choice's result. Undefined if its button says everything. */
+function textsOf(conflict: Conflict, card: Card): (string | undefined)[] {
+  const offers = offersOf(conflict, card);
+  const field = fieldOf(conflict, card);
+  const terms = field ? describeTerms(field, offers.map(({ value }) => value), card.amendment ?? '') : [];
+  return offers.map((offer, index) => {
+    if (offer.time || offer.days) return describeSchedule(offer, offers);
+    if (offer.value !== undefined && terms[index]) return terms[index];
+    // The button says as much as the node's English.
+    return actionOf(conflict, offer) && conflict.kind !== 'time' && !isOutdated(conflict) ? undefined : offer.text;
+  });
 }
 
 function badgeOf(card: Card, { adopted, shown }: Offer): string | undefined {
@@ -118,9 +134,11 @@ function actionOf(conflict: Conflict, { keep, by }: Offer): string | undefined {
 function describeSchedule({ days, time }: Offer, offers: Offer[]): string {
   // Two zones can give the same moment, but differ for later occurrences.
   const zone = offers.some((other) => other.time && other.time.zone !== time?.zone) && time?.zone;
-  const lines = [days && t.policies.days(atWall(days.first, true), days.last ? atWall(days.last, true) : ''), time && describeTime(time), time?.note, zone && `${t.terms.zone}: ${zone}`];
+  const lines = [days && describeDays(days), time && describeTime(time), time?.note, zone && `${t.terms.zone}: ${zone}`];
   return lines.filter(Boolean).join('\n');
 }
+
+const describeDays = ({ first, last }: Days): string => t.policies.days(atWall(first, true), last ? atWall(last, true) : '');
 
 function describeTime({ start, end, zone, all_day }: NonNullable<Offer['time']>): string {
   const day = { weekday: 'short', year: 'numeric', month: 'short', day: 'numeric' } as const;

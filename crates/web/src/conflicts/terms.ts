@@ -11,6 +11,7 @@ export interface Term {
   label: string;
   /** One for each version. A text is reduced to its differing sentences. */
   values: string[];
+  isMarkdown: boolean;
 }
 
 /** A difference that continues through an amendment is listed once. */
@@ -29,7 +30,7 @@ export function differingTerms(versions: CalendarEvent[]): Term[] {
       current.set(key, JSON.stringify(values));
       if (current.get(key) === previous.get(key)) continue;
       const withReadersTime = (value: string, side: number) => [value, ...readersTime(contents[side]!, day)].join('\n');
-      terms.push({ label: day ? `${name} · ${t.timeline.from(atWall(day, true))}` : name, values: key === 'meeting' ? values.map(withReadersTime) : values });
+      terms.push({ label: day ? `${name} · ${t.timeline.from(atWall(day, true))}` : name, values: key === 'meeting' ? values.map(withReadersTime) : values, isMarkdown: key === 'text' });
     }
     previous = current;
   }

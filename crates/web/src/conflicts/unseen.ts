@@ -4,10 +4,12 @@ import type { SideApproval } from '../lib/answers';
 import { get } from '../lib/api';
 import type { Policy } from '../lib/types';
 import { contentOn } from '../policies/amendments';
-import { differencesOfTerms, type Difference } from '../policies/differences';
+import { differenceOfTexts, differencesOfTerms, type Difference } from '../policies/differences';
 import { pathOf } from '../policies/requests';
 import { textOf } from '../policies/text';
+import { loadParser } from '../wording/parser.svelte';
 import type { Card, Offer } from './choices';
+import { readableLabel } from './labels';
 
 export interface Unseen {
   changes: Difference[];
@@ -20,11 +22,17 @@ const TEXT_LABEL = 'Text';
 /** Every policy has these, and its page omits them too. */
 const USUAL_TERMS = ['Status: confirmed', 'Event @type: Event', 'Event fasti:calendar: policies', 'Event showWithoutTime: true'];
 
-/** `preview` is the approval's dry run. There are no changes if the card shows everything. */
-export async function unseenTerms(card: Card, offer: Offer, preview: SideApproval): Promise<Unseen> {
+/** `preview` is the approval's dry run, and `adopted` the field's adopted value. There are no changes if the card shows everything. */
+export async function unseenTerms(card: Card, offer: Offer, preview: SideApproval, adopted: unknown): Promise<Unseen> {
+  await loadParser();
   const chosenText = card.field === 'description' && typeof offer.value === 'string' ? offer.value : undefined;
   if (preview.whole) return firstProposal(preview, chosenText);
-  return { changes: differencesOfTerms(preview.others) };
+
+  // The node only quotes a text's changed passages. The whole texts add their headings and column names.
+  const quotes = preview.others.filter(({ label }) => label === card.label);
+  if (quotes.length === 0 || chosenText === undefined || typeof adopted !== 'string') return { changes: differencesOfTerms(preview.others) };
+  const text = { ...differenceOfTexts(adopted, chosenText), name: readableLabel(card.label) };
+  return { changes: [text, ...differencesOfTerms(preview.others.filter((term) => !quotes.includes(term)))] };
 }
 
 async function firstProposal(preview: SideApproval, chosenText: string | undefined): Promise<Unseen> {

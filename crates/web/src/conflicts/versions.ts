@@ -61,5 +61,5 @@ function withdrawal({ title, values }: Conflict, offer: Offer): Choice {
   };
 }
 
-const excerptOf = ({ label, values }: Term, side: number): Excerpt => ({ label, before: '', runs: mark(values[side]!, values), after: '' });
-const plain = (text: string): Excerpt => ({ before: '', runs: [{ text, differs: false }], after: '' });
+const excerptOf = ({ label, values, isMarkdown }: Term, side: number): Excerpt => ({ label, before: '', runs: mark(values[side]!, values, isMarkdown), after: '' });
+const plain = (text: string): Excerpt => ({ before: '', runs: mark(text, []), after: '' });

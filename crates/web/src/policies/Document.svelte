@@ -7,13 +7,13 @@
   import { reading, type Read } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
   import { atWall, isDay } from '../lib/time';
   import type { Policy, PolicyReport } from '../lib/types';
   import AdoptedLater from './AdoptedLater.svelte';
-  import { adoptedContent, contentOn, isUnadopted } from './amendments';
+  import { adoptedContent, amendmentsOf, contentOn, isUnadopted } from './amendments';
   import Approvals from './Approvals.svelte';
   import Conflicts from './Conflicts.svelte';
+  import { datesOf } from './dates';
   import Details from './Details.svelte';
   import EndedWork from './EndedWork.svelte';
   import { forms } from './forms.svelte';
@@ -30,6 +30,7 @@
   import { standingWord } from './status';
   import Terms from './Terms.svelte';
   import { daysOf } from './text';
+  import { t } from './texts';
 
   interface Props {
     policy: Policy;
@@ -59,6 +60,10 @@
   const isPast = $derived(isOtherPeriod && day < today);
   const adopted = $derived(adoptedContent(policy));
   const content = $derived(contentOn(adopted, day));
+  /** One version has several texts, so the heading names the amendments on either side of this one. */
+  const amendmentDays = $derived(amendmentsOf(adopted).map(([from]) => from).filter((from) => from > datesOf(adopted).start));
+  const lastAmendment = $derived(amendmentDays.filter((from) => from <= day).at(-1));
+  const nextAmendment = $derived(amendmentDays.find((from) => from > day));
   const current = $derived(versions.find(({ current }) => current));
   const midnightOf = readMidnight();
 
@@ -98,6 +103,8 @@
           {:else}
             {#if !isPast}<PolicyState {policy} standing={terms?.standing} isBrief />{/if}
             <span>{daysOf(content)}</span>
+            {#if lastAmendment}<strong>{t.wording.asAmended(atWall(lastAmendment, true))}</strong>{/if}
+            {#if nextAmendment}<a href={link(nextAmendment)}>{t.wording.nextAmendment(atWall(nextAmendment, true))}</a>{/if}
           {/if}
           {#each terms?.timeline ?? [] as { from, standing } (from)}
             {@const moment = midnightOf(from)}

@@ -1,12 +1,12 @@
-<!-- Edits a draft, or changes an adopted policy. If terms changed, it asks from when. -->
+<!-- Edits a draft, or changes an adopted policy. It first asks from when, which needs an answer only if terms changed. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import { isPolicy } from '../calendar/effective';
   import { explain, inTurn } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
   import ReasonField from '../lib/ReasonField.svelte';
   import { Declined } from '../lib/surprises';
-  import { t } from '../lib/texts';
   import { isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { isUnadopted } from './amendments';
@@ -16,13 +16,17 @@
   import PolicyFields from './PolicyFields.svelte';
   import { canAmend, draftOf, firstDayOf, needsDay, save, type Draft } from './proposal';
   import { isStale } from './requests';
+  import { t } from './texts';
 
   let { policy, draft = $bindable(), saved, cancel }: { policy: Policy; draft: Draft; saved: (isRequest: boolean) => Promise<void>; cancel: () => void } = $props();
   const id = $props.id();
 
-  const asksDay = $derived(canAmend(policy) && !isUnadopted(policy) && needsDay(draft));
+  const asksDay = $derived(canAmend(policy) && !isUnadopted(policy));
+  const requiresDay = $derived(asksDay && needsDay(draft));
   const day = $derived(draft.amendment ?? firstDayOf(draft));
   const hasOtherTerms = $derived(isDay(day) && !isSame(formOf(draft.seen.event), draftOf(policy, day).form));
+  /** The period that the form was opened on. */
+  const firstPeriod = untrack(() => draft.period);
   let clashes = $state.raw<Clash[]>([]);
   let choices = $state<Record<string, Side>>({});
   let problem = $state<string | null>(null);
@@ -30,6 +34,20 @@
 
   function amendFrom(from: string | undefined) {
     [draft.isAmendment, draft.from] = [true, from];
+    if (isDay(from)) showTermsOn(from);
+  }
+
+  function correct() {
+    draft.isAmendment = false;
+    showTermsOn(firstPeriod);
+  }
+
+  /** Until its first edit, the form follows the chosen day. */
+  function showTermsOn(chosen: string | undefined) {
+    const isEdited = draft.base || draft.amendment || !isSame($state.snapshot(draft.form), formOf(draft.seen.event));
+    if (isEdited) return;
+    const { seen, form, period } = draftOf(policy, chosen);
+    Object.assign(draft, { seen, form, period });
   }
 
   async function submit(event: SubmitEvent) {
@@ -52,19 +70,18 @@
 <div class="editor">
   <h1 id="title">{isUnadopted(policy) ? t.authoring.editing : t.authoring.changing}</h1>
   {#if !isUnadopted(policy) && (canAmend(policy) || policy.approved.length > 0)}<p class="quiet">{t.policies.staysInForce} {policy.changed ? t.authoring.joins : ''}</p>{/if}
-  <form class="policy-form" inert={isBusy} onsubmit={submit} {@attach (form) => form.querySelector('input')?.focus()}>
-    <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
+  <form class="policy-form change-form" inert={isBusy} onsubmit={submit} {@attach (form) => form.querySelector('input')?.focus()}>
     {#if asksDay}
       <fieldset class="from-when">
         <legend>{t.authoring.fromWhen}</legend>
         <div class="choices">
-          {#if !draft.amendment}<label><input type="radio" name="{id}-when" required aria-describedby="{id}-amends" checked={draft.isAmendment === true} onchange={() => amendFrom(draft.from || policy.terms?.on)} /> {t.authoring.fromDate}</label>{/if}
-          <input type="date" aria-label={t.timeline.appliesFrom} required={draft.isAmendment} bind:value={() => draft.from, amendFrom} />
+          {#if !draft.amendment}<label><input type="radio" name="{id}-when" required={requiresDay} aria-describedby="{id}-amends" checked={draft.isAmendment === true} onchange={() => amendFrom(draft.from || policy.terms?.on)} /> {t.authoring.fromDate}</label>{/if}
+          <input type="date" aria-label={t.timeline.appliesFrom} required={requiresDay && draft.isAmendment} bind:value={() => draft.from, amendFrom} />
           <span id="{id}-amends" class="quiet">{t.authoring.amends}</span>
         </div>
         {#if !draft.amendment}
           <div class="choices">
-            <label><input type="radio" name="{id}-when" required aria-describedby="{id}-corrects" checked={draft.isAmendment === false} onchange={() => (draft.isAmendment = false)} /> {t.authoring.asCorrection}</label>
+            <label><input type="radio" name="{id}-when" required={requiresDay} aria-describedby="{id}-corrects" checked={draft.isAmendment === false} onchange={correct} /> {t.authoring.asCorrection}</label>
             <span id="{id}-corrects" class="quiet">{t.authoring.corrects}</span>
           </div>
         {/if}
@@ -72,9 +89,12 @@
       </fieldset>
     {/if}
     <ReasonField bind:reason={draft.reason} />
+    <div class="policy-form">
+      <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
+    </div>
     {#if !isBusy && (problem || clashes.length > 0)}<p class="problem" role="alert" tabindex="-1" {@attach (alert) => alert.focus()}>{problem ?? t.authoring.clash}</p>{/if}
     {#if clashes.length > 0}<Clashes {policy} day={day || (policy.terms?.on ?? '')} {clashes} bind:choices />{/if}
-    <div class="buttons">
+    <div class="buttons save-bar">
       {#if canAmend(policy) && isUnadopted(policy) && policy.proposed.length === 0}<button id="{id}-draft">{t.authoring.saveDraft}</button>{/if}
       <button class="primary">{t.policies.send}</button>
       <button type="button" onclick={cancel}>{t.policies.cancel}</button>

@@ -6,9 +6,10 @@
   import { atWall, dayAfter } from '../lib/time';
   import type { CalendarEvent } from '../lib/types';
   import { amendmentsOf, contentOn } from './amendments';
-  import { differenceOfParagraphs } from './differences';
+  import { differenceOfParagraphs, differenceOfTexts } from './differences';
   import Differences from './Differences.svelte';
   import PeriodBadge from './PeriodBadge.svelte';
+  import Prose from './Prose.svelte';
   import { amendmentParts, originalParts, textOf } from './text';
 
   /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of listing their changed paragraphs. */
@@ -42,12 +43,12 @@
         {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
         {#each partsOf(period, index) as { key, name, value } (key)}
           {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : [t.reading.textAmended, sectionsOf(period)].filter(Boolean).join(': ')}</p>
-          {:else if key === 'text' && index > 0}<Differences changes={[differenceOfParagraphs(period.paragraphs ?? [], textOn(dayAfter(from, -1)), textOn(from))]} />
-          {:else if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
+          {:else if key === 'text' && index > 0}<Differences changes={[differenceOfTexts(textOn(dayAfter(from, -1)), textOn(from))]} />
+          {:else if key === 'text'}<details><summary>{name}</summary><Prose text={value} level={3} /></details>{:else}<p>{name}: {value}</p>{/if}
         {:else}
           <!-- A report lacks the content of a published policy with a pending change. -->
           {#each period.changes.filter(({ name }) => name !== 'description') as { name, label, text } (name)}<p>{label}: {text}</p>{/each}
-          {#each period.paragraphs ?? [] as { added, text }, place (place)}<p>{#if added}<ins>{text}</ins>{:else}<del>{text}</del>{/if}</p>{/each}
+          {#if period.paragraphs}<Differences changes={[differenceOfParagraphs(period.paragraphs)]} />{/if}
         {/each}
       </li>
     {/each}

@@ -6,8 +6,13 @@ import { isObject } from '../lib/patch';
 import { t } from './texts';
 import { atWall, isDay, withReadableDays } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
-import { linesOf, type Line } from './lines';
-import { changedPassages, changedWords, replacedLines, type Passage, type Piece } from './passages';
+import { plainBlocks } from '../wording/blocks';
+import { readBlocks } from '../wording/parser.svelte';
+import { changedPassages, type Passage } from '../wording/passages';
+import type { Piece } from '../wording/pieces';
+import { plainWords } from '../wording/words';
+import type { Attachment } from './documents';
+import { withoutPipes } from './lines';
 import { listOf } from './schedule';
 import { partsOf as partsOfEvent, partsOfTerm, termName, type Part } from './text';
 
@@ -18,6 +23,16 @@ export interface Difference {
   scope?: string;
   passages: Passage[];
 }
+
+interface Value {
+  value: string;
+  file?: Attachment | undefined;
+}
+
+/** A longer value is prose, whose changed words are marked. */
+const SHORT_VALUE_CHARS = 120;
+/** Stands between the paragraphs that the node quotes from a text. */
+const OMISSION = '[...]';
 
 export const requestName = (request: string): string => (isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original);
 
@@ -41,34 +56,31 @@ export function differencesOfTerms(terms: ChangedTerm[]): Difference[] {
   return terms.map(({ label, before, after }) => {
     // A label such as "Text from 2030-01-01" is more than a field's name.
     const readable = readableLabel(label);
-    const pieces = changedWords(withReadableDays(before), withReadableDays(after));
-    return { key: label, name: readable === label ? termName(label) : readable, passages: [{ pieces }] };
+    const name = readable === label ? termName(label) : readable;
+    // A first proposal has nothing to compare with, and repeats its values instead.
+    const isNew = before === after;
+    if (/^(Text|description)( |$)/.test(label)) return { ...differenceOfQuotes(isNew ? [] : before.split(OMISSION), after.split(OMISSION)), name };
+    if (isNew) return { key: label, name, passages: [unmarked(withReadableDays(after))] };
+    return { key: label, name, passages: changedValue({ value: withReadableDays(before) }, { value: withReadableDays(after) }) };
   });
 }
 
 /** The node compares only policies, so two versions of any other event are compared here. */
 export const differencesOfEvents = (before: CalendarEvent, after: CalendarEvent): Difference[] => markParts(partsOfEvent(before), partsOfEvent(after));
 
-/** The paragraphs that an amendment changes, as a timeline lists them. The texts before and after it supply the column names of rows. */
-export function differenceOfParagraphs(paragraphs: ChangedParagraph[], before: string, after: string): Difference {
-  const removed = locate(paragraphs.filter(({ added }) => !added), before);
-  const added = locate(paragraphs.filter(({ added }) => added), after);
-
-  const headings = new Set(paragraphs.map(({ heading }) => heading ?? undefined));
-  const passages = [...headings].flatMap((heading) => {
-    const isInSection = (line: Line) => line.heading === heading;
-    return replacedLines(removed.filter(isInSection), added.filter(isInSection));
-  });
-  return { key: 'text', name: t.policies.text, passages };
+export function differenceOfTexts(before: string, after: string): Difference {
+  return { key: 'text', name: t.policies.text, passages: orSpacing(changedPassages(readBlocks(before), readBlocks(after))) };
 }
 
-function locate(paragraphs: ChangedParagraph[], markdown: string): Line[] {
-  const rows = linesOf(markdown).filter(({ columns }) => columns);
-  return paragraphs.map(({ text, heading }) => {
-    const alike = rows.filter((row) => row.text.trim() === text.trim());
-    const row = alike.find((candidate) => candidate.heading === heading) ?? alike[0];
-    return { ...row, text, heading: heading ?? undefined };
-  });
+/** For a timeline that has only the changed paragraphs of its texts. */
+export function differenceOfParagraphs(paragraphs: ChangedParagraph[]): Difference {
+  const quotes = (isAdded: boolean) => paragraphs.filter(({ added }) => added === isAdded).map(({ text }) => text);
+  return differenceOfQuotes(quotes(false), quotes(true));
+}
+
+function differenceOfQuotes(before: string[], after: string[]): Difference {
+  const markdownOf = (quotes: string[]) => quotes.map((quote) => withoutPipes(quote.trim())).join('\n\n');
+  return differenceOfTexts(markdownOf(before), markdownOf(after));
 }
 
 /** The value is `cancelled` whoever ended the policy. Only the text names an approver's act, as in "…: in force -> revoked". */
@@ -117,10 +129,23 @@ function markParts(before: Part[], after: Part[]): Difference[] {
     const [was, is] = both.map((part) => (readAlike && part?.exact ? `${part.value} (${part.exact})` : (part?.value ?? ''))) as [string, string];
     const [oldFile, newFile] = both.map((part) => part?.file);
     if (was === is && oldFile?.href === newFile?.href) return [];
-    if (key === 'text' || key === 'title') return { key, name, passages: changedPassages(was, is) };
-    const added = was === is ? t.documents.replaced(is) : is;
-    // Part of a date or an amount would be misleading.
-    const pieces: Piece[] = [{ text: was, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
-    return { key, name, passages: [{ pieces: was ? pieces : pieces.slice(2) }] };
+    if (key === 'text') return { ...differenceOfTexts(was, is), name };
+    if (key === 'title') return { key, name, passages: changedProse(was, is) };
+    return { key, name, passages: changedValue({ value: was, file: oldFile }, { value: was === is ? t.documents.replaced(is) : is, file: newFile }) };
   });
 }
+
+function changedValue(before: Value, after: Value): Passage[] {
+  const isProse = [before, after].every(({ value, file }) => value.length > SHORT_VALUE_CHARS && !file);
+  if (isProse) return changedProse(before.value, after.value);
+
+  // Part of a date or an amount would be misleading.
+  const removed: Piece = { is: 'removed', words: plainWords(before.value), file: before.file };
+  const arrow: Piece = { is: 'same', words: plainWords(' →') };
+  const added: Piece = { is: 'added', words: plainWords(` ${after.value || t.policies.unset}`), file: after.file };
+  return [{ isValue: true, pieces: before.value ? [removed, arrow, added] : [added] }];
+}
+
+const changedProse = (before: string, after: string): Passage[] => orSpacing(changedPassages(plainBlocks(before), plainBlocks(after)));
+const orSpacing = (passages: Passage[]): Passage[] => (passages.length > 0 ? passages : [unmarked(t.wording.readsAlike)]);
+const unmarked = (text: string): Passage => ({ pieces: [{ is: 'same', words: plainWords(text) }] });

@@ -1,20 +1,17 @@
-// Splits a Markdown text into lines that know their section and table, so that one line can be shown without the others.
+// Words a Markdown table's rows, so that one can be quoted without the others.
 
-export interface Line {
+interface Line {
   text: string;
-  /** The nearest heading above it. */
-  heading?: string | undefined;
-  /** The column names, if the line is in a table. All lines of a table share one array. */
+  /** The column names, if the line is in a table. */
   columns?: string[] | undefined;
   /** Whether it is a table's first line, or the dashes below that. */
   isHeader?: boolean;
 }
 
 /** Omits blank lines. */
-export function linesOf(markdown: string): Line[] {
+function linesOf(markdown: string): Line[] {
   const texts = markdown.split(/\r?\n/);
   const lines: Line[] = [];
-  let heading: string | undefined;
   let columns: string[] | undefined;
   let firstRow = 0;
 
@@ -26,13 +23,12 @@ export function linesOf(markdown: string): Line[] {
       firstRow = index + 2;
     }
 
-    if (text.trim() !== '') lines.push({ text, heading, columns, isHeader: index < firstRow });
-    heading = /^#+ (.*)/.exec(text)?.[1] ?? heading;
+    if (text.trim() !== '') lines.push({ text, columns, isHeader: index < firstRow });
   }
   return lines;
 }
 
-export function cellsOf(row: string): string[] {
+function cellsOf(row: string): string[] {
   const inner = row.trim().replace(/^\||(?<!\\)\|$/g, '');
   return inner.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|'));
 }
@@ -48,6 +44,12 @@ export function withColumnNames(excerpt: string, markdown: string, separator: st
     if (row.isHeader) return isDelimiter(text) ? [] : cellsOf(text).join(' · ');
     return cellsOf(text).map((cell, index) => (row.columns![index] ? `${row.columns![index]}: ${cell}` : cell)).join(separator);
   }).join('\n');
+}
+
+/** For a row whose column names are unknown: `| London | £200 |` becomes "London · £200". */
+export function withoutPipes(line: string): string {
+  if (isDelimiter(line)) return '';
+  return /^\|.*\|$/.test(line) ? cellsOf(line).join(' · ') : line;
 }
 
 const isDelimiter = (text: string): boolean => text.includes('|') && cellsOf(text).every((cell) => /^:?-+:?$/.test(cell));

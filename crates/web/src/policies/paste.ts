@@ -11,7 +11,7 @@ const oneLine = (text: string) => text.replace(/\s+/g, ' ').trim();
 
 const converter = new TurndownService({ headingStyle: 'atx', bulletListMarker: '-', emDelimiter: '*', hr: '---' })
   .remove(['script', 'title'])
-  .addRule('image', { filter: 'img', replacement: (_, image) => image.getAttribute('alt') ?? '' })
+  .addRule('picture', { filter: (node) => node.hasAttribute('data-picture'), replacement: (_, node) => `[${node.textContent}]` })
   .addRule('anchor', { filter: (node) => node.nodeName === 'A' && !/^https?:/i.test(node.getAttribute('href') ?? ''), replacement: withAddress })
   // Google Docs wraps everything in a <b> of normal weight, and marks bold text with a style.
   .addRule('weight', {
@@ -101,7 +101,29 @@ function markText(node: Node, script?: 'super' | 'sub', isStruck = false) {
   }
 }
 
-export function markdownOf(html: string): string {
+/** A text cannot hold pictures, so each leaves a mark in its place. Returns their number. */
+function markPictures(body: HTMLElement, label: string): number {
+  let count = 0;
+  for (const picture of body.querySelectorAll('img, svg:not(svg *), v\\:imagedata')) {
+    const description = oneLine(picture.getAttribute('alt') ?? picture.querySelector('title')?.textContent ?? '');
+    const isEmoji = /^\p{Extended_Pictographic}[^\p{L}\p{N}]*$/u.test(description);
+    const isDecoration = picture.getAttribute('aria-hidden') === 'true' || picture.getAttribute('width') === '1';
+    if (isEmoji || isDecoration) {
+      picture.replaceWith(isEmoji ? description : '');
+      continue;
+    }
+
+    const mark = body.ownerDocument.createElement('span');
+    mark.setAttribute('data-picture', '');
+    mark.textContent = description ? `${label}: ${description}` : label;
+    picture.replaceWith(mark);
+    count += 1;
+  }
+  return count;
+}
+
+/** `pictureLabel` stands in for each picture. */
+export function markdownOf(html: string, pictureLabel: string): { text: string; pictures: number } {
   const inert = html.replace(/<style[^]*?<\/style>|<(link|base)\b[^>]*>/gi, '').replace(/<\w[^>]*>/g, (tag) => tag.replace(/\sstyle=/gi, ` ${STYLE}=`));
   const { body } = new DOMParser().parseFromString(inert, 'text/html');
   for (const marker of body.querySelectorAll(`[${STYLE}*="mso-list:Ignore"], p [${STYLE}*="mso-list: Ignore"]`)) {
@@ -111,6 +133,8 @@ export function markdownOf(html: string): string {
     marker.remove();
   }
   body.querySelectorAll('ol').forEach(markClauses);
+  const pictures = markPictures(body, pictureLabel);
   markText(body);
-  return converter.turndown(body).replaceAll('\u00a0', ' ').replace(/\n\s*\n/g, '\n\n').replace(/^(#+ .*)$/gm, (heading) => heading.replace(/ +/g, ' ').replaceAll('\\.', '.'));
+  const text = converter.turndown(body).replaceAll('\u00a0', ' ').replace(/\n\s*\n/g, '\n\n').replace(/^(#+ .*)$/gm, (heading) => heading.replace(/ +/g, ' ').replaceAll('\\.', '.'));
+  return { text, pictures };
 }

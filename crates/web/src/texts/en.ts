@@ -673,7 +673,6 @@ const en = {
     proposed: 'Proposed version, not in force',
     readProposed: 'Read the whole proposed version',
     sameTerms: 'The terms stay the same on every day.',
-    onlySpacing: 'Only blank lines changed.',
     whatChanged: 'What the amendment changes',
     owed: (offices: string, day: string) => `${offices} must sign off by ${day}.`,
     alreadyOverdue: 'Already overdue',
