@@ -89,9 +89,7 @@
       </fieldset>
     {/if}
     <ReasonField bind:reason={draft.reason} />
-    <div class="policy-form">
-      <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
-    </div>
+    <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
     {#if !isBusy && (problem || clashes.length > 0)}<p class="problem" role="alert" tabindex="-1" {@attach (alert) => alert.focus()}>{problem ?? t.authoring.clash}</p>{/if}
     {#if clashes.length > 0}<Clashes {policy} day={day || (policy.terms?.on ?? '')} {clashes} bind:choices />{/if}
     <div class="buttons save-bar">
