@@ -88,7 +88,7 @@ test('a duty signs its own request, and views tell current terms from future one
   await expect(page.locator('aside .total')).toHaveText([/^As first issued.*: 0 of/, /^Amendment.*: 1 of/]);
 
   await core.go('report/now/TRAVEL');
-  await expect(page.locator('.periods .of-text p')).toHaveText(['HotelsUp to $5075.']);
+  await expect(page.locator('.periods .of-text p')).toHaveText(['Hotels', 'Up to $5075.']);
   await expect(page.locator('.duty').first()).toContainText('As first issued · Due Feb 1, 2020');
   await expect(page.locator('.evidence, .sheet > .facts').filter({ hasText: 'Sign-off due' })).toHaveCount(0);
   await look(page, 'report-timeline');
