@@ -28,26 +28,43 @@ pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
 /// U+FFFD, because a terminal could interpret them as commands.
 ///
 /// It also replaces direction overrides. Embeddings and isolates are removed instead, because they occur in ordinary
-/// pasted text. Right-to-left letters, direction marks and joiners are kept, so such text remains readable.
+/// pasted text. Right-to-left letters and joiners are kept, so such text remains readable. So is a right-to-left mark
+/// after such a word. Elsewhere it is removed, because marks between digits draw 9001 as 1009.
 ///
 /// ```
 /// use fasti_calendar::encoding::printable;
 ///
 /// assert_eq!(printable("rules\u{202e}fdp.exe"), "rules\u{fffd}fdp.exe");
 /// assert_eq!(printable("\u{2067}שלום\u{2069}\u{200f}!"), "שלום\u{200f}!");
+/// assert_eq!(printable("fee: 9\u{200f}0\u{200f}0\u{61c}1"), "fee: 9001");
 /// ```
 pub fn printable(text: &str) -> String {
     // Reports pass every cell and line through here, and most need no change.
     if text.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\n')) {
         return text.to_owned();
     }
-    let shown = |c: char| match c {
-        '\n' | '\t' => Some(c),
-        '\u{2028}' | '\u{2029}' => Some('\n'),
-        _ if c.is_control() || is_direction_override(c) => Some('\u{fffd}'),
-        _ => Some(c).filter(|c| !is_direction_control(*c)),
-    };
-    with_line_feeds(text).chars().filter_map(shown).collect()
+
+    let mut shown = String::with_capacity(text.len());
+    let mut is_in_right_to_left_word = false;
+    for c in with_line_feeds(text).chars() {
+        if c.is_alphanumeric() || c.is_whitespace() {
+            is_in_right_to_left_word = is_right_to_left_letter(c);
+        }
+        shown.extend(match c {
+            '\n' | '\t' => Some(c),
+            '\u{2028}' | '\u{2029}' => Some('\n'),
+            '\u{200f}' | '\u{61c}' => is_in_right_to_left_word.then_some(c),
+            _ if c.is_control() || is_direction_override(c) => Some('\u{fffd}'),
+            _ => Some(c).filter(|c| !is_direction_control(*c)),
+        });
+    }
+    shown
+}
+
+/// Whether a letter is in the Unicode blocks from Hebrew to Arabic Extended-A, or among their presentation forms.
+fn is_right_to_left_letter(c: char) -> bool {
+    c.is_alphabetic()
+        && matches!(c, '\u{590}'..='\u{8ff}' | '\u{fb1d}'..='\u{fdff}' | '\u{fe70}'..='\u{feff}')
 }
 
 /// Like [`printable`], with a space for each tab and line break, so that a title or name cannot forge a line.
