@@ -40,6 +40,37 @@ fn as_whom(node: &TestNode, cookie: &str) -> serde_json::Value {
 }
 
 #[test]
+fn a_name_signs_in_in_any_letter_case_unless_that_is_ambiguous() {
+    let node = TestNode::start();
+    let add = |name: &str| {
+        let added = json(&node, "POST /v1/users", &json!({ "name": name }).to_string());
+        added.json()["password"].as_str().unwrap().to_owned()
+    };
+    // The web UI's form and a calendar app must agree.
+    let signed_in_as = |name: &str, password: &str| {
+        let form = json!({ "name": name, "password": password }).to_string();
+        let by_form = ask(&node, "POST /v1/session", &[JSON, OWN], &form).json()["name"].clone();
+        let encoded = data_encoding::BASE64.encode(format!("{name}:{password}").as_bytes());
+        let basic = format!("Basic {encoded}");
+        let by_app = ask(&node, "GET /v1/session", &[("authorization", basic.as_str())], "");
+        assert_eq!(by_app.json()["name"], by_form, "{name}");
+        by_form
+    };
+
+    let first = add("ève");
+    for typed in ["ève", "Ève", "ÈVE", "Ève "] {
+        assert_eq!(signed_in_as(typed, &first), "ève");
+    }
+    assert!(signed_in_as("Ève", "another password").is_null());
+
+    let second = add("Ève");
+    assert_eq!(signed_in_as("ève", &first), "ève");
+    assert_eq!(signed_in_as("Ève", &second), "Ève");
+    assert!(signed_in_as("Ève", &first).is_null());
+    assert!(signed_in_as("ÈVE", &first).is_null());
+}
+
+#[test]
 fn a_person_logs_in_reads_writes_and_logs_out() {
     let node = TestNode::start();
     let ann = ann(&node);

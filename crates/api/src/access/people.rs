@@ -142,6 +142,11 @@ impl People {
         self.users().named(name).map(|user| user.account.author().to_owned()).unwrap_or_default()
     }
 
+    /// The author name for a sign-in name as a user typed it, in any letter case.
+    pub(crate) fn author_signing_in(&self, typed: &str) -> Option<String> {
+        self.users().signing_in(typed).map(|user| user.account.author().to_owned())
+    }
+
     /// The sign-in name for a current or former author name. Any other text is returned unchanged.
     pub(crate) fn name_of(&self, author: &str) -> String {
         self.users().with_author(author).map_or(author, |user| &user.name).to_owned()

@@ -243,7 +243,8 @@ async fn authenticate(
         && let Some((name, password)) = name_and_password(secret)
     {
         let hash = Hash::of(&password);
-        let person = check_password(app, &app.people.author_of(&name), &hash, source)?;
+        let author = app.people.author_signing_in(&name).unwrap_or_default();
+        let person = check_password(app, &author, &hash, source)?;
         return Ok(Known::new(person.into(), By::Password, Some(Proof::Password(hash))));
     }
     Err(refused("it contains neither a token nor a user name and password"))
@@ -364,7 +365,7 @@ pub(crate) fn claimed_account(app: &ServerState, authorization: &HeaderValue) ->
 
 /// An unknown name is not recorded, because it may be a password in the wrong field.
 pub(crate) fn claimed_user(app: &ServerState, name: &str) -> Option<Claimed> {
-    app.people.account_named(name).map(|account| Claimed(account.author().to_owned()))
+    app.people.author_signing_in(name).map(Claimed)
 }
 
 /// The scheme in the `Authorization` header, and the text after it.

@@ -206,7 +206,7 @@ async fn log_in(
 ) -> Result<LoggedIn, Problem> {
     let (caller, by, whose) = match credentials {
         Credentials::Password { name, password } => {
-            let name = app.people.author_of(&name);
+            let name = app.people.author_signing_in(&name).unwrap_or_default();
             let (person, proof) = auth::check_sign_in(app, &name, password, source).await?;
             (person.into(), By::of_session(&proof), Whose::Person { name, proof })
         }

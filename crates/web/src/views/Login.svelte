@@ -78,7 +78,7 @@
     }}
   >
     <label for="name">{t.login.name}</label>
-    <input id="name" type="text" bind:value={name} autocomplete="username" required />
+    <input id="name" type="text" bind:value={name} autocomplete="username" autocapitalize="none" spellcheck="false" required />
     <label for="password">{t.login.password}</label>
     <input id="password" type="password" bind:value={password} autocomplete="current-password" required />
     <button class="primary" disabled={isBusy}>{t.login.logIn}</button>

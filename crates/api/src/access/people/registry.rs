@@ -102,6 +102,21 @@ impl Registry {
         likely.into_iter().chain(self.current.values()).find(|user| user.name == name)
     }
 
+    /// The current user whom a name in a sign-in form means. Phones capitalize it and add a space, so "Eve " means eve.
+    /// If an office has both eve and Eve, each must type her own name.
+    pub(super) fn signing_in(&self, typed: &str) -> Option<&User> {
+        let typed = typed.trim();
+        if let Some(user) = self.named(typed) {
+            return Some(user);
+        }
+
+        let lowercase = typed.to_lowercase();
+        let mut similar =
+            self.current.values().filter(|user| user.name.to_lowercase() == lowercase);
+        let first = similar.next()?;
+        similar.next().is_none().then_some(first)
+    }
+
     /// The current user who has or had an author name.
     pub(super) fn with_author(&self, author: &str) -> Option<&User> {
         self.current
