@@ -25,7 +25,9 @@ test('the demo’s week', async ({ browser }) => {
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
   await core.page.goto(pages[0]!.url);
   await expect(core.page.getByRole('heading', { level: 1 })).toHaveText('Network');
-  expect(await core.get('/v1/policies/YSP-2024')).toMatchObject({ title: 'Youth Sports Funding', terms: { standing: 'in_force' } });
+  await expect(core.page.getByRole('heading', { name: 'Youth Sports Funding' })).toBeVisible();
+  await expect(core.page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
+  expect(await core.get('/v1/policies/YSP')).toMatchObject({ title: 'Youth Sports Funding', terms: { standing: 'in_force' } });
   await core.go('compliance');
   await expect(core.page.getByRole('rowheader')).toContainText([/Background Checks/, /Park Hours.*Change pending/s]);
   await expect(core.page.getByRole('cell', { name: /Overdue/ })).toHaveCount(1);
@@ -58,38 +60,48 @@ test('a visitor publishes, disconnects an office, moves a date on both sides, re
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 758 } });
   const seattle = await Office.open(browser, nodeIn('seattle'));
   const { page } = core;
-  const policyAt = (office: Office) => office.get('/v1/events/policy-YSP-2024');
+  const policyAt = (office: Office) => office.get('/v1/events/policy-YSP');
   await core.logIn();
   await core.go('network');
   await expect(page.getByText(/^Fasti keeps policies and calendars in sync/)).toBeVisible();
 
   await core.button('Publish a policy').click();
   await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
-  await expect(page).toHaveURL(/network\/policy-DEMO/);
+  await expect(page).toHaveURL(/network\/policy-SAFE-\d{3}$/);
   await expect.poll(async () => (await seattle.api.get(`/v1/events/${page.url().split('/').pop()}`)).status()).toBe(200);
+
+  const start = Date.parse(`${(await policyAt(core)).start}Z`);
+  expect(Date.now() - start, 'the policy is recent').toBeLessThan(10 * 86_400_000);
+  const later = (days: number) => new Date(start + days * 86_400_000).toISOString().slice(0, 10);
+  const written = (days: number) => new Date(later(days)).toLocaleDateString('en-US', { dateStyle: 'medium', timeZone: 'UTC' });
 
   await core.button('Disconnect Seattle').click();
   await expect.poll(async () => (await seattle.get('/v1/status')).peers).toEqual([]);
   await core.button('Move the date on both sides').click();
   const texts = page.getByRole('table', { name: 'The policy at two offices' }).getByRole('row', { name: /^Text/ }).getByRole('cell');
   await expect(texts).toHaveText(['Only clubs may apply. Grants cover equipment and travel.', 'Clubs and schools may apply. Grants cover equipment and coaching.']);
-  await expect(page.getByLabel('First day at Core platform')).toHaveValue('2024-06-08');
-  await expect(page.getByLabel('First day at Seattle')).toHaveValue('2024-06-15');
-  await page.getByLabel('First day at Seattle').fill('2024-07-01');
-  await expect.poll(async () => [(await policyAt(core)).start, (await policyAt(seattle)).start]).toEqual(['2024-06-08T00:00:00', '2024-07-01T00:00:00']);
+  await expect(page.getByLabel('First day at Core platform')).toHaveValue(later(7));
+  await expect(page.getByLabel('First day at Seattle')).toHaveValue(later(14));
+  await page.getByLabel('First day at Seattle').fill(later(30));
+  await expect.poll(async () => [(await policyAt(core)).start, (await policyAt(seattle)).start]).toEqual([`${later(7)}T00:00:00`, `${later(30)}T00:00:00`]);
   await expect(page.getByRole('definition')).toHaveText(['4 of 5 offices', '3 of 4 integrations']);
   if (folder) await page.screenshot({ path: `${folder}/network.png`, animations: 'disabled' });
   await look(page, 'network-demo', true);
 
   await core.button('Reconnect').click();
-  await expect(core.conflict('has conflicting dates').getByRole('group', { name: /Seattle|Core/ })).toHaveText([/Seattle.*Current.*Jul 1, 2024/s, /Core platform.*Jun 8, 2024/s], { timeout: 40_000 });
-  await look(page, 'network-conflict');
-  await expect.poll(() => policyAt(seattle)).toMatchObject({ start: '2024-07-01T00:00:00', description: 'Only clubs may apply. Grants cover equipment and coaching.' });
+  await expect(core.conflict('has conflicting dates').getByRole('group', { name: /Seattle|Core/ })).toHaveText([RegExp(`Seattle.*Current.*${written(30)}`, 's'), RegExp(`Core platform.*${written(7)}`, 's')], { timeout: 40_000 });
+  await expect(page.getByRole('list', { name: 'The merged policy' }).getByRole('listitem')).toHaveText([
+    `Starts: ${written(30)} from Seattle`,
+    'Only clubs may apply. from Core platform',
+    'Grants cover equipment and coaching. from Seattle',
+  ]);
+  await look(page, 'network-conflict', true);
+  await expect.poll(() => policyAt(seattle)).toMatchObject({ start: `${later(30)}T00:00:00`, description: 'Only clubs may apply. Grants cover equipment and coaching.' });
   await expect.poll(() => policyAt(core)).toEqual(await policyAt(seattle));
   await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
 
   await core.button('Break Seattle’s system').click();
-  await expect(page).toHaveURL(/network\/policy-DEMO/);
+  await expect(page).toHaveURL(/network\/policy-SAFE-\d{3}$/);
   await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '3 of 4 integrations']);
   await expect.poll(async () => (await seattle.get('/v1/deliveries?status=pending')).deliveries[0]?.attempts).toBeGreaterThan(1);
   const allWell = page.getByText('no integration is failing');

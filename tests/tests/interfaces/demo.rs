@@ -2,13 +2,17 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_tests::{Cluster, fasti, fasti_with_faults};
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan as _};
 
-const STORY: [&str; 11] = [
+const STORY: [&str; 12] = [
     "1. Publish \"Youth Sports Funding\"",
     "confirmed by 4 of 4 systems",
-    "2024-04-15 Clubs and schools may apply. Grants cover equipment. Austin",
-    "2024-05-01 Clubs may apply. Grants cover equipment and travel.",
-    "✔ every office shows 2024-05-01 and \"Clubs and schools may apply. Grants cover equipment and travel.\"",
+    "Clubs and schools may apply. Grants cover equipment. Austin",
+    "Clubs may apply. Grants cover equipment and travel.",
+    "✔ every office shows",
+    "and \"Clubs and schools may apply. Grants cover equipment and travel.\" from Boston: \"Clubs and schools may apply.\"",
     "✔ every office's Automerge document has the heads",
     "Seattle answers: applied the client at Denver has received the change ✔ every office has a budget of 300000",
     "Denver's workshop settled settled Boston's workshop displaced displaced",
@@ -38,22 +42,33 @@ fn the_story_has_eight_steps_and_the_readme_quotes_it() {
     let readme = include_str!("../../../README.md");
     let excerpt = readme.split("```text\n").find(|block| block.starts_with("3. ")).unwrap();
     for line in excerpt.lines().take_while(|line| *line != "```") {
-        let is_shown = output.lines().any(|shown| without_hashes(shown) == without_hashes(line));
+        let is_shown = output.lines().any(|shown| stable_words(shown) == stable_words(line));
         assert!(is_shown, "no {line:?} in\n{output}");
     }
 
-    let heads_of = |office: &str, day: &str| {
-        let row = output.lines().find(|line| line.trim().starts_with(office) && line.contains(day));
-        row.unwrap().split_whitespace().nth(1).unwrap()
+    // A row of the partition's table has the office, its heads and its date.
+    let row_of = |office: &str| {
+        let is_row = |line: &&str| line.trim().starts_with(office) && line.contains("may apply");
+        output.lines().find(is_row).unwrap().split_whitespace().collect::<Vec<_>>()
     };
-    assert_ne!(heads_of("Boston", "2024-04-15"), heads_of("Austin", "2024-05-01"));
+    let boston = row_of("Boston");
+    let austin = row_of("Austin");
+    assert_ne!(boston[1], austin[1]);
+    assert_ne!(boston[2], austin[2]);
+    assert!(output.contains(&format!("every office shows {}", austin[2])), "{output}");
+
+    let today = TimeZone::UTC.to_datetime(Timestamp::now()).date();
+    let start: Date = austin[2].parse().unwrap();
+    assert!((today - 1.month()..today).contains(&start), "{start} is not recent");
 }
 
-/// Every run has other hashes, of which the demo shows eight digits.
-fn without_hashes(line: &str) -> String {
+/// Every run has other dates and other hashes, of which the demo shows eight digits.
+fn stable_words(line: &str) -> String {
     let is_hash =
         |word: &&str| word.len() == 8 && word.chars().all(|digit| digit.is_ascii_hexdigit());
-    Vec::from_iter(line.split_whitespace().filter(|word| !is_hash(word))).join(" ")
+    let is_date = |word: &&str| word.trim_end_matches('.').parse::<Date>().is_ok();
+    let words = line.split_whitespace().filter(|word| !is_hash(word) && !is_date(word));
+    words.collect::<Vec<_>>().join(" ")
 }
 
 #[test]

@@ -9,13 +9,16 @@ use anyhow::Context as _;
 use serde_json::{Value, json};
 
 use super::show::{Show, millis, millis_fact};
+use super::week::days_ago;
 use crate::cluster::{Api, Cluster, Fasti, Node, Stream, wait_for};
 
 /// The ID of the policy that the demo follows, its event's UID, and that event's path in the API.
-pub(crate) const POLICY: &str = "YSP-2024";
-pub(crate) const UID: &str = "policy-YSP-2024";
-pub(crate) const PATH: &str = "/v1/events/policy-YSP-2024";
+pub(crate) const POLICY: &str = "YSP";
+pub(crate) const UID: &str = "policy-YSP";
+pub(crate) const PATH: &str = "/v1/events/policy-YSP";
 const TEXT: &str = "Clubs may apply. Grants cover equipment.";
+/// Later acts move the start. It stays in the past, so the policy is always in force.
+const FIRST_START_DAYS_AGO: i64 = 21;
 /// The number of events that the core platform writes while a node is killed.
 const BURST: usize = 300;
 
@@ -84,7 +87,7 @@ fn publish_and_time(core: &Node, offices: &[Node]) -> anyhow::Result<Latencies> 
         let waiting: Vec<_> =
             streams.into_iter().map(|stream| scope.spawn(move || arrival(stream, began))).collect();
         let payload = json!({
-            "policy_id": POLICY, "title": "Youth Sports Funding", "start_date": "2024-04-01",
+            "policy_id": POLICY, "title": "Youth Sports Funding", "start_date": days_ago(FIRST_START_DAYS_AGO),
             "description": TEXT, "budget": 250_000,
         });
         let body = json!({ "type": "policy_start", "payload": payload });
@@ -167,9 +170,12 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
     Ok(())
 }
 
-/// The burst consists of events, because hundreds of policies would crowd the real ones out of the web UI.
+/// The burst consists of events, because hundreds of policies would crowd the real ones out of the web UI. They are old
+/// enough to stay out of this month's calendar.
 fn add_event(api: &Api, uid: &str) -> anyhow::Result<Value> {
-    let event = json!({ "@type": "Event", "uid": uid, "title": "Load test", "start": "2024-06-01T09:00:00" });
+    let start = format!("{}T09:00:00", days_ago(90));
+    let event =
+        json!({ "@type": "Event", "uid": uid, "title": "Club registration", "start": start });
     api.send("POST", "/v1/events", &event)
 }
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use fasti_api::services::{Demo, ServiceError};
 use fasti_runtime::NodeFile;
+use jiff::ToSpan as _;
 use jiff::civil::Date;
-use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -17,9 +17,16 @@ use super::acts::{PATH, POLICY, UID, text};
 use super::systems::{FOLDER, NAME};
 use crate::cluster::Api;
 
-/// The policies that visitors publish, in turn.
-const TITLES: [&str; 4] =
-    ["Field Lighting", "Heat Safety", "Referee Training", "Concussion Protocol"];
+/// The titles and texts of the policies that visitors publish, in turn.
+const SAMPLES: [(&str, &str); 4] = [
+    ("Field Lighting", "Field lights go off 30 minutes after the last booked game."),
+    ("Heat Safety", "Outdoor practice stops when the heat index reaches 100°F."),
+    ("Referee Training", "Referees complete a rules course before each season."),
+    (
+        "Concussion Protocol",
+        "A player with a suspected concussion needs a doctor's note to return.",
+    ),
+];
 
 /// Each office's *system* is a directory that its node delivers to. It is broken by renaming it to this.
 const MOVED_FOLDER: &str = "scheduling.broken";
@@ -173,12 +180,16 @@ fn find<'a>(offices: &'a [Office], id: &str) -> anyhow::Result<&'a Office> {
 /// Returns the new policy's UID.
 fn publish(offices: &[Office]) -> anyhow::Result<String> {
     let api = &offices.first().context("no node is running")?.api;
-    let now = Timestamp::now();
     let count = api.get("/v1/policies")?["policies"].as_array().map_or(0, Vec::len);
-    // The time keeps IDs unique when visitors publish on both sides of a partition.
-    let id = format!("DEMO-{}", now.as_millisecond());
+    // Both sides of a partition can reach the same number. They then publish the same policy, which merges.
+    let id = format!("SAFE-{}", 100 + count);
+    let (title, description) = SAMPLES[count % SAMPLES.len()];
     let today = text(&api.get("/v1/policy-settings")?, "today");
-    let written = api.publish(&id, &today, TITLES[count % TITLES.len()])?;
+
+    let payload =
+        json!({ "policy_id": id, "title": title, "description": description, "start_date": today });
+    let body = json!({ "type": "policy_start", "payload": payload });
+    let written = api.send("POST", "/v1/publish", &body)?;
     Ok(text(&written, "uid"))
 }
 

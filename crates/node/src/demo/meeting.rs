@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 
 use super::acts::text;
 use super::show::Show;
+use super::week::days_ago;
 use crate::cluster::{Cluster, Node, wait_for};
 
-const POLICY: &str = "COACH-2024";
+const POLICY: &str = "COACH";
 const TITLE: &str = "Coach Training";
 
 /// A weekly meeting time in Denver.
@@ -73,7 +74,10 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let name = &author.name;
 
     show.act("Move a weekly meeting, which takes effect only after approval");
-    let dates = json!({"policy_id": POLICY, "title": TITLE, "start_date": "2024-04-01", "end_date": "2024-06-30"});
+    let monday = first_monday()?;
+    let start = monday.to_string();
+    let end = (monday + 90.days()).to_string();
+    let dates = json!({"policy_id": POLICY, "title": TITLE, "start_date": start, "end_date": end});
     publish(author, "policy_start", dates, &MONDAYS)?;
     act_on_policy(author, "propose")?;
     show.say(&format!("{name} proposes {POLICY}, \"{TITLE}\". {}", stage(author)?));
@@ -102,6 +106,12 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     expect_everywhere(show, cluster, "every calendar now shows", &THURSDAYS)?;
 
     report(show, cluster)
+}
+
+/// The day on which the policy began. Its first week is over, and has no other policy's meeting.
+fn first_monday() -> anyhow::Result<Date> {
+    let week_ago: Date = days_ago(7).parse()?;
+    Ok(week_ago.nth_weekday(-1, Weekday::Monday)?)
 }
 
 /// A sentence with the policy's stage at an office.
@@ -133,7 +143,7 @@ fn expect_everywhere(
     slot: &Slot,
 ) -> anyhow::Result<()> {
     for node in &cluster.nodes {
-        let shown = times(&meetings(node, jiff::civil::date(2024, 4, 1), 6)?, "%As at %H:%M")?;
+        let shown = times(&meetings(node, first_monday()?, 6)?, "%As at %H:%M")?;
         ensure!(shown == [slot.shown], "{} shows {shown:?} instead of {}", node.name, slot.shown);
     }
     show.verdict(true, &format!("{lead_in} {}", slot.shown));

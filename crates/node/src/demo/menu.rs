@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use jiff::ToSpan as _;
 use serde_json::json;
 
-use super::acts::{UID, edit, text};
+use super::acts::{POLICY, UID, edit, text};
 use super::room;
 use super::show::Show;
 use crate::cluster::{Cluster, Node};
@@ -20,6 +20,12 @@ const KEYS: [(&str, &str); 6] = [
     ("h", "heal: reconnect all offices and show the result"),
     ("l", "links: print new login links (each works once)"),
     ("q", "quit: leave the nodes running (Ctrl-C stops them)"),
+];
+
+/// The titles that the two offices give the policy in a conflict. Conflicts alternate between the pairs.
+const RIVAL_TITLES: [[&str; 2]; 2] = [
+    ["Youth Sports Grants", "Youth Athletics Funding"],
+    ["Junior Sports Funding", "Youth Sports Support"],
 ];
 
 /// Prints a login link to each office's web UI.
@@ -47,16 +53,22 @@ fn say_links(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A link that logs in once, and opens the Network view.
+/// A link that logs in once, and opens the Network view on the demo's policy.
 fn page(node: &Node) -> anyhow::Result<String> {
     let answer = node.api().send("POST", "/v1/session/link", &json!({}))?;
     let path = answer["path"].as_str().context("the response has no login link")?;
-    Ok(format!("{}{path}/network", node.api().address().0))
+    Ok(format!("{}{path}/network/{UID}", node.api().address().0))
 }
 
 /// Runs the user's choices until `q` or the end of input, which also reconnects the offices.
 pub(crate) fn run(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    let scenario = &mut Scenario { cluster, is_partitioned: false, round: 0, booked: Vec::new() };
+    let scenario = &mut Scenario {
+        cluster,
+        is_partitioned: false,
+        round: 0,
+        conflicts: 0,
+        booked: Vec::new(),
+    };
     show.section(&format!(
         "Try a scenario with {} and {}",
         scenario.one().name,
@@ -102,8 +114,10 @@ fn say_keys(show: &Show) {
 struct Scenario<'a> {
     cluster: &'a Cluster,
     is_partitioned: bool,
-    /// The number of conflicts and bookings so far. It gives each a title and an hour of its own.
+    /// The number of conflicts and bookings so far. It gives each booking an hour of its own.
     round: i32,
+    /// The number of conflicts so far.
+    conflicts: usize,
     /// The titles of bookings that were made since the sides were linked.
     booked: Vec<String>,
 }
@@ -136,11 +150,12 @@ impl<'a> Scenario<'a> {
 
     fn conflict(&mut self, show: &Show) -> anyhow::Result<()> {
         self.start_round(show)?;
-        let round = self.round;
-        for node in [self.one(), self.other()] {
-            edit(show, node, &json!({ "title": format!("{}'s title {round}", node.name) }))?;
+        self.conflicts += 1;
+        let titles = RIVAL_TITLES[self.conflicts % RIVAL_TITLES.len()];
+        for (node, title) in [self.one(), self.other()].into_iter().zip(titles) {
+            edit(show, node, &json!({ "title": title }))?;
         }
-        show.say("Each web UI shows its own title for policy YSP-2024. After you enter h, both show the same title");
+        show.say(&format!("Each web UI shows its own title for policy {POLICY}. After you enter h, both show the same title"));
         show.say("and a conflict that you can resolve at either office.");
         Ok(())
     }

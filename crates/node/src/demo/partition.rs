@@ -9,10 +9,12 @@ use super::acts::{PATH, POLICY, text};
 use super::heads;
 use super::room::reconnect;
 use super::show::{Show, millis, millis_fact};
+use super::week::days_ago;
 use crate::cluster::{Cluster, Node, wait_for};
 
-const MERGED: &str = "Clubs and schools may apply. Grants cover equipment and travel.";
-const NEWER_DATE: &str = "2024-05-01";
+/// Each side rewrites one of the policy's two sentences.
+const NEAR_SENTENCE: &str = "Clubs and schools may apply.";
+const FAR_SENTENCE: &str = "Grants cover equipment and travel.";
 
 pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let all = Vec::from_iter(0..cluster.nodes.len());
@@ -32,9 +34,10 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
         Ok([peers(there)?, peers(beyond)?].iter().all(|all| all.get(1).is_none()))
     })?;
 
+    let newer_date = days_ago(7);
     let edits = [
-        (here, "2024-04-15", "Clubs and schools may apply. Grants cover equipment."),
-        (there, NEWER_DATE, "Clubs may apply. Grants cover equipment and travel."),
+        (here, days_ago(14), format!("{NEAR_SENTENCE} Grants cover equipment.")),
+        (there, newer_date.clone(), format!("Clubs may apply. {FAR_SENTENCE}")),
     ];
     let mut rows = vec![["office", "heads", "starts", "text"].map(String::from).to_vec()];
     for (node, date, description) in edits {
@@ -53,17 +56,25 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let took = began.elapsed();
     show.aside(&format!("all nodes are connected and in sync after {}", millis(took)));
     show.fact("heal_ms", millis_fact(took));
+    let merged = format!("{NEAR_SENTENCE} {FAR_SENTENCE}");
     for node in &cluster.nodes {
         let shown = shown(node)?;
-        ensure!(shown == [NEWER_DATE, MERGED], "{} shows {shown:?}", node.name);
+        ensure!(shown == [newer_date.as_str(), merged.as_str()], "{} shows {shown:?}", node.name);
     }
-    show.verdict(true, &format!("every office shows {NEWER_DATE} and {MERGED:?}"));
+    show.verdict(true, &format!("every office shows {newer_date} and {merged:?}"));
+    show.say(&format!("  from {}: {NEAR_SENTENCE:?}", here.name));
+    show.say(&format!("  from {}: {FAR_SENTENCE:?} and the date", there.name));
     heads::show_equal(show, cluster)?;
-    resolve(show, cluster, &here.name)
+    resolve(show, cluster, &here.name, &newer_date)
 }
 
 /// The older date is not lost: it stays listed until a user decides.
-fn resolve(show: &mut Show, cluster: &Cluster, loser: &str) -> anyhow::Result<()> {
+fn resolve(
+    show: &mut Show,
+    cluster: &Cluster,
+    loser: &str,
+    newer_date: &str,
+) -> anyhow::Result<()> {
     let core = &cluster.nodes[0];
     let listed = core.api().get("/v1/conflicts")?;
     for node in &cluster.nodes {
@@ -75,9 +86,9 @@ fn resolve(show: &mut Show, cluster: &Cluster, loser: &str) -> anyhow::Result<()
     let path = format!("/v1/conflicts/{}/resolve", text(&conflicts[0], "id"));
     core.api().send("POST", &path, &json!({ "keep": conflicts[0]["choices"][0]["keep"] }))?;
     cluster.wait_until_equal()?;
-    ensure!(shown(core)?[0] == NEWER_DATE, "the resolution kept the older date");
+    ensure!(shown(core)?[0] == newer_date, "the resolution kept the older date");
     show.say(&format!(
-        "Every office lists {loser}'s date as a conflict. The core platform keeps {NEWER_DATE}."
+        "Every office lists {loser}'s date as a conflict. The core platform keeps {newer_date}."
     ));
     Ok(())
 }

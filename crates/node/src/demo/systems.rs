@@ -9,10 +9,11 @@ use anyhow::Context as _;
 use fasti_api::path_segment;
 use serde_json::{Value, json};
 
+use super::acts::{POLICY, UID};
 use super::show::{Show, millis, millis_fact};
+use super::week::days_ago;
 use crate::cluster::{Cluster, Node, System, wait_for};
 
-const UID: &str = "policy-YSP-2024";
 /// The name of the subscription at each office.
 pub(crate) const NAME: &str = "Scheduling";
 /// The directory that replaces an office's system once the demo has ended.
@@ -82,7 +83,7 @@ impl Systems {
         let systems = self.0.len();
         let name = &node.name;
         show.say(&format!(
-            "{name}: fasti status --policy YSP-2024   received by {held_by} offices, confirmed by {confirmed_by} of {systems} systems"
+            "{name}: fasti status --policy {POLICY}   received by {held_by} offices, confirmed by {confirmed_by} of {systems} systems"
         ));
         Ok(())
     }
@@ -93,7 +94,8 @@ impl Systems {
         let node = &cluster.nodes[1];
         let (office, system) = self.0.first_mut().context("no systems")?;
         let office = office.clone();
-        show.act(&format!("Stop {office}'s scheduling system, and move the policy to June 1"));
+        let day = days_ago(3);
+        show.act(&format!("Stop {office}'s scheduling system, and move the policy to {day}"));
 
         // A failing system is retried with its oldest pending delivery, and each earlier change is delivered again when it settles.
         let is_idle = || {
@@ -105,7 +107,7 @@ impl Systems {
         wait_for("the earlier deliveries", is_idle)?;
 
         system.stop();
-        let payload = json!({ "policy_id": "YSP-2024", "start_date": "2024-06-01" });
+        let payload = json!({ "policy_id": POLICY, "start_date": day });
         core.api().send(
             "POST",
             "/v1/publish",
@@ -121,10 +123,11 @@ impl Systems {
         let began = Instant::now();
         let (_, system) = self.0.first_mut().context("no systems")?;
         system.resume()?;
+        let start = format!("{day}T00:00:00");
         let has_it = || {
             let taken = system.taken();
             let policy = taken.events.get(UID);
-            Ok(policy.is_some_and(|(_, _, event)| event["start"] == "2024-06-01T00:00:00"))
+            Ok(policy.is_some_and(|(_, _, event)| event["start"] == start.as_str()))
         };
         wait_for("the system to catch up", has_it)?;
         let took = began.elapsed();
@@ -195,7 +198,7 @@ impl Systems {
 }
 
 fn reach(node: &Node) -> anyhow::Result<Reach> {
-    let status = node.api().get("/v1/status?policy=YSP-2024")?;
+    let status = node.api().get(&format!("/v1/status?policy={POLICY}"))?;
     let number = |name: &str| status["policy"][name].as_u64().unwrap_or(0);
     Ok(Reach { held_by: number("held_by"), confirmed_by: number("confirmed_by") })
 }

@@ -2,6 +2,8 @@
 //!
 //! `fasti demo --keep` calls [`fill`] after its last act. The *core platform* is the first node, which approves policies.
 
+use std::sync::LazyLock;
+
 use fasti_calendar::Zone;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -74,7 +76,7 @@ const POLICIES: [Policy; 5] = [
         text: "Outdoor courts close when two inches have fallen.",
         days: (-40, 60),
         sign_off_due: 14,
-        deadline: ("Signs posted", -35),
+        deadline: ("Signs posted", 2),
         missing_sign_offs: 0,
     },
     Policy {
@@ -92,7 +94,7 @@ const POLICIES: [Policy; 5] = [
         text: PARK_HOURS,
         days: (-14, 180),
         sign_off_due: 16,
-        deadline: ("Website updated", 11),
+        deadline: ("Website updated", 4),
         missing_sign_offs: 0,
     },
     Policy {
@@ -231,6 +233,12 @@ pub(crate) fn local_day() -> (String, Date) {
     let name = system.iana_name().filter(|name| *name != "UTC" && !name.starts_with("Etc/"));
     let zone = Zone::iana(name.unwrap_or("America/Chicago")).unwrap_or_else(Zone::utc);
     (zone.name().to_owned(), zone.to_local(Timestamp::now()).date())
+}
+
+/// A day before the demo began. It stays the same if the demo runs past midnight.
+pub(crate) fn days_ago(days: i64) -> String {
+    static FIRST_DAY: LazyLock<Date> = LazyLock::new(|| local_day().1);
+    (*FIRST_DAY - days.days()).to_string()
 }
 
 fn post(node: &Node, path: &str, body: &Value) -> anyhow::Result<Value> {

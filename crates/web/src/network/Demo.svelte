@@ -3,6 +3,7 @@
   import { post } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
+  import { atWall } from '../lib/time';
   import { words } from '../texts/network';
   import type { OfficeView } from './offices';
 
@@ -11,6 +12,7 @@
     office: string;
     name: string;
     disconnected: boolean;
+    title: string;
     date: string;
     description: string | null;
   }
@@ -41,6 +43,21 @@
   /** The UID of the edited policy. Reconnecting shows its conflict. */
   let edited: string | null = null;
   const next = $derived(away ? (FIELDS.some(differs) ? 'reconnect' : 'edit') : hasPublished ? 'disconnect' : 'publish');
+
+  /** The two copies as they last differed during a disconnection. */
+  let diverged = $state.raw<Side[]>([]);
+  $effect(() => {
+    if (away) diverged = FIELDS.some(differs) ? sides : [];
+  });
+  const merged = $derived(diverged.length > 0 && !away && !FIELDS.some(differs) ? sides[0] : undefined);
+  const sentencesOf = ({ description }: Side) => description?.split(/(?<=[.!?])\s+/) ?? [];
+
+  /** The side that alone had a part of the merged policy. */
+  function sourceOf(had: (side: Side) => boolean): Side | undefined {
+    const sources = diverged.filter(had);
+    return sources.length === 1 ? sources[0] : undefined;
+  }
+
   const steps = $derived([
     { action: 'publish', label: words.demo.publish, isPossible: true },
     { action: 'disconnect', label: words.demo.disconnect(away?.name ?? target.name), isPossible: !away },
@@ -78,12 +95,25 @@
     {#if broken}{words.demo.broken}{:else if hasEdited && !away && !FIELDS.some(differs)}{words.demo.merged}{:else}{words.demo.hints[next]}{/if}
   </p>
 </section>
-{#if away || hasEdited}
+
+{#snippet part(text: string, source: Side | undefined)}
+  {#if source}<li data-side={diverged.indexOf(source)}><mark>{text}</mark> <span class="quiet">{words.demo.from(source.name)}</span></li>
+  {:else}<li>{text}</li>{/if}
+{/snippet}
+
+{#if sides.length > 0}
   <div class="card copies">
+    <h2>{sides[0]!.title}</h2>
+    {#if merged}
+      <ul aria-label={words.demo.result}>
+        {@render part(`${words.demo.fields.date}: ${atWall(merged.date, true)}`, sourceOf(({ date }) => date === merged.date))}
+        {#each sentencesOf(merged) as sentence, index (index)}{@render part(sentence, sourceOf((side) => sentencesOf(side).includes(sentence)))}{/each}
+      </ul>
+    {/if}
     <table aria-label={words.demo.copies}>
       <thead><tr><td></td>{#each sides as side (side.office)}<th scope="col">{side.name}</th>{/each}</tr></thead>
       <tbody>
-        {#each FIELDS as field (field)}
+        {#each merged ? FIELDS.slice(0, 1) : FIELDS as field (field)}
           <tr class:differs={differs(field)}><th scope="row">{words.demo.fields[field]}</th>{#each sides as side (side.office)}<td>
             {#if field === 'date'}
               <!-- Typing a year passes through dates before `min`. -->

@@ -58,6 +58,8 @@ const en = {
     },
     merged: 'The newer date won, and both offices’ sentences merged. If both moved the date, the older one is listed as a conflict.',
     copies: 'The policy at two offices',
+    result: 'The merged policy',
+    from: (office: string) => `from ${office}`,
     fields: { date: 'Starts', description: 'Text' },
   },
 };
@@ -118,6 +120,8 @@ const de: typeof en = {
     },
     merged: 'Das neuere Datum gilt, und die Sätze beider Ämter wurden zusammengeführt. Haben beide das Datum geändert, wird das ältere als Konflikt gemeldet.',
     copies: 'Die Regelung in zwei Ämtern',
+    result: 'Die zusammengeführte Regelung',
+    from: (office) => `von ${office}`,
     fields: { date: 'Beginn', description: 'Text' },
   },
 };
@@ -178,6 +182,8 @@ const es: typeof en = {
     },
     merged: 'Ganó la fecha más reciente y se combinaron las frases de ambas oficinas. Si ambas movieron la fecha, la anterior figura como conflicto.',
     copies: 'La norma en dos oficinas',
+    result: 'La norma combinada',
+    from: (office) => `de ${office}`,
     fields: { date: 'Inicio', description: 'Texto' },
   },
 };
@@ -238,6 +244,8 @@ const fr: typeof en = {
     },
     merged: 'La date la plus récente l’emporte, et les phrases des deux bureaux ont été fusionnées. Si les deux ont déplacé la date, l’ancienne est signalée comme conflit.',
     copies: 'La règle dans deux bureaux',
+    result: 'La règle fusionnée',
+    from: (office) => `de ${office}`,
     fields: { date: 'Début', description: 'Texte' },
   },
 };
