@@ -30,8 +30,14 @@ export default defineConfig({
         // The policy views and the authors' forms share a script, which the bundler would name after any of its modules.
         chunkFileNames: ({ name, moduleIds }) => `assets/${moduleIds.some((id) => id.endsWith('/policies/text.ts')) ? 'terms' : name.toLowerCase()}.js`,
         assetFileNames: 'assets/page[extname]',
-        // The first load is one script, so it takes one round trip.
-        codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] },
+        codeSplitting: {
+          groups: [
+            // The first load is one script, so it takes one round trip.
+            { name: 'page', tags: ['$initial'] },
+            // The small modules that the calendar shares with other views would each become a script.
+            { name: 'shared', test: /\/(src\/calendar|src\/lib|node_modules\/svelte)\//, minShareCount: 2 },
+          ],
+        },
       },
     },
   },

@@ -345,6 +345,18 @@ fn tasks_in_the_calendar() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn policy_dates_are_shown_for_the_readers_office() {
+    run_fast_tests("dates", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_crowded_days() {
+    tell("chromium", "dates", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_of_an_administrator() {
     tell("chromium", "settings", &["Core", "Denver"]);
 }

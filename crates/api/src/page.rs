@@ -41,9 +41,10 @@ const INDEX: File = file!("index.html", "text/html; charset=utf-8");
 /// The service worker, by which browsers open the page without a connection.
 const WORKER: File = file!("assets/worker.js", "text/javascript; charset=utf-8");
 
-/// Scripts that the page loads on demand: translations, the Markdown parser, and views other than the calendar.
-const LAZY: [File; 11] = [
+/// Scripts that the page loads on demand: translations, the Markdown parser, and views other than Today.
+const LAZY: [File; 13] = [
     file!("assets/authoring.js", "text/javascript; charset=utf-8"),
+    file!("assets/calendarview.js", "text/javascript; charset=utf-8"),
     file!("assets/de.js", "text/javascript; charset=utf-8"),
     file!("assets/es.js", "text/javascript; charset=utf-8"),
     file!("assets/fr.js", "text/javascript; charset=utf-8"),
@@ -53,6 +54,7 @@ const LAZY: [File; 11] = [
     file!("assets/policies.js", "text/javascript; charset=utf-8"),
     file!("assets/roomsview.js", "text/javascript; charset=utf-8"),
     file!("assets/settings.js", "text/javascript; charset=utf-8"),
+    file!("assets/shared.js", "text/javascript; charset=utf-8"),
     file!("assets/terms.js", "text/javascript; charset=utf-8"),
 ];
 

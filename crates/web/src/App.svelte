@@ -1,7 +1,6 @@
 <!-- The page's frame: who is logged in, where one can go, and what has just happened. -->
 <script lang="ts">
-  import { flushSync, onMount, untrack } from 'svelte';
-  import CalendarView from './calendar/CalendarView.svelte';
+  import { flushSync, onMount, tick, untrack } from 'svelte';
   import { drafts } from './calendar/drafts.svelte';
   import { edits } from './calendar/edits.svelte';
   import Unsent from './calendar/Unsent.svelte';
@@ -33,6 +32,7 @@
   const POLICY_VIEWS = ['policies', 'list', 'compliance', 'timeline', 'report'];
   const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'offices', 'systems', 'mail', 'tokens', 'rules', 'holds', 'health', 'start'];
   const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
+  const loadCalendar = () => import('./calendar/CalendarView.svelte');
   const loadNetwork = () => import('./network/Network.svelte');
   const loadPolicies = () => import('./policies/Policies.svelte');
   const loadRooms = () => import('./calendar/RoomsView.svelte');
@@ -68,12 +68,9 @@
     const isNew = status !== undefined && status.members.length <= 1 && localStorage.getItem('fasti-started') === null;
     if (isNew && login.isOperator && location.hash.length <= 2) route.replace('start');
   });
-  // An approver with open requests starts on Today. Later requests do not take the calendar away.
-  let hasLanded = false;
+  // The calendar follows the first screen, so that it opens at once, even if the connection drops. `Lazy` reports a failure.
   $effect(() => {
-    if (hasLanded || !login.isKnown || !waiting.isKnown) return;
-    hasLanded = true;
-    if (waiting.hasRequests && route.parts.length === 0) route.replace('today');
+    if (route.view === 'calendar' || waiting.isKnown) loadCalendar().catch(() => {});
   });
 
   // How far a new office is with the calendar, until all of it is there; and whether the clock has been set.
@@ -116,10 +113,16 @@
       isSearching = true;
     } else if (event.key === 'n') {
       event.preventDefault();
-      if (route.view !== 'calendar') route.go('calendar');
-      flushSync();
-      document.querySelector<HTMLElement>('[aria-keyshortcuts=n]')?.focus();
+      void focusQuickAdd();
     }
+  }
+
+  async function focusQuickAdd() {
+    if (route.view !== 'calendar') route.go('calendar');
+    flushSync();
+    await loadCalendar().catch(() => {});
+    await tick();
+    document.querySelector<HTMLElement>('[aria-keyshortcuts=n]')?.focus();
   }
 
   async function logOut() {
@@ -183,7 +186,7 @@
   {/if}
   <main aria-label={view} bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
     <Boundary>
-      {#if route.view === 'calendar'}<CalendarView />
+      {#if route.view === 'calendar'}<Lazy load={loadCalendar} />
       {:else if route.view === 'rooms'}<Lazy load={loadRooms} />
       {:else if route.view === 'network'}<Lazy load={loadNetwork} />
       {:else if section === 'policies'}<Lazy load={loadPolicies} />

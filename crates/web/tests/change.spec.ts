@@ -75,7 +75,7 @@ test('a date moves without a question, and an approver decides, reverts and goes
   await picture(core, 'review-blocked');
 
   const ann = await core.user('Ann', 'approver');
-  await expect(ann.page).toHaveURL(/#\/today$/);
+  await expect(ann.page.getByRole('link', { name: /^Today/ })).toHaveAttribute('aria-current', 'page');
   await ann.page.getByRole('article', { name: 'Youth Sports' }).getByRole('link', { name: 'Review', exact: true }).click();
   await expect(ann.page.getByRole('region', { name: 'Reason' })).toContainText('The fields open late.');
   await expect(ann.page.getByRole('main').getByRole('button')).toHaveText(['Approve', 'Reject…']);

@@ -94,6 +94,7 @@ test('one occurrence of a series is declined, and a response is undone', async (
 test('My calendar is the default and has only my events, and a link to another’s event still opens', async () => {
   await core.post('/v1/events', event('Not mine', 45, '09:00', { uid: 'not-mine' }));
   await ann.page.goto('/');
+  await ann.go('calendar');
   await expect(ann.button('My calendar')).toHaveAttribute('aria-pressed', 'true');
   await ann.calendar('Day', dayFromToday(45));
   await ann.add('Mine at 11');

@@ -97,7 +97,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByRole('link', { name: 'Open policy' }).click();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('Camps');
   await page.goBack();
-  await denver.event('Forms due: Camps').click();
+  await shownAt(denver, /Forms due: Camps/).click();
   await expect(page).toHaveURL(/policies\/CAMPS$/);
 
   await button(denver, 'Change').click();
@@ -114,8 +114,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await button(kim, 'I’ve reviewed the update').click();
   await kim.approveShown();
   for (const office of [core, denver]) {
-    // Until the approval arrives, the removed deadline matches too.
-    await expect(office.event('Camps')).toHaveCount(1);
+    await expect(shownAt(office, /Forms due/)).toHaveCount(0);
     await expect(office.event('Camps')).toHaveAccessibleName(/11:30.AM – 1:00.PM/);
   }
   await kim.close();

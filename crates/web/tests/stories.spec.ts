@@ -118,6 +118,7 @@ test('every task works with the keyboard alone', async () => {
   const { page } = core;
   await core.go('today');
   await page.keyboard.press('n');
+  await expect(page.getByLabel('Add an event')).toBeFocused();
   await page.keyboard.type('Keys tomorrow 14:00 for 2h');
   await page.keyboard.press('Enter');
   await expect(page.getByText('“Keys” was added.')).toBeVisible();
@@ -633,6 +634,8 @@ test('whoever comes first is led through; an app password logs in, and is worth 
   await ann.page.getByLabel('Password').clear();
   await ann.page.getByLabel('Password').press('ControlOrMeta+V');
   await ann.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  await expect(ann.page.getByRole('region', { name: 'In force at Core' })).toBeVisible();
+  await ann.go('calendar');
   await expect(ann.page.getByRole('button', { name: 'My calendar', pressed: true })).toBeVisible();
   await ann.go('apps');
   await ann.page.getByRole('button', { name: 'Thunderbird' }).click();

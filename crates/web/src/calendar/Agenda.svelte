@@ -4,6 +4,7 @@
   import { t } from '../lib/texts';
   import { DAY, atHour, dayAfter, format, wall } from '../lib/time';
   import { dayAfterLast, marksOf, whereOf, type Entry } from './entries';
+  import FlagLink from './FlagLink.svelte';
   import type { Flag } from './flags';
   import Marks from './Marks.svelte';
 
@@ -46,7 +47,7 @@
   <section class="agenda">
     <h2>{call(day) ?? dayName.format(wall(day))}</h2>
     <ul>
-      {#each flags as flag (flag)}<li><a class="flag" data-state={flag.state} href={flag.href}>{flag.text}</a></li>{/each}
+      {#each flags as flag, index (index)}<li><FlagLink {flag} /></li>{/each}
       {#each entries as entry (entry.id)}
         <li>
           <button type="button" class="row" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>

@@ -163,6 +163,7 @@
       else if (occurrence) go(date, ...addressOf(occurrence));
     },
     showDay: (day) => route.go('calendar', 'day', day),
+    showList: (day) => route.go('calendar', 'list', day),
     add(span) {
       // A click beside a card only closes it.
       if (document.querySelector('.panel.reading')) return void close();

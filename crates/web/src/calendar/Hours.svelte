@@ -8,6 +8,7 @@
 
 <script lang="ts">
   import { onMount } from 'svelte';
+  import { MediaQuery } from 'svelte/reactivity';
   import { directory } from '../lib/directory.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -17,17 +18,22 @@
   import { drafts } from './drafts.svelte';
   import { edits } from './edits.svelte';
   import { isDraggable, told, whereOf, wholeDay, type Actions, type Entry } from './entries';
+  import FlagLink from './FlagLink.svelte';
   import type { Flag } from './flags';
-  import { lanes } from './lanes';
+  import { layOutRow } from './lanes';
   import Marks from './Marks.svelte';
+  import More from './More.svelte';
   import type { Span } from './moving';
 
   let { days, entries, flags, isShown, actions }: { days: string[]; entries: Entry[]; flags: Flag[]; isShown: boolean; actions: Actions } = $props();
-  const { open, add, move, showDay } = $derived(actions);
+  const { open, add, move, showDay, showList } = $derived(actions);
 
   /** The lower edge of an event, by which it is made longer. */
   const EDGE = 6;
-  const FLAGS_MAX = 2;
+  /** The lines above a week's hours. A single day has as many as it needs. */
+  const WEEK_LINES = 5;
+  /** The most simultaneous events in a day. With more, each would be too narrow to select. */
+  const COLUMNS_MAX = { week: { phone: 3, desktop: 8 }, day: { phone: 8, desktop: 24 } };
   const STEP = 15 * MINUTE;
   const SHORT = 45 * MINUTE;
   /** As far as a hand trembles. */
@@ -62,8 +68,9 @@
   };
 
   const isLong = (it: Entry) => it.isWholeDays || wall(it.end) - wall(it.start) >= DAY;
-  const flagged = $derived(days.map((day) => flags.filter((it) => it.day === day).slice(0, FLAGS_MAX)));
-  const long = $derived(lanes(days, entries.filter(isLong), flagged.map((it) => it.map(() => true))));
+  const isWeek = $derived(days.length > 1);
+  const isPhone = new MediaQuery('screen and (max-width: 40rem)');
+  const columnsMax = $derived(COLUMNS_MAX[isWeek ? 'week' : 'day'][isPhone.current ? 'phone' : 'desktop']);
 
   interface Piece {
     entry: Entry;
@@ -83,8 +90,11 @@
     to: number;
   }
 
-  /** Those that meet share the width. */
-  function laidOut(day: string, all: Timed[]): Piece[] {
+  /** The user is working on it, so it stays in sight even if it has to cover another. */
+  const isActive = ({ id, occurrence }: Entry) => !occurrence || [edits.open?.id, dragged?.entry?.id].includes(id);
+
+  /** Those that meet share the width. `hidden` counts those for which there is no column. */
+  function laidOut(day: string, all: Timed[]): { pieces: Piece[]; hidden: number } {
     const [first, last] = [wall(day), wall(day) + DAY];
     const here = all
       .filter((it) => it.from < last && it.to > first)
@@ -93,6 +103,7 @@
     const pieces: Piece[] = [];
     let together: (Piece & { to: number })[] = [];
     let until = 0;
+    let hidden = 0;
     const close = () => {
       const columns = Math.max(0, ...together.map((it) => it.column)) + 1;
       const spanOf = (piece: Piece) => {
@@ -106,11 +117,16 @@
       if (from >= until) close();
       let column = 0;
       while (together.some((it) => it.column === column && it.to > from)) column++;
+      if (column >= columnsMax && !isActive(entry)) {
+        hidden += 1;
+        continue;
+      }
+      column = Math.min(column, columnsMax - 1);
       together.push({ entry, to, column, columns: 1, span: 1, top: px(from - first), height: px(to - from), ends: wall(entry.end) <= last });
       until = Math.max(until, to);
     }
     close();
-    return pieces;
+    return { pieces, hidden };
   }
   const timed = $derived(
     entries
@@ -118,6 +134,8 @@
       .map(placed)
       .map((entry): Timed => ({ entry, from: wall(entry.start), to: Math.max(wall(entry.end), wall(entry.start) + STEP) })),
   );
+  const grid = $derived(days.map((day) => laidOut(day, timed)));
+  const row = $derived(layOutRow(days, isWeek ? flags : [], entries.filter(isLong), isWeek ? WEEK_LINES : Infinity, grid.map(({ hidden }) => hidden)));
 
   // ---- Dragging ----
 
@@ -179,20 +197,23 @@
 
 <svelte:window onpointermove={(event) => (across.drag(event), drag(event))} onpointerup={() => (across.drop(), drop())} onpointercancel={() => (dragged = tapped = null)} />
 
-<div class="hours" class:narrow={days.length > 1} style:--days={days.length} style:--hour="{HOUR}px">
+<div class="hours" class:narrow={isWeek} style:--days={days.length} style:--hour="{HOUR}px">
   <div class="heads">
     <span class="zone" title={zoneName(readersZone)}>{zone}</span>
     {#each days as day, place (place)}
       <button type="button" class="head" class:today={day === today} aria-label={atDay(day)} onclick={() => showDay(day)}>{weekday.format(wall(day))} <strong>{Number(day.slice(8))}</strong></button>
     {/each}
   </div>
-  <div class="long" style:--lines={Math.max(1, ...flagged.map((it) => it.length), ...long.map((it) => it.line + 1))}>
+  {#if !isWeek && flags.length > 0}<div class="day-flags">{#each flags as flag, index (index)}<FlagLink {flag} />{/each}</div>{/if}
+  <div class="long" style:--lines={Math.max(1, row.lines)}>
     {#each days as day, column (column)}
+      {@const omitted = row.omitted[column]}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
       <div class="cell" class:over={across.isOver(day)} data-day={day} onpointerdown={(event) => across.begin(event, null)} style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
-      {#each flagged[column]! as flag, line (flag)}<a class="flag" data-state={flag.state} href={flag.href} title={flag.text} style:grid-area="{line + 1} / {column + 2}">{flag.text}</a>{/each}
+      {#each row.flags[column]! as flag, line (line)}<FlagLink {flag} area="{line + 1} / {column + 2}" />{/each}
+      {#if omitted}<More {day} {omitted} area="{omitted.line + 1} / {column + 2}" open={isWeek ? showDay : showList} />{/if}
     {/each}
-    {#each long as { entry, column, span, line } (entry.id)}
+    {#each row.lanes as { entry, column, span, line } (entry.id)}
       <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={told(entry)} title={told(entry)}
         style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}>
         <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
@@ -209,7 +230,7 @@
         {#if dragged && !dragged.entry && dragged.from.start.slice(0, 10) === day}
           <div class="block draft" style:top="{px(wall(dragged.to.start) - wall(day))}px" style:height="{px(wall(dragged.to.end) - wall(dragged.to.start))}px"></div>
         {/if}
-        {#each laidOut(day, timed) as { entry, top, height, column, columns, span, ends } (entry.id)}
+        {#each grid[place]!.pieces as { entry, top, height, column, columns, span, ends } (entry.id)}
           {@const label = told(entry)}
           <button type="button" class={['block', { past: entry.end <= now, short: height < px(SHORT), cancelled: entry.isCancelled, draft: !entry.occurrence, ends: ends && isDraggable(entry), open: entry.id === edits.open?.id }]}
             data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={label} title={label}

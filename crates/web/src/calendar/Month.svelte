@@ -6,9 +6,11 @@
   import { atDay, atHour, format, localNow, wall } from '../lib/time';
   import { acrossDays } from './across.svelte';
   import { told, wholeDay, type Actions, type Entry } from './entries';
+  import FlagLink from './FlagLink.svelte';
   import type { Flag } from './flags';
-  import { lanes, type Lane } from './lanes';
+  import { layOutRow } from './lanes';
   import Marks from './Marks.svelte';
+  import More from './More.svelte';
 
   interface Props {
     /** Whole weeks. */
@@ -29,29 +31,6 @@
   /** How many lines a day has. */
   const lines = $derived(printing.isActive ? 3 : Math.max(3, Math.floor((height / weeks.length - HEAD) / ROW)));
 
-  /** Flags leave room for an event, and for how many more there are. */
-  const flagsOf = (day: string) => flags.filter((it) => it.day === day).slice(0, lines - 2);
-
-  /** What fits, and how many more each day has. */
-  function laidOut(week: string[]): { pieces: Lane[]; more: number[] } {
-    const taken = week.map((day) => flagsOf(day).map(() => true));
-    const pieces = lanes(week, entries, taken);
-    const more = week.map(() => 0);
-    // Where not all fit, the last line says how many more there are.
-    for (const at of week.keys()) {
-      if (taken[at]!.length <= lines) continue;
-      more[at] = pieces.filter((it) => it.line >= lines - 1 && it.column <= at && it.column + it.span > at).length;
-    }
-    const fits = ({ line, column, span }: Lane) =>
-      line < lines - 1 || (line < lines && more.slice(column, column + span).every((it) => it === 0));
-    const shown = pieces.filter(fits);
-    for (const piece of pieces) {
-      if (fits(piece) || piece.line !== lines - 1) continue;
-      for (let at = piece.column; at < piece.column + piece.span; at++) if (more[at] === 0) more[at] = 1;
-    }
-    return { pieces: shown, more };
-  }
-
   const weekday = format({ weekday: 'short' });
   const today = localNow().slice(0, 10);
   const isOther = (day: string) => day.slice(0, 7) !== month;
@@ -67,9 +46,10 @@
   </div>
   <div class="weeks" bind:clientHeight={height}>
     {#each weeks as week (week[0])}
-      {@const { pieces, more } = laidOut(week)}
+      {@const row = layOutRow(week, flags, entries, lines)}
       <div class="week">
         {#each week as day, column (day)}
+          {@const omitted = row.omitted[column]}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
           <div
             class="day" class:other={isOther(day)} class:today={day === today} class:over={across.isOver(day)}
@@ -78,10 +58,8 @@
           <button type="button" class="number" class:today={day === today} class:other={isOther(day)} style:grid-column={column + 1} aria-label={atDay(day)} onclick={() => showDay(day)}>
             {day.endsWith('-01') ? format({ month: 'short', day: 'numeric' }).format(wall(day)) : Number(day.slice(8))}
           </button>
-          {#each flagsOf(day) as flag, line (flag)}
-            <a class="flag" data-state={flag.state} href={flag.href} title={flag.text} style:grid-column={column + 1} style:grid-row={line + 2}>{flag.text}</a>
-          {/each}
-          {#each pieces.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
+          {#each row.flags[column]! as flag, line (line)}<FlagLink {flag} area="{line + 2} / {column + 1}" />{/each}
+          {#each row.lanes.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
             <button
               type="button" class="entry" class:filled={entry.isWholeDays || span > 1} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence}
               class:goes-on={goesOn} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
@@ -92,11 +70,7 @@
               <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
             </button>
           {/each}
-          {#if more[column]! > 0}
-            <button type="button" class="more" aria-label="{t.calendar.more(more[column]!)}, {atDay(day)}" style:grid-column={column + 1} style:grid-row={lines + 1} onclick={() => showDay(day)}>
-              {t.calendar.more(more[column]!)}
-            </button>
-          {/if}
+          {#if omitted}<More {day} {omitted} area="{omitted.line + 2} / {column + 1}" open={showDay} />{/if}
         {/each}
       </div>
     {/each}

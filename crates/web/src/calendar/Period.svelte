@@ -8,6 +8,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
   import Agenda from './Agenda.svelte';
   import { drafts } from './drafts.svelte';
   import { edits } from './edits.svelte';
+  import { isPart } from './effective';
   import { days as daysBetween, withExpected, type Actions } from './entries';
   import { filter } from './filter.svelte';
   import Hours from './Hours.svelte';
@@ -28,6 +29,8 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
     return all.length > 0 ? all : null;
   });
   const entries = $derived(withExpected(schedule.entries.filter((entry) => filter.passes(entry)), expected ?? []));
+  /** Without an event of the user's own, the calendar would look as if nothing took place at all. */
+  const looksEmpty = $derived(filter.isMine && schedule.isKnown && schedule.entries.every(({ occurrence }) => isPart(occurrence.uid)));
 
   let sheet: HTMLElement;
   // Browsers lay out what is out of sight only if somebody asks for its size.
@@ -56,12 +59,15 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
 <div class="period" class:ahead={!isShown} aria-busy={!schedule.isKnown && !schedule.problem} bind:this={sheet}>
   <p class="hidden" aria-live="polite">{spoken}</p>
   {#if schedule.problem || schedule.isCut}<p class="problem" role="alert">{schedule.problem ?? t.calendar.tooMany}</p>{/if}
+  {#if looksEmpty}
+    <p class="only-mine screen">{t.calendar.onlyMine} <button type="button" class="plain action" onclick={() => (filter.isMine = false)}>{t.calendar.showEveryone}</button></p>
+  {/if}
   {#if view === 'month'}
     <Month {days} month={first.slice(0, 7)} {entries} flags={schedule.flags} {actions} />
   {:else if view === 'list'}
     <div class="scroll-list">
       <Agenda {days} {entries} flags={schedule.flags} open={actions.open} />
-      {#if schedule.isKnown && entries.length === 0}<p class="empty">{t.calendar.noEvents}</p>{/if}
+      {#if schedule.isKnown && entries.length + schedule.flags.length === 0}<p class="empty">{t.calendar.noEvents}</p>{/if}
     </div>
   {:else}
     <Hours {days} {entries} flags={schedule.flags} {isShown} {actions} />

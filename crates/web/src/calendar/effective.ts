@@ -28,6 +28,9 @@ export const isAmendment = (uid: string): boolean => isPart(uid) && uid.includes
 /** Whether a UID belongs to one of this office's sign-off requests. The web calendar shows those as flags, not as events. */
 export const isSignOff = (uid: string): boolean => isPart(uid) && uid.includes('-sign-off-');
 
+/** Whether the node's title for a deadline or an amendment marks it as part of a first proposal. */
+export const isProposedPart = (title: string | undefined): boolean => title?.match(LABEL)?.[1] === 'Proposed';
+
 /** The ID of the policy that sets a meeting or deadline. */
 export const parentOf = (event: CalendarEvent): string | undefined => event['fasti:partOf']?.policy;
 

@@ -1,5 +1,5 @@
-// What calendars show: occurrences, with what is known of their rooms. A policy's meetings and deadlines are entries. Its
-// span of days is not: it runs for months, and would push all else away.
+// What calendars show: occurrences, with what is known of their rooms. A policy's meetings are entries, and its dates
+// become flags. Its span of days is neither: it runs for months, and would push all else away.
 
 import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
 import { login } from '../lib/session.svelte';
@@ -53,6 +53,7 @@ export interface Actions {
   add: (span: Span) => void;
   move: (entry: Entry, span: Span) => Promise<void>;
   showDay: (day: string) => void;
+  showList: (day: string) => void;
 }
 
 /** A new event is while it is a draft, and again once the node has it. */

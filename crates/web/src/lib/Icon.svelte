@@ -7,6 +7,7 @@
     check: 'M5 13l4 4L19 7',
     clock: `${circle(12, 12, 9)}M12 7v5l3 2`,
     door: 'M6 21V3h12v18M3 21h18M14 12v1',
+    flag: 'M5 21V4h14l-3 5 3 5H5',
     inbox: 'M3 13l3-8h12l3 8v6H3zM3 13h5l1 3h6l1-3h5',
     lock: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4',
     menu: 'M4 6h16M4 12h16M4 18h16',

@@ -1,11 +1,12 @@
 // The offices, calendars and rooms that there are: read once for all views.
 
-import type { Me, Office, OfficeList } from './answers';
+import type { Me, Office, OfficeList, PolicySettings } from './answers';
 import { palette } from './colours';
 import { reading, type Read } from './read.svelte';
 import { roomLabel } from './rooms';
 import { login } from './session.svelte';
 import { t } from './texts';
+import { isKnownZone } from './time';
 import type { CalendarInfo, Resource, Status } from './types';
 
 /** The calendar of events that name none. */
@@ -19,6 +20,7 @@ class Directory {
   #rooms!: Read<Resource[]>;
   #me!: Read<Me>;
   #known!: Read<Office[]>;
+  #dayZone!: Read<string>;
   status!: Read<Status>;
 
   /** To be called by the outermost component, before anything is asked of this. */
@@ -28,12 +30,15 @@ class Directory {
     this.status = reading(() => login.isKnown && '/v1/status', (it: Status) => it, undefined, STATUS_MS);
     this.#me = reading(() => login.isUser && '/v1/me', (me: Me) => me, () => false);
     this.#known = reading(() => login.isKnown && '/v1/offices', (list: OfficeList) => list.offices, () => false);
+    this.#dayZone = reading(() => login.isKnown && '/v1/policy-settings', (settings: PolicySettings) => settings.time_zone);
   }
 
   me = $derived.by(() => this.#me.value);
   isMe = (address: string) => address === this.me?.address || (this.me?.addresses?.includes(address) ?? false);
   /** Whether this office can change the network's settings. */
   isAdmin = $derived.by(() => this.offices.some(({ self, roles }) => self && roles.includes('admin')));
+  /** The time zone in which policies' days begin. Undefined until it is read, or if the browser does not know it. */
+  dayZone = $derived.by(() => (this.#dayZone.value && isKnownZone(this.#dayZone.value) ? this.#dayZone.value : undefined));
   rooms = $derived.by(() => this.#rooms.value ?? []);
   offices = $derived.by(() => [...(this.status.value?.members ?? [])].sort((a, b) => a.name.localeCompare(b.name)));
 

@@ -1,14 +1,11 @@
 // Where we are: what stands behind the #, so that the server knows of one page only. Dates and views are in it, so that
 // reloading, going back and sending the address to somebody work.
 
-import { login } from './session.svelte';
-
 class Route {
   /** Such as `['calendar', 'week', '2026-12-21']`. */
   parts = $state.raw<string[]>(read());
 
-  /** Users start on their own calendar. The administrator's token has none. */
-  view = $derived(this.parts[0] ?? (login.hasCalendar ? 'calendar' : 'today'));
+  view = $derived(this.parts[0] ?? 'today');
 
   /** The address that `parts` stands for. After a navigation, it lags behind `location.hash` until `hashchange`. */
   #hash = location.hash;

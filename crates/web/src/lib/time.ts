@@ -94,6 +94,9 @@ export const atMoment = (at: number | string): string => atWall(localAt(at));
 export const atZonedMoment = (at: number): string =>
   format({ year: 'numeric', month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit', timeZone: readersZone, timeZoneName: 'short' }).format(at);
 
+/** A moment's time of day in the reader's zone, which it names: `9:00 AM MST`. */
+export const atHourInZone = (at: number): string => format({ hour: 'numeric', minute: '2-digit', timeZone: readersZone, timeZoneName: 'short' }).format(at);
+
 /** A moment (RFC 3339) in the reader's zone, which it names: `Fri, Dec 25, 9:00 AM MST`. */
 export const atZoned = (moment: string): string =>
   format({ weekday: 'short', month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit', timeZone: readersZone, timeZoneName: 'short' }).format(new Date(moment));

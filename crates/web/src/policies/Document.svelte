@@ -17,7 +17,7 @@
   import Details from './Details.svelte';
   import EndedWork from './EndedWork.svelte';
   import { forms } from './forms.svelte';
-  import { readMidnight } from './midnight';
+  import { atDue, midnightOf } from './midnight';
   import { awaitsDecision, describeRequest } from './pending';
   import PeriodBadge from './PeriodBadge.svelte';
   import Periods from './Periods.svelte';
@@ -65,7 +65,6 @@
   const lastAmendment = $derived(amendmentDays.filter((from) => from <= day).at(-1));
   const nextAmendment = $derived(amendmentDays.find((from) => from > day));
   const current = $derived(versions.find(({ current }) => current));
-  const midnightOf = readMidnight();
 
   const conflicts = readConflicts(() => (login.mayEdit ? policy.uid : undefined));
   const cards = $derived(conflicts.all.filter(({ kind }) => kind !== 'approval' || !signing).filter((conflict) => !isCoveredBy(conflict, conflicts.all)));
@@ -130,7 +129,7 @@
       {/if}
       {#if owed}
         <p class="callout screen" class:urgent={owed.state === 'overdue'}>
-          <span>{(owed.state === 'overdue' ? t.reading.wasDue : t.reading.isDue)(atWall(owed.due, true))}</span>
+          <span>{(owed.state === 'overdue' ? t.reading.wasDue : t.reading.isDue)(atDue(owed.due))}</span>
           <a class="button small" class:primary={!isToReview} href={link('sign-off', owed.request)}>{t.needs.signOff}</a>
         </p>
       {/if}

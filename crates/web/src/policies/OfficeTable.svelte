@@ -8,12 +8,11 @@
   import { linkOf, type Row, type Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { STAGES, describeDue, describeProgress, isWell, stagesOf, worstOf } from './progress';
+  import { STAGES, describeDue, describeOffices, describeProgress, isWell, stagesOf, worstOf } from './progress';
 
   let { rows, offices, viewpoint }: { rows: Row[]; offices: OverviewOffice[]; viewpoint: Viewpoint } = $props();
 
   const LABELED_OFFICES_MAX = 6;
-  const NAMES_MAX = 4;
   /** These need no attention, so they do not accompany a warning. The evidence has them. */
   const RECEIPTS = [t.overview.stages.received, t.overview.stages.confirmed];
   const isDense = $derived(offices.length > LABELED_OFFICES_MAX);
@@ -46,7 +45,7 @@
               <th scope="row">
                 <a href={linkOf(row, viewpoint)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), ...describeDue(row, offices)].filter(Boolean).join(' · ')}</span>
-                <button type="button" class="worst" data-stage={worst.stage} onclick={() => (opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) })}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</button>
+                <button type="button" class="worst" data-stage={worst.stage} onclick={() => (opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) })}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {describeOffices(worst.names, offices.length)}</button>
               </th>
               {#each offices as column, place (column.office)}
                 {@const [stage] = stagesOf(row.progress[column.office])}

@@ -1,9 +1,11 @@
 <!-- All policies on a day, filtered: as a list, a table by office or a timeline. -->
 <script lang="ts">
   import type { PolicySettings } from '../lib/answers';
+  import { directory } from '../lib/directory.svelte';
   import { hasAllWords } from '../lib/matches';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
   import { t } from './texts';
   import { atWall, isDay, localNow } from '../lib/time';
   import { listRows } from './list.svelte';
@@ -54,14 +56,19 @@
   const draftsIn = (filter: string) => overview.drafts.filter((draft) => !picked && isFound(draft) && (filter === 'all' || (filter === 'pending' && draft.state === 'proposed')));
   const drafts = $derived(draftsIn(chosen.filter));
 
+  /** Policies bind no auditor, so an auditor's users read about the whole network. So does the table by office. */
+  const isAuditor = $derived(directory.offices.some(({ self, roles }) => self && roles.join() === 'auditor'));
+  const reader = $derived(chosen.office || (tab === 'compliance' || isAuditor ? '' : (login.now?.office ?? '')));
   const columns = $derived(overview.offices.filter(({ office }) => chosen.office === '' || office === chosen.office));
   const sorted = $derived(byUrgency(overview.rows, chosen.office));
   const found = $derived(sorted.filter(isFound));
-  const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office)) })));
+  const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office, reader)) })));
   const rows = $derived(groups.find(({ filter }) => filter === chosen.filter)!.rows);
-  const listed = $derived(tab === 'list' ? listRows(rows, day, chosen.office) : undefined);
+  const listed = $derived(tab === 'list' ? listRows(rows, day, reader) : undefined);
   const caption = $derived([t.overview.count(rows.length, atWall(day, true)), isAsKnown && t.review.asKnown, chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
   const isEmpty = $derived(overview.isComplete && !picked && overview.rows.length + overview.drafts.length === 0);
+  /** On a phone, the filters other than the search open on request. */
+  let showsFilters = $state(false);
 </script>
 
 <div class="tiles screen" hidden={isEmpty} role="group" aria-label={t.systems.state}>
@@ -71,8 +78,9 @@
     </button>
   {/each}
 </div>
-<div class="filters screen" hidden={isEmpty}>
+<div class="filters screen" class:open={showsFilters} hidden={isEmpty}>
   <input type="search" aria-label={t.policies.find} placeholder={t.policies.find} maxlength="60" bind:value={() => chosen.words, (words) => choose({ words })} />
+  <button type="button" class="opens-filters" class:action={chosen.office || picked} aria-expanded={showsFilters} onclick={() => (showsFilters = !showsFilters)}>{t.overview.moreFilters}</button>
   <select aria-label={t.network.office} value={chosen.office} onchange={({ currentTarget }) => choose({ office: currentTarget.value })}>
     <option value="">{t.terms.allOffices}</option>
     {#each overview.offices as { office, name } (office)}<option value={office}>{name}</option>{/each}
@@ -99,11 +107,11 @@
     </ul>
   </section>
 {/if}
-<p class="quiet" role="status" hidden={isEmpty}>{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
+<p class="quiet caption" role="status" hidden={isEmpty}>{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
 {#if rows.length > 0}
   {#key `${searched} ${chosen.filter} ${chosen.office} ${picked}`}
-    {#if listed}<PolicyList {listed} {viewpoint} office={chosen.office} words={searched} />
-    {:else if tab === 'timeline'}<Timeline {rows} {day} />
+    {#if listed}<PolicyList {listed} {viewpoint} {reader} offices={columns} words={searched} />
+    {:else if tab === 'timeline'}<Timeline {rows} {day} {reader} />
     {:else}<OfficeTable {rows} offices={columns} {viewpoint} />{/if}
   {/key}
 {:else if isComplete && drafts.length === 0}

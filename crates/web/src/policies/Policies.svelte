@@ -40,7 +40,7 @@
 {#if route.view === 'policies' && route.parts[1]}
   {#key route.parts[1]}<PolicyPage id={route.parts[1]} back={href(...list)} />{/key}
 {:else}
-  <header class="bar">
+  <header class="bar policies-bar">
     <h1>{t.policies.title}</h1>
     <nav class="tabs screen" aria-label={t.policies.title}>
       {#each Object.entries(TABS) as [view, name] (view)}<a href={tabHref(view)} aria-current={view === tab ? 'page' : undefined}>{name}</a>{/each}

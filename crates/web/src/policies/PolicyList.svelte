@@ -1,20 +1,46 @@
 <!-- The sortable list of policies, with each one's next date. -->
 <script lang="ts">
+  import type { OverviewOffice } from '../lib/answers';
   import { hasAllWords } from '../lib/matches';
   import { t } from './texts';
   import { atWall } from '../lib/time';
   import FoundPassage from './FoundPassage.svelte';
   import { COLUMNS, order, sortBy, type Column, type Listed } from './list.svelte';
-  import { linkOf, type Viewpoint } from './overview.svelte';
+  import { linkOf, type Row, type Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { matches } from './progress';
+  import { describeOffices, matches, standingOf } from './progress';
+  import { standingWord } from './status';
 
-  /** `office` and `words` are the filters, and can be empty. */
-  let { listed, viewpoint, office, words }: { listed: Listed[]; viewpoint: Viewpoint; office: string; words: string } = $props();
+  interface Props {
+    listed: Listed[];
+    viewpoint: Viewpoint;
+    /** The office whose standings are listed. Empty for the whole network. */
+    reader: string;
+    /** The offices that pass the filter. */
+    offices: OverviewOffice[];
+    words: string;
+  }
+  let { listed, viewpoint, reader, offices, words }: Props = $props();
 
   const direction = $derived(order.isDescending ? 'descending' : 'ascending');
   let pager = $state<{ rewind: () => void }>();
+
+  const namesWhere = (test: (office: string) => boolean) => offices.filter(({ office }) => test(office)).map(({ name }) => name);
+
+  /** Where a policy for other offices applies, such as "In force: New York". */
+  function describeElsewhere(row: Row): string {
+    const names = namesWhere((office) => standingOf(row, office) === row.standing);
+    if (row.standing === 'not_applicable' || names.length === 0) return '';
+    return `${standingWord(row.standing, row.stage)}: ${describeOffices(names, offices.length)}`;
+  }
+
+  /** Names the overdue offices, unless the reader's is one. */
+  function describeOverdue(row: Row): string {
+    if (matches(row, 'overdue', reader)) return t.overview.signOffOverdue;
+    const names = namesWhere((office) => matches(row, 'overdue', office));
+    return names.length === 0 ? '' : `${t.overview.signOffOverdue}: ${describeOffices(names, offices.length)}`;
+  }
 
   function sort(column: Column): void {
     sortBy(column);
@@ -38,6 +64,7 @@
         {#each page as { row, standing, next }, index (`${index} ${row.policy}`)}
           {@const isFoundInText = !hasAllWords(`${row.policy} ${row.title}`, words)}
           {@const link = linkOf(row, viewpoint, isFoundInText ? words : '')}
+          {@const overdue = describeOverdue(row)}
           <tr>
             <td data-column="number">{row.policy}</td>
             <th scope="row">
@@ -47,7 +74,8 @@
             </th>
             <td data-column="status">
               <PolicyState policy={row} {standing} />
-              {#if matches(row, 'overdue', office)}<span class="badge bad">{t.overview.signOffOverdue}</span>{/if}
+              {#if standing === 'not_applicable'}<span class="quiet">{describeElsewhere(row)}</span>{/if}
+              {#if overdue}<span class="badge bad">{overdue}</span>{/if}
             </td>
             <td data-column="start">{row.start ? atWall(row.start, true) : ''}</td>
             <td data-column="next">{#if next}<time datetime={next.date}>{atWall(next.date, true)}</time> <span class="quiet">{next.name}</span>{/if}</td>

@@ -14,6 +14,7 @@
   import Changes from './Changes.svelte';
   import { differencesOfEvents, requestName, type Difference } from './differences';
   import Differences from './Differences.svelte';
+  import { atDue } from './midnight';
   import { latestSignOff, numberedOf, owedBy, ownDuties } from './progress';
   import { attempt, pathOf, warn } from './requests';
 
@@ -73,7 +74,7 @@
 {#if duty}
   <section class="review task screen" aria-labelledby={id}>
     <header>
-      <h2 {id}>{t.review.signBy(atWall(duty.due, true))} {#if duty.state === 'overdue'}<span class="badge bad">{t.signOff.overdue}</span>{/if}</h2>
+      <h2 {id}>{t.review.signBy(atDue(duty.due))} {#if duty.state === 'overdue'}<span class="badge bad">{t.signOff.overdue}</span>{/if}</h2>
       {#if owed.length > 1}
         <select aria-label={t.signOff.request} bind:value={() => duty.request, (value) => route.replace('policies', route.parts[1]!, 'sign-off', value)}>
           {#each owed as { request: value } (value)}<option {value}>{requestName(value)}</option>{/each}

@@ -6,8 +6,10 @@
   import type { Row } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
+  import { standingOf } from './progress';
 
-  let { rows, day }: { rows: Row[]; day: string } = $props();
+  /** `reader` is the office whose standings are shown. Empty for the whole network. */
+  let { rows, day, reader }: { rows: Row[]; day: string; reader: string } = $props();
 
   let months = $state(3);
   let offset = $state(0);
@@ -63,11 +65,12 @@
         </div>
         <ul>
           {#each page as { row, dates, left, right }, place (place)}
+            {@const standing = standingOf(row, reader)}
             <li class="line">
-              <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} /></span>
+              <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} {standing} /></span>
               <div>
                 <div class="track" style:--now="{isInRange(day) ? percent(wall(day)) : -10}%">
-                  {#if right > left}<span class="bar-of" data-standing={row.standing} style:left="{left}%" style:width="{right - left}%"></span>{/if}
+                  {#if right > left}<span class="bar-of" data-standing={standing} style:left="{left}%" style:width="{right - left}%"></span>{/if}
                   {#each dates.filter(({ kind }) => kind !== 'edge') as { name, date, kind }, index (index)}<span class="marker {kind}" style:left="{percent(wall(date))}%" title="{name}: {atWall(date, true)}"></span>{/each}
                 </div>
                 <p class="dates quiet">{#each dates as { name, date, kind }, index (index)}<span>{#if kind !== 'edge'}<span class="marker {kind}"></span>{/if}{name}: {atWall(date, true)}</span>{/each}</p>

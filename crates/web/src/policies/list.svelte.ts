@@ -3,7 +3,9 @@
 import type { Standing } from '../lib/answers';
 import { readersLocale } from '../lib/texts';
 import { t } from './texts';
+import { dueTime, withMoment } from './midnight';
 import type { Row } from './overview.svelte';
+import { standingOf } from './progress';
 import { statusWords } from './status';
 
 export const COLUMNS = { number: t.policies.number, title: t.policies.name, status: t.systems.state, start: t.policies.first, next: t.overview.nextDate };
@@ -32,9 +34,10 @@ export function sortBy(column: Column): void {
 /** The rows as seen on a day, in the chosen order. With an office's key, only that office's standing and sign-offs count. */
 export function listRows(rows: Row[], day: string, office: string): Listed[] {
   const listed = rows.map((row) => {
-    const standing = row.progress[office]?.standing ?? row.standing;
+    const standing = standingOf(row, office);
     const isOver = standing === 'cancelled' || standing === 'superseded';
-    return { row, standing, next: isOver ? undefined : nextDate(row, day, office) };
+    const isForeign = office !== '' && !row.progress[office];
+    return { row, standing, next: isOver || isForeign ? undefined : nextDate(row, day, office) };
   });
   return listed.sort((a, b) => compareKeys(keyOf(a), keyOf(b)) || collator.compare(a.row.title, b.row.title));
 }
@@ -44,7 +47,7 @@ function nextDate({ start, end, deadlines, amendments = [], progress }: Row, day
   const dates = [
     { name: t.overview.takesEffect, date: start },
     ...amendments.map((date) => ({ name: t.overview.amendment, date })),
-    ...offices.map((own) => ({ name: t.terms.due, date: own?.dueOn })),
+    ...offices.map((own) => ({ name: withMoment(t.terms.due, dueTime(own?.dueOn ?? '')), date: own?.dueOn })),
     ...Object.entries(deadlines).map(([name, date]) => ({ name, date })),
     { name: t.policies.last, date: end },
   ];

@@ -29,6 +29,11 @@ export function worstOf(row: Row, offices: OverviewOffice[]): { stage: Stage; na
   return { stage, names: offices.filter((_, index) => stages[index] === stage).map(({ name }) => name) };
 }
 
+const NAMES_MAX = 4;
+
+/** Some offices' names, or their number if there are many. */
+export const describeOffices = (names: string[], total: number): string => (names.length > NAMES_MAX ? t.policies.heldBy(names.length, total) : names.join(', '));
+
 /** An office's stages in words, then its due date and standing if they differ from the row's. */
 export function describeProgress(row: Row, office: string): string[] {
   const { standing, dueOn } = row.progress[office] ?? {};
@@ -76,16 +81,24 @@ export const standingSignOff = (office?: OfficeDuties) => (owedBy(office).length
 export const FILTERS = ['all', 'current', 'overdue', 'missing', 'unsigned', 'pending'] as const;
 export type Filter = (typeof FILTERS)[number];
 
-const standingOf = (row: Row, office: string) => row.progress[office]?.standing ?? row.standing;
+const BINDING: Standing[] = ['in_force', 'upcoming', 'suspended'];
+
+/** A policy's standing at an office. Without one, it is the standing at the office that the policy binds most. */
+export function standingOf(row: Row, office: string): Standing {
+  const progress = row.progress[office];
+  if (progress) return progress.standing ?? row.standing;
+  return office !== '' && BINDING.includes(row.standing) ? 'not_applicable' : row.standing;
+}
+
 const OVER: Standing[] = ['ended', 'cancelled', 'superseded'];
 
-/** With an office's key, only that office's progress counts. */
-export function matches(row: Row, filter: Filter, office: string): boolean {
+/** With an office's key, only that office's progress counts. `reader` is the office whose standings the view shows. */
+export function matches(row: Row, filter: Filter, office: string, reader = office): boolean {
   if (office !== '' && !row.progress[office]) return false;
   const some = (test: (progress: Progress) => boolean) => (office === '' ? Object.values(row.progress).some(test) : test(row.progress[office]!));
   switch (filter) {
     case 'all': return true;
-    case 'current': return standingOf(row, office) === 'in_force';
+    case 'current': return standingOf(row, reader) === 'in_force';
     case 'overdue': return some(({ bits }) => (bits & OVERDUE) !== 0);
     case 'missing': return some(({ bits, standing }) => !(bits & RECEIVED) && standing !== 'not_applicable');
     case 'unsigned': return some(({ bits }) => (bits & (OPEN | OVERDUE)) !== 0);

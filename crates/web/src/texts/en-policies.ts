@@ -51,6 +51,7 @@ export default {
   },
   overview: {
     leastProgress: 'Least progress',
+    moreFilters: 'Filters',
     byOffice: 'By office',
     filters: {
       all: 'All policies',

@@ -1,4 +1,4 @@
-<!-- What people open in the morning: what needs them, what comes next, and what happened while they were away. -->
+<!-- Everyone's first screen: their duties and requests, the policies and policy dates of their office, their next events, and the news. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
   import AgendaList from '../calendar/Agenda.svelte';
@@ -14,11 +14,17 @@
   import { t } from '../lib/texts';
   import { atMoment, dayAfter, format, localNow, wall } from '../lib/time';
   import type { Conflict } from '../lib/types';
+  import InForce from './InForce.svelte';
   import type { Need } from './needs';
+  import OwnRequests from './OwnRequests.svelte';
+  import PolicyDates from './PolicyDates.svelte';
   import { readNews } from './since';
   import type { Waiting } from './waiting.svelte';
 
   let { waiting }: { waiting: Waiting } = $props();
+
+  /** How far ahead policy dates are listed. Events are listed only for today and tomorrow. */
+  const AHEAD_DAYS = 30;
 
   let now = $state(localNow());
   onMount(() => {
@@ -27,9 +33,9 @@
   });
   const today = $derived(now.slice(0, 10));
   const days = $derived([today, dayAfter(today)]);
-  const schedule = readSchedule(() => ({ from: today, to: dayAfter(today, 2) }), () => login.hasCalendar);
-  const next = $derived(schedule.entries.filter((it) => filter.passes(it) && !it.isCancelled && it.response !== 'declined' && it.end > now));
-  const flags = $derived(schedule.flags.filter((it) => days.includes(it.day)));
+  const schedule = readSchedule(() => ({ from: today, to: dayAfter(today, AHEAD_DAYS + 1) }), () => login.hasCalendar);
+  const isSoon = ({ start, end }: Entry) => end > now && start < dayAfter(today, days.length);
+  const next = $derived(schedule.entries.filter((it) => isSoon(it) && filter.passes(it) && !it.isCancelled && it.response !== 'declined'));
 
   const news = readNews(() => !login.isUser || (waiting.mine.agenda.askedAt > 0 && Boolean(directory.me)), (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid));
   /** A cached list belongs to an earlier visit. */
@@ -70,38 +76,47 @@
   <header>
     <h1>{format({ weekday: 'long', day: 'numeric', month: 'long' }).format(wall(today))}</h1>
   </header>
-  <section class="needs" aria-labelledby="needs">
-    <h2 id="needs" tabindex="-1" bind:this={heading}>{t.today.needsYou}</h2>
-    {#if waiting.problem}<p class="problem" role="alert">{waiting.problem}</p>{/if}
-    {#each waiting.needs as need (need.id)}{#if need.conflict}{@render card(need.conflict)}{:else}{@render task(need)}{/if}{/each}
-    {#if waiting.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
-    {#if waiting.isKnown && !waiting.problem && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
-    {#if login.isOperator && waiting.others.length > 0}
-      <details>
-        <summary>{t.today.waitForOthers(waiting.others.length)}</summary>
-        {#each waiting.others as conflict (conflict.id)}{@render card(conflict)}{/each}
-      </details>
-    {/if}
-    {#if 'Notification' in window}
-      <label class="check quiet"><input type="checkbox" checked={waiting.notifies} onchange={() => waiting.toggle()} /> {t.today.notify}</label>
-    {/if}
-  </section>
-  <section class="next" aria-labelledby="next">
-    <h2 id="next">{t.today.next}</h2>
-    {#if schedule.problem}<p class="problem" role="alert">{schedule.problem}</p>{/if}
-    <AgendaList {days} entries={next} {flags} {open} {call} />
-    {#if schedule.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
-    {#if schedule.isKnown && next.length + flags.length === 0}<p class="empty">{t.today.free}</p>{/if}
-  </section>
-  {#if happened.length > 0}
-    <section class="since" aria-labelledby="since">
-      <h2 id="since">{t.today.since}</h2>
-      <ul>
-        {#each happened as it, index (index)}
-          <li><a href={it.href}>{it.text}</a> <time class="quiet">{atMoment(it.time)}</time></li>
-        {/each}
-      </ul>
-      {#if news.value?.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
+  <div>
+    <section class="needs" aria-labelledby="needs">
+      <h2 id="needs" tabindex="-1" bind:this={heading}>{t.today.needsYou}</h2>
+      {#if waiting.problem}<p class="problem" role="alert">{waiting.problem}</p>{/if}
+      {#each waiting.needs as need (need.id)}{#if need.conflict}{@render card(need.conflict)}{:else}{@render task(need)}{/if}{/each}
+      {#if waiting.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
+      {#if waiting.isKnown && !waiting.problem && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
+      {#if login.isOperator && waiting.others.length > 0}
+        <details>
+          <summary>{t.today.waitForOthers(waiting.others.length)}</summary>
+          {#each waiting.others as conflict (conflict.id)}{@render card(conflict)}{/each}
+        </details>
+      {/if}
+      {#if 'Notification' in window}
+        <label class="check quiet"><input type="checkbox" checked={waiting.notifies} onchange={() => waiting.toggle()} /> {t.today.notify}</label>
+      {/if}
     </section>
-  {/if}
+    <OwnRequests />
+  </div>
+  <div class="of-office">
+    {#if schedule.problem}<p class="problem" role="alert">{schedule.problem}</p>{/if}
+    {#if schedule.isCut}<p class="note">{t.calendar.incomplete}</p>{/if}
+    <PolicyDates {schedule} days={AHEAD_DAYS} {call} />
+    <InForce {now} />
+  </div>
+  <div>
+    <section class="next" aria-labelledby="next">
+      <h2 id="next">{t.today.next}</h2>
+      <AgendaList {days} entries={next} {open} {call} />
+      {#if schedule.isKnown && next.length === 0}<p class="empty">{t.today.free}</p>{/if}
+    </section>
+    {#if happened.length > 0}
+      <section class="since" aria-labelledby="since">
+        <h2 id="since">{t.today.since}</h2>
+        <ul>
+          {#each happened as it, index (index)}
+            <li><a href={it.href}>{it.text}</a> <time class="quiet">{atMoment(it.time)}</time></li>
+          {/each}
+        </ul>
+        {#if news.value?.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
+      </section>
+    {/if}
+  </div>
 </div>

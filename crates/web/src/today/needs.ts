@@ -9,6 +9,7 @@ import { writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
+import { atDue } from '../policies/midnight';
 
 export interface Choice {
   label: string;
@@ -41,7 +42,7 @@ export function needOfDuty(duty: UserDuty): Need {
     case 'sign_off': {
       const isUrgent = (duty.days_left ?? 0) < 0;
       const amendment = duty.request === 'original' ? '' : ` ${t.needs.ofAmendment(atWall(duty.request ?? '', true))}`;
-      return { id, title, isUrgent, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atWall(duty.due ?? '', true)) + amendment, choices: [open(t.needs.signOff)] };
+      return { id, title, isUrgent, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atDue(duty.due ?? '')) + amendment, choices: [open(t.needs.signOff)] };
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);

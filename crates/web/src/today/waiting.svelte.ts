@@ -41,8 +41,6 @@ export class Waiting {
 
   isKnown = $derived.by(() => this.#duties.askedAt > 0 && (!login.isUser || this.mine.agenda.value !== undefined));
 
-  hasRequests = $derived.by(() => this.#duties.value?.duties.some(({ kind }) => kind === 'approve') ?? false);
-
   isCut = $derived.by(() => this.mine.isCut || [this.#duties, this.#others].some((read) => read.value?.next !== undefined));
 
   problem = $derived.by(() => this.#duties.problem ?? this.mine.agenda.problem);
