@@ -232,6 +232,7 @@ test('the review predicts each office’s due date, and the table shows what is 
   await expect(page.getByText('Overdue: Denver')).toBeInViewport({ ratio: 1 });
   // Boston joined later, so Denver's earlier date is not its own.
   const due = new Date(sign_offs.find(({ name }: { name: string }) => name === 'Boston').due).toLocaleDateString('en-US', { dateStyle: 'medium', timeZone: 'UTC' });
+  await author.button('Filters').click();
   await page.getByRole('combobox', { name: 'Office' }).selectOption('Boston');
   await expect(page.getByRole('rowheader')).toContainText(`Due ${due}`);
 });
