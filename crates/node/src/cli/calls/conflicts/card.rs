@@ -195,7 +195,8 @@ pub(super) fn marked(texts: &[&str], nth: usize) -> String {
 /// Whether each word of one text differs. A text's *middle* is the part between the start and the end that all texts share. A word
 /// differs if it is in the middle, and another text's middle lacks it.
 ///
-/// If the middles have the same words in another order, as in "Ana or Ben" and "Ben or Ana", the whole middle differs.
+/// If the middles have the same words in another order, as in "Ana or Ben" and "Ben or Ana", the whole middle differs. So does a
+/// rewritten one, which would otherwise be chopped at each "the" that both happen to have.
 fn differing(texts: &[Vec<&str>], nth: usize) -> Vec<bool> {
     let own = &texts[nth];
     let shortest = texts.iter().map(Vec::len).min().unwrap_or_default();
@@ -210,10 +211,21 @@ fn differing(texts: &[Vec<&str>], nth: usize) -> Vec<bool> {
     let is_reordered = middles.iter().all(|words| *words == middles[nth]);
 
     let mut differs = vec![false; own.len()];
-    for at in prefix..own.len() - suffix {
-        differs[at] = is_reordered || middles.iter().any(|words| !words.contains(&own[at]));
+    let middle = prefix..own.len() - suffix;
+    for at in middle.clone() {
+        differs[at] = middles.iter().any(|words| !words.contains(&own[at]));
+    }
+    if is_reordered || is_rewritten(&differs[middle.clone()]) {
+        differs[middle].fill(true);
     }
     differs
+}
+
+/// Whether most of these words differ, in more than two separate places.
+fn is_rewritten(differs: &[bool]) -> bool {
+    let words = differs.iter().filter(|differs| **differs).count();
+    let places = differs.chunk_by(|first, second| first == second).filter(|run| run[0]).count();
+    places > 2 && 2 * words > differs.len()
 }
 
 fn days(CardDays { first, last, .. }: &CardDays) -> String {
@@ -255,5 +267,24 @@ fn local(time: &CardTime, text: &str, reader: &Zone) -> Option<DateTime> {
     match &time.zone {
         Some(zone) => Some(reader.to_local(Zone::iana(zone)?.to_timestamp(own)?)),
         None => Some(own),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn brackets(texts: [&str; 2]) -> String {
+        marked(&texts, 0).replace(&format!("{BOLD}"), "").replace(&format!("{BOLD:#}"), "")
+    }
+
+    #[test]
+    fn small_edits_are_marked_by_word_and_a_rewrite_whole() {
+        let edits = ["Pay 20 dollars within 5 days.", "Pay 30 dollars within 9 days."];
+        assert_eq!(brackets(edits), "Pay [20] dollars within [5] days.");
+
+        let rewrite =
+            ["Take the train wherever the journey is short.", "Rent a car at the airport."];
+        assert_eq!(brackets(rewrite), "[Take the train wherever the journey is short.]");
     }
 }
