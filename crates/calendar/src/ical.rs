@@ -233,7 +233,8 @@ pub(crate) fn preserved(event: &Object) -> Component {
     let components = kept::components(event, &kept::restore(event, &|_| true));
     let mut calendar = Component::new("VCALENDAR");
     let own_zones = StoredCache::default().of(event);
-    let definitions = definitions(event, &components, &own_zones, &mut BTreeSet::new());
+    let start = first_time(event).unwrap_or(ANY_EVENT);
+    let definitions = definitions(start, &components, &own_zones, &mut BTreeSet::new());
     calendar.components = definitions.into_iter().map(Cow::into_owned).collect();
     calendar.components.extend(components);
     calendar
@@ -312,17 +313,23 @@ pub fn write(events: &[Object]) -> String {
     let mut text = String::new();
     let calendar_lines =
         if let [event] = events { kept::calendar_lines(event) } else { Vec::new() };
-    let mut writer = Writer::with(calendar_lines, &mut text);
+    let earliest = events.iter().filter_map(first_time).min().unwrap_or(ANY_EVENT);
+    let mut writer = Writer::with(calendar_lines, earliest, &mut text);
     events.iter().for_each(|event| writer.add(event, &mut text));
     writer.end(&mut text);
     text
 }
+
+/// The time from which zones are defined if a file's earliest event is unknown. Definitions begin a year before it.
+const ANY_EVENT: DateTime = DateTime::constant(1971, 1, 3, 0, 0, 0, 0);
 
 /// Writes an iCalendar file one event at a time, so that the events need not all be in memory.
 #[derive(Debug)]
 pub struct Writer {
     /// The zones that are already defined. Each definition precedes the first event that uses it.
     zones: BTreeSet<String>,
+    /// A zone is defined once, so its definition must also cover the earlier events that follow in the file.
+    earliest: DateTime,
     own_zones: StoredCache,
 }
 
@@ -331,17 +338,17 @@ impl Writer {
     pub fn begin(properties: &[(&str, &str)], out: &mut String) -> Self {
         let lines =
             properties.iter().map(|(name, text)| Line::new(name, &[], &values::escaped(text)));
-        Self::with(lines.collect(), out)
+        Self::with(lines.collect(), ANY_EVENT, out)
     }
 
-    fn with(lines: Vec<Line>, out: &mut String) -> Self {
+    fn with(lines: Vec<Line>, earliest: DateTime, out: &mut String) -> Self {
         let mut calendar = Component::new("VCALENDAR");
         calendar.put("VERSION", "2.0");
         calendar.put("PRODID", "-//Fasti//Fasti//EN");
         calendar.lines.extend(lines);
         calendar.write(out);
         out.truncate(out.len() - END.len());
-        Self { zones: BTreeSet::new(), own_zones: StoredCache::default() }
+        Self { zones: BTreeSet::new(), earliest, own_zones: StoredCache::default() }
     }
 
     /// Appends an event, task or journal entry to `out`, after any zone definitions that it needs and the file lacks.
@@ -354,7 +361,8 @@ impl Writer {
         let event = free.as_ref().unwrap_or(event);
         let own_zones = self.own_zones.of(event);
         let components = components(event, &own_zones);
-        let definitions = definitions(event, &components, &own_zones, &mut self.zones);
+        let start = first_time(event).map_or(self.earliest, |own| own.min(self.earliest));
+        let definitions = definitions(start, &components, &own_zones, &mut self.zones);
         definitions
             .iter()
             .map(Cow::as_ref)
@@ -433,15 +441,19 @@ fn undisguise_attachments(component: &mut Component) {
     component.components.iter_mut().for_each(undisguise_attachments);
 }
 
-/// The definitions of the zones that these components use. Skips the names in `written`, and adds the others to it.
+/// The local start of an event, or else a task's due time.
+fn first_time(event: &Object) -> Option<DateTime> {
+    values::parse_local(event.get("start").or_else(|| event.get("due"))?.as_str()?)
+}
+
+/// The definitions of the zones that these components use, from `start` on. Skips the names in `written`, and adds the
+/// others to it.
 fn definitions<'a>(
-    event: &Object,
+    start: DateTime,
     components: &[Component],
     own_zones: &'a [Arc<Stored>],
     written: &mut BTreeSet<String>,
 ) -> Vec<Cow<'a, Component>> {
-    let start = event.get("start").and_then(Value::as_str).and_then(values::parse_local);
-    let start = start.unwrap_or(DateTime::constant(1970, 1, 1, 0, 0, 0, 0));
     let mut found = Vec::new();
     // Timestamps are in UTC, whatever zone they name.
     let is_time = |line: &&Line| !matches!(line.name.as_str(), "DTSTAMP" | "LAST-MODIFIED");

@@ -406,3 +406,41 @@ fn events_have_what_recurring_ical_events_finds_in_them() {
     }
     println!("compared: {EVENTS} events with {occurrences} occurrences");
 }
+
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn every_exported_zone_has_the_offsets_of_zoneinfo() {
+    let event = |zone: &str, year: i16| {
+        let start = format!("{year}-02-01T09:00:00");
+        let event = json!({ "@type": "Event", "uid": start, "start": start, "timeZone": zone });
+        event.as_object().cloned().unwrap()
+    };
+    let mut cases = Vec::new();
+    for name in jiff::tz::TimeZoneDatabase::bundled().available() {
+        let zone = name.as_str();
+        let alone = fasti_calendar::ical::write(&[event(zone, 2027)]);
+        cases.push(json!({ "zone": zone, "ics": alone, "from": 2027, "to": 2058 }));
+
+        // A feed defines each zone once, before it knows of its older events.
+        let mut feed = String::new();
+        let mut writer = fasti_calendar::ical::Writer::begin(&[], &mut feed);
+        writer.add(&event(zone, 2027), &mut feed);
+        writer.add(&event(zone, 1975), &mut feed);
+        writer.end(&mut feed);
+        cases.push(json!({ "zone": zone, "ics": feed, "from": 1975, "to": 2030 }));
+    }
+    assert!(cases.len() > 1000);
+
+    // Rules go on after the years from which they were derived.
+    for zone in ["America/Denver", "Asia/Jerusalem", "America/Santiago", "Africa/Cairo"] {
+        let ics = fasti_calendar::ical::write(&[event(zone, 1955)]);
+        cases.push(json!({ "zone": zone, "ics": ics, "from": 1955, "to": 2150 }));
+    }
+
+    let answers = crate::oracle::ask("zones.py", cases.iter().cloned());
+    let wrong: Vec<String> = (cases.iter().zip(answers))
+        .filter(|(_, times)| *times != json!([]))
+        .map(|(case, times)| format!("{} from {}: {times}", case["zone"], case["from"]))
+        .collect();
+    assert!(wrong.is_empty(), "{} definitions differ:\n{}", wrong.len(), wrong.join("\n"));
+}
