@@ -7,7 +7,8 @@ Documented, in the reference or the models of the SDK:
 - Delta needs a window, which its links carry on, and takes no `$select`, `$expand` or `$filter`.
 - `cancelledOccurrences` (`OID.{master}.{day}`) needs `$select`; `exceptionOccurrences` needs `$select` and `$expand`,
   and has the fields selected for the master. Both come only with a GET of the master.
-- The US government clouds have neither (`v1.0-Fairfax.csdl` in microsoftgraph/msgraph-metadata).
+- The US government clouds have neither, nor `occurrenceId` (`v1.0-Fairfax.csdl` in microsoftgraph/msgraph-metadata).
+  The global schema lacks `occurrenceId` too, but the reference's examples have it.
 - `iCalUId` is read-only and differs for each occurrence. `transactionId` guards a retry, and can't be changed.
 - Times come in UTC and bodies as HTML, unless `Prefer` says otherwise. Whole days go from midnight to midnight.
 - `startDate` is the day of `start`. Fields that a pattern ignores are still checked, and answered with fillers.
@@ -73,6 +74,7 @@ from service import Answer, Invalid, Refusal, Request, Service, check_client, nu
 SCOPE = "https://graph.microsoft.com/.default"
 WINDOW = ["startdatetime", "enddatetime"]
 SHAPING = ["$select", "$expand"]
+GLOBAL_ONLY = ["exceptionOccurrences", "cancelledOccurrences", "occurrenceId"]
 PAGING = ["$top", "$skip"]
 SLIM = ("@odata.etag", "id", "seriesMasterId", "type", "start", "end")
 # These concern only the owner, so no attendee hears of them.
@@ -123,9 +125,10 @@ class Microsoft(Service):
         if without(request.query, parameters) or len(request.query) < len(request.pairs):
             raise Refusal(400, "ErrorInvalidUrlQuery", f"This takes only {', '.join(parameters)}, each once.")
         shape = ",".join(request.query.get(name, "") for name in SHAPING)
-        if self.switches["government_cloud"] and (found := re.search("(exception|cancelled)Occurrences", shape)):
+        if self.switches["government_cloud"] and (found := re.search("(?i)" + "|".join(GLOBAL_ONLY), shape)):
             raise Refusal(400, "RequestBroker--ParseUri", f"There is no field {found[0]}.")
         view = View(request, of_events=bool(rest))
+        view.undeclared = GLOBAL_ONLY if self.switches["government_cloud"] else []
         named = [calendar.find(rest[1])] if len(rest) > 1 and rest[0].lower() == "events" else []
         body = method(request, view, calendar, *named)
         if body is None:
@@ -332,6 +335,7 @@ class View:
         applied = ", ".join(f'{name}="{value}"' for name, value in heeded.items())
         self.applied = {"Preference-Applied": applied} if applied else {}
         self.property_ids, self.selected, self.selected_of_exceptions = [], {"*"}, None
+        self.undeclared = []
         if of_events:
             self.read_options(request.query)
 
@@ -363,7 +367,7 @@ class View:
         return self.fields(item, SLIM if item.type == "occurrence" else {"*"})
 
     def fields(self, event, selected):
-        body = event.shown(self.zone_name, self.body_type)
+        body = without(event.shown(self.zone_name, self.body_type), self.undeclared)
         if "*" in selected:
             return without(body, {"originalStart", "cancelledOccurrences"} - selected)
         return only(body, {"@odata.etag", "id", *selected})

@@ -14,7 +14,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use fasti_calendar::{Object, Zone};
-use jiff::civil::{Date, DateTime};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::{Timestamp, ToSpan as _};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ const PROPERTIES: &str = "singleValueExtendedProperties";
 const PREFER: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"text\"";
 const PREFER_HTML: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"html\"";
 const FIELDS: &str = "subject,body,location,start,end,isAllDay,isCancelled,showAs,sensitivity,recurrence,type,\
-                      originalStartTimeZone,occurrenceId,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting,\
+                      originalStartTimeZone,originalStart,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting,\
                       isDraft,hideAttendees";
 /// Days around a series' start whose occurrences confirm an assumed time zone.
 const ZONE_SAMPLE: DaysAround = DaysAround { before: 1, after: 370 };
@@ -165,9 +165,11 @@ impl Service for Microsoft {
             id.date(),
             OCCURRENCE_SEARCH,
         );
+        let Some(main) = series.event.as_ref().map(|event| &event.main) else { return Ok(None) };
         let mut found = None;
         let look = |instance: &Value| {
-            if day_of(&instance["occurrenceId"]) == Ok(id.date()) {
+            // An unchanged occurrence has the zone of its series.
+            if self.regular_day(instance, instance, main) == Ok(id.date()) {
                 found = Some(instance.clone());
             }
             Ok(())
@@ -372,13 +374,16 @@ impl Microsoft {
             series.start.date(),
             ZONE_SAMPLE,
         );
+        let planned = series::planned_days(series);
+        let is_planned = |start: DateTime| {
+            start.time() == series.start.time() && planned.contains(&start.date())
+        };
         let mut same = 0;
         let mut different = 0;
         let compare = |instance: &Value| {
             if instance["type"] == "occurrence" {
-                let expected = day_of(&instance["occurrenceId"])?.to_datetime(series.start.time());
                 let found = self.item(instance, Some(series))?.fields.map(|fields| fields.start);
-                if found == Some(expected) {
+                if found.is_some_and(is_planned) {
                     same += 1;
                 } else {
                     different += 1;
@@ -388,6 +393,35 @@ impl Microsoft {
         };
         self.for_each_item(format!("{url}&$select={FIELDS}"), compare).await?;
         Ok(same > 0 && different == 0)
+    }
+
+    /// The day that a series' rule gives an occurrence, even if it was moved. `master` names the zone of an all-day series.
+    ///
+    /// Graph's schemas declare `originalStart`, but not `occurrenceId`. So only the one request whose documentation has
+    /// the latter selects it.
+    fn regular_day(
+        &self,
+        instance: &Value,
+        master: &Value,
+        series: &Fields,
+    ) -> Result<Date, EventError> {
+        if instance["occurrenceId"].is_string() {
+            return day_of(&instance["occurrenceId"]);
+        }
+        let original: Timestamp =
+            text(&instance["originalStart"]).parse().map_err(|_| EventError::NoOccurrenceId)?;
+
+        let in_utc = Zone::utc().to_local(original);
+        let is_all_day = series.zone.is_none();
+        if is_all_day && is_midnight(in_utc) {
+            return Ok(in_utc.date());
+        }
+
+        // Outlook's rules for a zone can differ from IANA's, so this takes the nearest day at the series' time.
+        let named = || zone_names(master).into_iter().find_map(zone);
+        let clock = series.clock().or_else(named).unwrap_or_else(|| self.zone.clone());
+        let until_noon = Time::constant(12, 0, 0, 0).duration_since(series.start.time());
+        Ok(clock.to_local(original).saturating_add(until_noon).date())
     }
 
     /// The URL of a list that goes from some days before a day to some after it.
@@ -436,7 +470,7 @@ impl Microsoft {
 
         let time = series.start.time();
         for exception in list(&event["exceptionOccurrences"]) {
-            let id = day_of(&exception["occurrenceId"])?.to_datetime(time);
+            let id = self.regular_day(exception, event, &series)?.to_datetime(time);
             let item = self.item(exception, Some(&series))?;
             stored.exceptions.insert(id, item.id.clone());
             stored.set(id, item);

@@ -74,6 +74,48 @@ fn occurrences_sync_both_ways_in_a_government_cloud() {
     becomes(node, || deliveries().contains("over 5 years away"), true);
 }
 
+#[test]
+#[ignore = "needs packages from PyPI: .ci/test has them"]
+fn a_government_cloud_keeps_each_occurrence_on_its_day_far_from_utc() {
+    let outlook = StandIn::start(Service::Microsoft, 1000, tmp()).unwrap();
+    outlook.control(&json!({ "government_cloud": true })).unwrap();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    outlook.add_to(node, &OFTEN).unwrap();
+
+    for (zone, hour, is_all_day) in [
+        ("Pacific/Guam", 8, false),
+        ("Pacific/Honolulu", 22, false),
+        ("Pacific/Kiritimati", 0, true),
+        ("Pacific/Honolulu", 0, true),
+    ] {
+        let at = |after: i64| day(after).at(hour, 0, 0, 0).to_string();
+        let end = if is_all_day { at(1) } else { day(0).at(hour, 30, 0, 0).to_string() };
+        let range = json!({ "type": "numbered", "startDate": day(0).to_string(), "numberOfOccurrences": 4 });
+        let series = json!({
+            "subject": "Review",
+            "isAllDay": is_all_day,
+            "start": { "dateTime": at(0), "timeZone": zone },
+            "end": { "dateTime": end, "timeZone": zone },
+            "recurrence": { "pattern": { "type": "daily", "interval": 7 }, "range": range },
+        });
+        let (id, uid) = organize(&outlook, &series);
+        let occurrences = instances(&outlook, &id);
+        assert!(outlook.edit(&occurrences[1].1, &Edit::Title("Kickoff".into())));
+        let expected = json!({ at(7): { "title": "Kickoff" } });
+        becomes(node, || event(node, &uid)["recurrenceOverrides"].take(), expected);
+
+        write(
+            node,
+            "PATCH",
+            &uid,
+            json!({ "recurrenceOverrides": { at(14): { "excluded": true } } }),
+        );
+        let kept = [0, 1, 3].map(|week| occurrences[week].clone());
+        becomes(node, || instances(&outlook, &id), kept);
+    }
+}
+
 fn start(is_government_cloud: bool) -> Synced {
     let outlook = StandIn::start(Service::Microsoft, 1000, tmp()).unwrap();
     outlook.control(&json!({ "government_cloud": is_government_cloud })).unwrap();

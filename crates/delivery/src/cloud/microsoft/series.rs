@@ -16,7 +16,7 @@ use jiff::civil::Date;
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
-use super::{DaysAround, FIELDS, Microsoft, PROPERTIES, day_of, own_properties};
+use super::{DaysAround, FIELDS, Microsoft, PROPERTIES, own_properties};
 use crate::cloud::api::{list, path_of, text};
 use crate::cloud::event::Fields;
 use crate::cloud::{Service as _, Stored, remote_conflict};
@@ -47,14 +47,14 @@ impl Microsoft {
             return self.read_item(id).await;
         }
 
-        let select = format!("{FIELDS},createdDateTime,{EXCEPTIONS},{DELETED}");
+        let select = format!("{FIELDS},createdDateTime,occurrenceId,{EXCEPTIONS},{DELETED}");
         let expand = format!("{EXCEPTIONS},{}", own_properties());
         let url = self.api.url(&path_of(id), &[("$select", &select), ("$expand", &expand)]);
         match self.api.get(url).await {
             Err(DeliveryError::Status { response, .. })
                 if response.status == StatusCode::BAD_REQUEST =>
             {
-                // If the request fails without the two members as well, they were not the cause.
+                // If the request fails without those members as well, they were not the cause.
                 let event = self.read_item(id).await?;
                 self.lacks_occurrence_lists.store(true, Ordering::Relaxed);
                 Ok(event)
@@ -121,9 +121,8 @@ impl Microsoft {
     ) -> Result<(), DeliveryError> {
         let id = text(&event["id"]).to_owned();
         let planned = planned_days(series);
-        let first = series.start.date();
-        let last = planned.last().copied().unwrap_or(first);
-        let instances = self.list_instances(&id, first, last).await?;
+        let last = planned.last().copied().unwrap_or(series.start.date());
+        let instances = self.list_instances(event, series, last).await?;
         let exceptions = self.read_exceptions(Vec::from_iter(instances.exception_ids)).await?;
 
         // A change between two pages can hide an occurrence, which would count as deleted.
@@ -138,28 +137,28 @@ impl Microsoft {
         Ok(())
     }
 
-    /// Lists only IDs, without any content.
+    /// Lists only IDs and regular days, without any content.
     async fn list_instances(
         &self,
-        id: &str,
-        first: Date,
+        master: &Value,
+        series: &Fields,
         last: Date,
     ) -> Result<Instances, DeliveryError> {
-        let path = format!("{}/instances", path_of(id));
+        let path = format!("{}/instances", path_of(text(&master["id"])));
         let end = last.saturating_add(MARGIN_DAYS.days());
-        let mut from = first.saturating_sub(MARGIN_DAYS.days());
+        let mut from = series.start.date().saturating_sub(MARGIN_DAYS.days());
 
         let mut instances = Instances::default();
         while from < end {
             let url = self.url_around(&path, from, DaysAround { before: 1, after: LIST_DAYS });
             let add = |instance: &Value| {
-                instances.days.insert(day_of(&instance["occurrenceId"])?);
+                instances.days.insert(self.regular_day(instance, master, series)?);
                 if instance["type"] == "exception" {
                     instances.exception_ids.insert(text(&instance["id"]).to_owned());
                 }
                 Ok(())
             };
-            self.for_each_item(format!("{url}&$select=id,type,occurrenceId"), add)
+            self.for_each_item(format!("{url}&$select=id,type,originalStart"), add)
                 .await?
                 .ok_or_else(remote_conflict)?;
             from = from.saturating_add(LIST_DAYS.days());
@@ -182,7 +181,7 @@ impl Microsoft {
 }
 
 /// The days of a series by its rule, up to its [`horizon`].
-fn planned_days(series: &Fields) -> BTreeSet<Date> {
+pub(super) fn planned_days(series: &Fields) -> BTreeSet<Date> {
     let last = horizon(series);
     let mut planned = BTreeSet::new();
     for rule in series.recurrence.rules.iter().filter_map(|rule| Rule::from_json(rule, "").ok()) {
