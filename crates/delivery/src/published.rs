@@ -5,6 +5,8 @@
 //! *receipt* with the feed's last version, which the next poll compares with. Erasing an event leaves a *remainder* in its
 //! receipt, so that the feed does not bring it back. A *finding* is an error or warning from parsing the feed.
 
+mod identity;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +35,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
+use self::identity::adopt_known_uids;
 use crate::Report;
 use crate::error::{DeliveryError, FeedError, ImportError};
 use crate::http::{self, Answer, Http};
@@ -41,6 +44,9 @@ use crate::reach::Reach;
 use crate::target::{TargetError, Timeout, parse_options};
 
 pub(crate) const EXAMPLE: &str = "webcal://calendars.example.org/holidays.ics";
+
+/// The member with an event's UID in the feed, which differs from the one in Fasti.
+const KNOWN_AS: &str = "fasti:uid";
 
 /// Enough for the 100,000 events that a network is designed for, at about 300 bytes each.
 const BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -230,45 +236,11 @@ fn describe(summary: &Summary) -> Option<String> {
     Some(lines.join(". "))
 }
 
-/// Gives events without a UID the one that they are known by.
-///
-/// The parser generates a UID for such an event, which ends in [`NO_UID`]. Release 0.1 derived it from all the event's lines, so
-/// the generated UID can differ from the stored one. Without this step, the event would be canceled and imported a second time.
-fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
-    let text = |event: &Object, name: &str| {
-        event.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
-    };
-    let current: BTreeSet<String> = events.iter().map(|event| text(event, "uid")).collect();
-
-    // The generated UIDs that the feed no longer yields, by the identity of their events.
-    let mut former: BTreeMap<_, Vec<String>> = BTreeMap::new();
-    let mut taken = BTreeSet::new();
-    let active = known.values().filter(|known| !Status::has_cancellation(&known.event));
-    for Known { event, .. } in active {
-        // The event's UID in the feed, which differs from the one in Fasti.
-        let uid = text(event, "fasti:uid");
-        if current.contains(&uid) {
-            taken.insert(uid);
-        } else if uid.ends_with(NO_UID) {
-            former.entry(feed_identity(event)).or_default().push(uid);
-        }
-    }
-
-    for event in events {
-        let uid = text(event, "uid");
-        if uid.ends_with(NO_UID)
-            && !taken.contains(&uid)
-            && let Some(uid) = former.get_mut(&feed_identity(event)).and_then(Vec::pop)
-        {
-            event.insert("uid".into(), json!(uid));
-        }
-    }
-}
-
-/// What an erasure leaves of an event: enough to recognize one without a UID of its own.
-fn remainder(event: &Object) -> Value {
-    match event.get("fasti:uid").and_then(Value::as_str).filter(|uid| uid.ends_with(NO_UID)) {
-        Some(uid) => json!({ "fasti:uid": uid, IDENTITY: feed_identity(event), ERASED: true }),
+/// What an erasure leaves of an event: enough to recognize it, if its UID does not.
+fn remainder(event: &Object, has_changing_uid: bool) -> Value {
+    match event.get(KNOWN_AS).and_then(Value::as_str).filter(|uid| uid.ends_with(NO_UID)) {
+        Some(uid) => json!({ KNOWN_AS: uid, IDENTITY: feed_identity(event), ERASED: true }),
+        None if has_changing_uid => json!({ IDENTITY: feed_identity(event), ERASED: true }),
         None => json!({ ERASED: true }),
     }
 }
@@ -295,11 +267,31 @@ pub(crate) struct Follower {
 struct Known {
     event: Object,
     heads: Vec<EntryHash>,
+    /// Whether its remainder recognizes it under another UID.
+    has_identity: bool,
+}
+
+/// One event to import.
+struct Change<'a> {
+    uid: &'a str,
+    /// `None` if it has left the feed.
+    event: Option<&'a Object>,
+    /// Whether the feed now has it under another UID.
+    has_new_uid: bool,
 }
 
 impl Known {
     fn is_erased(&self) -> bool {
         self.event.contains_key(ERASED)
+    }
+
+    fn is_upcoming(&self) -> bool {
+        if self.is_erased() || Status::has_cancellation(&self.event) {
+            return false;
+        }
+        let now = Timestamp::now().as_second();
+        let series = Series::new(Arc::new(self.event.clone()));
+        series.is_ok_and(|series| series.last_second().is_none_or(|last| last > now))
     }
 }
 
@@ -336,45 +328,49 @@ impl Follower {
         let options = self.published.options.clone();
         let parsing = tokio::task::spawn_blocking(move || events_in(&answer, &options));
         let parsed = parsing.await.map_err(|_| DeliveryError::Panicked)?;
-        let (mut events, summary) = parsed?;
+        let (events, summary) = parsed?;
         self.findings = describe(&summary);
 
         let known = self.known()?;
-        adopt_known_uids(&mut events, &known);
-        let events: BTreeMap<String, Object> =
+        let mut events: BTreeMap<String, Object> =
             events.into_iter().map(|event| self.placed(event)).collect();
+        let adopted = adopt_known_uids(&mut events, &known);
         // An event that cannot be read is still published, so it keeps its last readable version.
         let unreadable = summary.unreadable.iter().map(|uid| uid_beside(uid, self.calendar()));
         let gone = self.gone(&known, &events.keys().cloned().chain(unreadable).collect())?;
 
         let mut changes = Vec::new();
         for (uid, event) in &events {
+            let has_new_uid = adopted.contains(uid);
             let needs_import = match known.get(uid) {
                 None => true,
                 // The feed must not bring back an erased event.
                 Some(known) if known.is_erased() => false,
+                // This stores only a new receipt, so that an erasure leaves enough to recognize the event.
+                Some(known) if has_new_uid && !known.has_identity => true,
                 Some(known) => known.event != *event,
             };
             if needs_import {
-                changes.push((uid.as_str(), Some(event)));
+                changes.push(Change { uid, event: Some(event), has_new_uid });
             }
         }
-        changes.extend(gone.into_iter().map(|uid| (uid, None)));
+        changes.extend(gone.into_iter().map(|uid| Change { uid, event: None, has_new_uid: false }));
         self.import_all(changes, &known, version).await
     }
 
-    /// Imports events by UID, or with `None` their removal. Returns whether the core deferred any.
+    /// Returns whether the core deferred any.
     async fn import_all(
         &mut self,
-        changes: Vec<(&str, Option<&Object>)>,
+        changes: Vec<Change<'_>>,
         known: &BTreeMap<String, Known>,
         version: Version,
     ) -> Result<bool, DeliveryError> {
         let mut is_deferred = false;
         let mut is_blocked = false;
         let mut refused = None;
-        for (uid, event) in changes {
-            let outcome = self.import(uid, event, known.get(uid)).await;
+        for change in changes {
+            let uid = change.uid;
+            let outcome = self.import(change, known.get(uid)).await;
             is_blocked |= matches!(outcome, Err(Refusal::Blocked(_)));
             match outcome {
                 Ok(is_imported) => is_deferred |= !is_imported,
@@ -407,7 +403,7 @@ impl Follower {
         let known_as = event.get("uid").and_then(Value::as_str).unwrap_or_default().to_owned();
         let uid = uid_beside(&known_as, calendar);
         event.insert("uid".into(), json!(uid));
-        event.insert("fasti:uid".into(), json!(known_as));
+        event.insert(KNOWN_AS.into(), json!(known_as));
         event.insert("fasti:calendar".into(), json!(calendar));
         if self.published.options.busy {
             event.insert("privacy".into(), json!("private"));
@@ -421,9 +417,11 @@ impl Follower {
         all_agreed(&*self.published.disk, self.subscription.id, |uid, agreed| {
             let Agreed { heads, receipt } = agreed;
             if let Some(SplitReceipt { state, content }) =
-                SplitReceipt::decode(TargetKind::Feed, &receipt)
+                SplitReceipt::<Object, Object>::decode(TargetKind::Feed, &receipt)
             {
-                known.insert(uid.to_owned(), Known { event: content.unwrap_or(state), heads });
+                let has_identity = state.contains_key(IDENTITY);
+                let event = content.unwrap_or(state);
+                known.insert(uid.to_owned(), Known { event, heads, has_identity });
             }
         })?;
         // A legal hold can undo an erasure. The stored event then stands in for the feed's last version.
@@ -442,18 +440,9 @@ impl Follower {
         known: &'a BTreeMap<String, Known>,
         published: &BTreeSet<String>,
     ) -> Result<Vec<&'a str>, FeedError> {
-        let now = Timestamp::now().as_second();
-        let is_ahead = |known: &Known| {
-            if known.is_erased() || Status::has_cancellation(&known.event) {
-                return false;
-            }
-            let series = Series::new(Arc::new(known.event.clone()));
-            series.is_ok_and(|series| series.last_second().is_none_or(|last| last > now))
-        };
-
         let ahead: Vec<&str> = known
             .iter()
-            .filter(|(_, known)| is_ahead(known))
+            .filter(|(_, known)| known.is_upcoming())
             .map(|(uid, _)| uid.as_str())
             .collect();
         let gone: Vec<&str> =
@@ -464,13 +453,13 @@ impl Follower {
         Ok(gone)
     }
 
-    /// Imports one event, or with `None` its removal. Returns false if the core deferred it.
+    /// Imports one event or its removal. Returns false if the core deferred it.
     async fn import(
         &self,
-        uid: &str,
-        event: Option<&Object>,
+        Change { uid, event, has_new_uid }: Change<'_>,
         known: Option<&Known>,
     ) -> Result<bool, Refusal> {
+        let has_changing_uid = has_new_uid || known.is_some_and(|known| known.has_identity);
         let mut receipt = event.or(known.map(|known| &known.event)).cloned().unwrap_or_default();
         if event.is_none() {
             Status::cancel(&mut receipt);
@@ -484,39 +473,16 @@ impl Follower {
             event.insert("fasti:invite".into(), json!(false));
         }
 
+        let state = remainder(&receipt, has_changing_uid);
         let edit = ImportEdit {
             subscription: self.subscription.id,
             uid: uid.to_owned(),
             event,
             before: known.map(|known| (known.event.clone(), known.heads.clone())),
             calendar: None,
-            receipt: SplitReceipt { state: remainder(&receipt), content: Some(receipt) }.encode(),
+            receipt: SplitReceipt { state, content: Some(receipt) }.encode(),
             owner: Default::default(),
         };
         import(&self.reports, edit).await
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn events_keep_the_uids_that_release_0_1_gave_them() {
-        let event = |member: &str, uid: &str, title: &str| {
-            let event = json!({ member: uid, "title": title, "start": "2027-06-07T09:00:00" });
-            event.as_object().unwrap().clone()
-        };
-        let known = Known { event: event("fasti:uid", "old@no-uid", "Fair"), heads: Vec::new() };
-        let mut events = [event("uid", "a@no-uid", "Parade"), event("uid", "b@no-uid", "Fair")];
-        adopt_known_uids(&mut events, &BTreeMap::from([("stored".to_owned(), known)]));
-        assert_eq!([&events[0]["uid"], &events[1]["uid"]], ["a@no-uid", "old@no-uid"]);
-
-        let identity = feed_identity(&events[1]);
-        let erased = json!({ "fasti:uid": "old@no-uid", "fasti:identity": identity, ERASED: true });
-        let known = Known { event: erased.as_object().unwrap().clone(), heads: Vec::new() };
-        let mut events = [event("uid", "b@no-uid", "Fair")];
-        adopt_known_uids(&mut events, &BTreeMap::from([("stored".to_owned(), known)]));
-        assert_eq!(events[0]["uid"], "old@no-uid");
     }
 }

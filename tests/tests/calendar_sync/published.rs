@@ -1,6 +1,7 @@
 //! Calendars that others publish at an address: followed, whatever the server answers.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod changing_uids;
 mod erasures;
 
 use std::io::{BufRead as _, BufReader, Write as _};
