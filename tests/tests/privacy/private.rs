@@ -112,10 +112,15 @@ fn a_private_occurrence_of_a_public_series_stays_at_its_office() {
     let ann = Dav::of(denver, "ann").unwrap();
     for class in ["PRIVATE", "CONFIDENTIAL", "X-UNKNOWN"] {
         let name = format!("{class}.ics");
-        ann.write(&name, &series(class, "SUMMARY:Later")).unwrap();
+        // A series that is already shared refuses a confidential occurrence.
+        if class != "CONFIDENTIAL" {
+            ann.write(&name, &series(class, "SUMMARY:Later")).unwrap();
+        }
         ann.write(&name, &marked(class, class)).unwrap();
         assert_eq!(ann.request("GET", &name, &[], "").unwrap().count(WORD), 2);
     }
+    ann.write("shared.ics", &series("shared", "SUMMARY:Later")).unwrap();
+    assert!(ann.write("shared.ics", &marked("shared", "CONFIDENTIAL")).is_err());
     let file = cluster.root().join("series.ics");
     fs::write(&file, marked("file", "PRIVATE").replace("Weekly", "Imported")).unwrap();
     says(denver.dir(), &["event", "import", file.to_str().unwrap()]);
@@ -140,6 +145,7 @@ fn a_private_occurrence_of_a_public_series_stays_at_its_office() {
     assert!(bob.write("PRIVATE.ics", &marked("PRIVATE", "PRIVATE")).is_err());
     cluster.wait_until_equal().unwrap();
     assert_eq!(denver.api().get("/v1/events/PRIVATE").unwrap()["title"], "Weekly");
+    assert_eq!(boston.api().get("/v1/events/shared").unwrap()["title"], "Weekly");
 
     assert!(!has(boston.dir(), WORD) && !has(delivered.path(), WORD));
     assert!(!boston.api().text("/v1/events").unwrap().contains(WORD));

@@ -106,7 +106,7 @@ pub(super) fn divide(
 }
 
 /// Gives a public series the privacy of its private or secret occurrences, and returns a warning if it did. Fails if the
-/// edit marks an occurrence of another office's public series.
+/// edit marks an occurrence of another office's public series, or makes one of any shared series secret.
 ///
 /// JSCalendar has one privacy setting per series (RFC 8984, section 4.3.5), but calendar apps let users mark one
 /// occurrence. Ignoring the mark would publish the text that it protects.
@@ -126,13 +126,15 @@ pub(super) fn protect_occurrences(
         return Ok(None);
     }
 
+    let before = effective(calendars, target.uid(), target.fields());
+    let marks =
+        edits.iter().filter_map(|(path, leaf)| Some(Privacy::of_mark(path, leaf.as_ref()?)));
+    let written_mark = marks.max().unwrap_or(Privacy::Public);
+
     let creator = target.current().and_then(|copy| copy.creator);
     let is_ours = creator.is_none_or(|office| log.roster().keys(&log.origin()).contains(&office));
-    if !is_ours && effective(calendars, target.uid(), target.fields()) == Privacy::Public {
-        let is_mark = |(path, leaf): (&String, &Option<Leaf>)| {
-            leaf.as_ref().is_some_and(|leaf| Privacy::of_mark(path, leaf) != Privacy::Public)
-        };
-        if !edits.iter().any(is_mark) {
+    if !is_ours && before == Privacy::Public {
+        if written_mark == Privacy::Public {
             return Ok(None);
         }
         return Err(invalid(
@@ -141,7 +143,24 @@ pub(super) fn protect_occurrences(
         ));
     }
 
-    if Privacy::of_fields(&after) != Privacy::Public {
+    // A secret series leaves everyone else's calendar, and apps show no warning.
+    let own = Privacy::of_fields(&after);
+    let hides_series = match own {
+        Privacy::Public => wanted == Privacy::Secret,
+        Privacy::Private => false,
+        // Reading iCalendar has already given the series the mark of its occurrence.
+        Privacy::Secret => written_mark == Privacy::Secret,
+    };
+    let is_shared_series =
+        before != Privacy::Secret && !calendars.shared_fields(log.graph(), target.uid()).is_empty();
+    if hides_series && is_shared_series {
+        return Err(invalid(
+            Privacy::FIELD,
+            "a confidential occurrence would remove this whole series from everyone else's calendar; add a separate confidential event instead",
+        ));
+    }
+
+    if own != Privacy::Public {
         return Ok(None);
     }
     edits.insert(Privacy::FIELD.into(), Some(wanted.leaf()));
