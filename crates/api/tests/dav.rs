@@ -1077,3 +1077,58 @@ fn the_policies_calendar_is_discovered_before_the_first_policy() {
         office.calendar("policies").ask("REPORT", "0", "d:sync-collection", sync).unwrap();
     assert!(changes.status == 207 && changes.element("d:sync-token").is_some(), "{changes:?}");
 }
+
+#[test]
+fn a_limited_series_has_the_overrides_whose_old_or_new_time_overlaps_the_range() {
+    let office = Office::new();
+    let dav = &office.dav;
+    // A monthly audit of three days. April's was moved from the 1st to the 20th.
+    let series = |range: &str| {
+        let main = "DTSTART:20300301T090000Z\nDURATION:P3D\nRRULE:FREQ=MONTHLY;COUNT=4";
+        let moved = format!(
+            "END:VEVENT\nBEGIN:VEVENT\nUID:audit\nRECURRENCE-ID{range}:20300401T090000Z\n\
+             DTSTART:20300420T090000Z\nDURATION:PT1H\nEND:VEVENT\n"
+        );
+        event("audit", main).replace("END:VEVENT\n", &moved)
+    };
+    let has_move = |start: &str, end: &str| {
+        let inner = format!(
+            "<d:prop><c:calendar-data><c:limit-recurrence-set start=\"2030{start}T000000Z\" end=\"2030{end}T000000Z\"/>\
+             </c:calendar-data></d:prop><d:href>/dav/calendars/default/audit.ics</d:href>"
+        );
+        let found = dav.ask("REPORT", "1", "c:calendar-multiget", &inner).unwrap();
+        assert_eq!(found.count("RRULE"), 1, "{found:?}");
+        found.count("RECURRENCE-ID") == 1
+    };
+
+    put(dav, "audit.ics", &series(""), &[]);
+    assert!(has_move("0401", "0402") && has_move("0403", "0409") && has_move("0420", "0421"));
+    assert!(!has_move("0301", "0331") && !has_move("0405", "0419") && !has_move("0501", "0531"));
+
+    // This override also moves May's audit.
+    put(dav, "audit.ics", &series(";RANGE=THISANDFUTURE"), &[]);
+    assert!(has_move("0502", "0503") && has_move("0520", "0521"));
+    assert!(!has_move("0301", "0331"));
+}
+
+#[test]
+fn a_confidential_occurrence_cannot_remove_a_shared_series() {
+    let office = Office::new();
+    let dav = &office.dav;
+    let marked = weekly().replace("SUMMARY:Moved", "SUMMARY:Hearing\nCLASS:CONFIDENTIAL");
+    put(dav, "weekly.ics", &weekly(), &[]);
+    let before = dav.read("weekly.ics").unwrap();
+
+    let refused = put(dav, "weekly.ics", &marked, &[]);
+    assert_eq!(
+        (refused.status, refused.count("separate confidential event")),
+        (403, 1),
+        "{refused:?}"
+    );
+    assert_eq!(dav.read("weekly.ics").unwrap(), before);
+
+    // No other calendar has a new series, so it becomes confidential as a whole.
+    let new = marked.replace("UID:weekly", "UID:new");
+    assert_eq!(put(dav, "new.ics", &new, &[]).status, 201);
+    assert_eq!(put(dav, "new.ics", &new.replace("Hearing", "Appeal"), &[]).status, 204);
+}

@@ -3,12 +3,14 @@
 //! A recurring event has one main component, and an *override* for each changed occurrence. An override names its
 //! occurrence in `RECURRENCE-ID`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use fasti_calendar::ical::{Component, Line, components_of};
-use fasti_calendar::{Anchor, Occurrence, Series, Zone};
+use fasti_calendar::{Anchor, Object, Occurrence, Series, Zone};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+use serde_json::{Value, json};
 
 use super::event::Event;
 use super::filter::{BadFilter, TimeRange, recurrence_id, time_range};
@@ -164,8 +166,7 @@ impl<'a> Templates<'a> {
 
         let mut onward = BTreeMap::new();
         for (&id, &component) in &overrides {
-            let range = component.line("RECURRENCE-ID").and_then(|line| line.param("RANGE"));
-            if range.is_some_and(|range| range.eq_ignore_ascii_case("THISANDFUTURE")) {
+            if applies_onward(component) {
                 onward.insert(id, component);
             }
         }
@@ -270,15 +271,38 @@ fn instance(base: &Component, occurrence: &Occurrence, is_recurring: bool) -> Co
     instance
 }
 
-/// Removes the overrides that move an occurrence neither into, within nor out of a range (RFC 4791, section 9.6.6).
+/// Removes the overrides that affect no occurrence whose current or original time overlaps a range (RFC 4791, section 9.6.6).
 fn limit(calendar: &mut Component, series: &Series, range: &TimeRange, zone: &Zone) {
-    let found = series.occurrences(range.clone(), zone, INSTANCES_MAX);
-    let event_zone = found.occurrences.first().map_or(zone, |occurrence| &occurrence.zone);
+    let Some(original) = without_changes(series) else { return };
+    let mut ids = BTreeSet::new();
+    for version in [series, &original] {
+        let found = version.occurrences(range.clone(), zone, INSTANCES_MAX);
+        if found.is_partial {
+            return;
+        }
+        ids.extend(found.occurrences.iter().map(|occurrence| occurrence.recurrence_id));
+    }
 
-    calendar.components.retain(|component| {
-        let Some(id) = recurrence_id(component, Some(event_zone)) else { return true };
-        let is_in_range = found.occurrences.iter().any(|occurrence| occurrence.recurrence_id == id);
-        let was_in_range = event_zone.to_timestamp(id).is_some_and(|at| range.contains(&at));
-        is_in_range || was_in_range || found.is_partial
+    let first = original.occurrences(Timestamp::MIN..Timestamp::MAX, zone, 1).occurrences.pop();
+    let event_zone = first.as_ref().map_or(zone, |occurrence| &occurrence.zone);
+    calendar.components.retain(|component| match recurrence_id(component, Some(event_zone)) {
+        Some(id) if applies_onward(component) => ids.range(id..).next().is_some(),
+        Some(id) => ids.contains(&id),
+        None => true,
     });
+}
+
+/// The series with each changed occurrence at its original time. An empty override keeps a date that no rule gives.
+fn without_changes(series: &Series) -> Option<Series> {
+    let mut event = Object::clone(series.event());
+    if let Some(Value::Object(overrides)) = event.get_mut("recurrenceOverrides") {
+        overrides.values_mut().for_each(|patch| *patch = json!({}));
+    }
+    Series::new(Arc::new(event)).ok()
+}
+
+/// Whether an override has `RANGE=THISANDFUTURE`.
+fn applies_onward(component: &Component) -> bool {
+    let range = component.line("RECURRENCE-ID").and_then(|line| line.param("RANGE"));
+    range.is_some_and(|range| range.eq_ignore_ascii_case("THISANDFUTURE"))
 }

@@ -1,5 +1,6 @@
-//! A user's scheduling inbox (RFC 6638, section 2.2): unanswered invitations, and the replies to the user's own. Its
-//! messages are derived from the events that have not ended, and only their deletions are stored.
+//! A user's scheduling inbox (RFC 6638, section 2.2): unanswered invitations, cancellations of those that were
+//! taken back, and the replies to the user's own. Its messages are derived from the events that have not ended, and only
+//! their deletions are stored.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::event::Event;
 
-/// The lines of an event that a reply repeats (RFC 5546, section 3.2.3).
+/// The lines of an event that a reply or a cancellation repeats (RFC 5546, section 3.2.3).
 const REPEATED: [&str; 9] = [
     "UID",
     "RECURRENCE-ID",
@@ -40,7 +41,9 @@ pub(crate) struct Message {
 pub(crate) fn all(reader: Reader<'_>, to: &[String]) -> Result<Vec<Message>, DiskError> {
     let mut all = Vec::new();
     let addresses: Vec<&str> = to.iter().map(String::as_str).collect();
-    let uids = reader.near_naming(&(Timestamp::now()..Timestamp::MAX), &addresses)?.concat();
+    let upcoming = Timestamp::now()..Timestamp::MAX;
+    let mut uids = reader.near_naming(&upcoming, &addresses)?.concat();
+    uids.extend(reader.near_without(&upcoming, to)?);
     let mut seen = BTreeSet::new();
     for uid in uids.iter().filter(|uid| seen.insert(*uid)) {
         all.extend(messages_about(reader, to, uid, None)?);
@@ -78,6 +81,19 @@ fn messages_about(
         return Ok(Vec::new());
     };
 
+    let message = |id: String, text: String| {
+        let name = format!("{id}-{}.ics", hex::encode(uid));
+        Message { id, event: event.as_message(name, hash(&text), text) }
+    };
+
+    // A guest without mail has no other way to learn of their removal: the meeting stays in the shared calendar.
+    if let Some(guest) = reader.removed_address(uid, to)? {
+        let id = hash(&format!("CANCEL\n{uid}\n{guest}"));
+        let is_wanted = only_id.is_none_or(|only_id| only_id == id);
+        let text = if is_wanted { cancellation(&calendar, &guest) } else { None };
+        return Ok(text.map(|text| message(id, text)).into_iter().collect());
+    }
+
     let mut messages = Vec::new();
     let mut has_invitation = false;
     for component in &calendar.components {
@@ -103,8 +119,7 @@ fn messages_about(
                 Some(_) => reply(&calendar, component, line),
                 None => request(calendar.clone()),
             };
-            let name = format!("{id}-{}.ics", hex::encode(uid));
-            messages.push(Message { id, event: event.as_message(name, hash(&text), text) });
+            messages.push(message(id, text));
         }
     }
     Ok(messages)
@@ -142,11 +157,29 @@ fn reply(calendar: &Component, to: &Component, attendee: &Line) -> String {
         answer.put("COMMENT", &escaped);
     }
 
+    wrapped(calendar, "REPLY", answer)
+}
+
+/// Takes back one guest's invitation. It has no `STATUS`, because the meeting still takes place (RFC 5546, section 3.2.5).
+/// `None` if the guest sees no organizer, as of a private meeting.
+fn cancellation(calendar: &Component, guest: &str) -> Option<String> {
+    let meeting = calendar.components.iter().find(|component| organizer(component).is_some())?;
+    let mut notice = Component::new(&meeting.name);
+    notice.lines = REPEATED.iter().filter_map(|name| meeting.line(name)).cloned().collect();
+    if notice.line("SEQUENCE").is_none() {
+        notice.put("SEQUENCE", "0");
+    }
+    notice.put("ATTENDEE", &format!("mailto:{guest}"));
+    Some(wrapped(calendar, "CANCEL", notice))
+}
+
+/// A message with one component, and the properties and zones of the event's calendar.
+fn wrapped(calendar: &Component, method: &str, content: Component) -> String {
     let mut message = Component::new("VCALENDAR");
     message.lines.clone_from(&calendar.lines);
-    message.put("METHOD", "REPLY");
+    message.put("METHOD", method);
     let zones = calendar.components.iter().filter(|component| component.name == "VTIMEZONE");
-    message.components = zones.cloned().chain([answer]).collect();
+    message.components = zones.cloned().chain([content]).collect();
     message.text()
 }
 

@@ -172,3 +172,38 @@ fn rooms_are_found_by_name_address_and_kind() {
         assert_eq!((told(&found).len(), found.count(ROOM)), (1, 1), "{found:?}");
     }
 }
+
+#[test]
+fn a_removed_guest_finds_a_cancellation_in_the_inbox() {
+    let office = denver();
+    let bob = bob(&office, "editor");
+    let inbox = bob.at("/dav/principals/bob/inbox/");
+    let messages = || -> Vec<String> {
+        let names = told(&query(&inbox, ""));
+        names.iter().map(|(name, _)| inbox.read(name).unwrap().unwrap().1).collect()
+    };
+    let invited = invitation("a", &[BOB, ROOM]);
+    put(&office.dav, "a.ics", &invited, &[]);
+    put(&bob, "a.ics", &invited.replacen("NEEDS-ACTION", "ACCEPTED", 1), &[]);
+    assert!(messages().is_empty());
+
+    let without_bob = invitation("a", &[ROOM]);
+    put(&office.dav, "a.ics", &without_bob, &[]);
+    let [cancellation] = &messages()[..] else { panic!("{:?}", messages()) };
+    // RFC 5546, section 3.2.5: it names only the removed attendee, and has no status.
+    for line in ["METHOD:CANCEL", "UID:a", "ORGANIZER", "SEQUENCE", &format!("ATTENDEE:{BOB}")] {
+        assert!(cancellation.contains(line), "{line}: {cancellation}");
+    }
+    assert!(!cancellation.contains("STATUS") && !cancellation.contains(ROOM), "{cancellation}");
+
+    // An app that acts on it cannot cancel the meeting for the others.
+    assert_eq!(bob.request("DELETE", "a.ics", &[], "").unwrap().status, 403);
+
+    // Once it is deleted, later changes do not bring it back.
+    inbox.delete(&told(&query(&inbox, ""))[0].0).unwrap();
+    put(&office.dav, "a.ics", &without_bob.replace("0401T", "0402T"), &[]);
+    assert!(messages().is_empty());
+
+    put(&office.dav, "a.ics", &invited.replace("0401T", "0403T"), &[]);
+    assert!(matches!(&messages()[..], [only] if only.contains("METHOD:REQUEST")));
+}

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use fasti_base::disk::{Disk, DiskError, Table, key_text};
+use fasti_base::person::Tag;
 use fasti_calendar::Span;
 use fasti_events::place::is_calendar;
 use jiff::Timestamp;
@@ -15,7 +16,7 @@ use jiff::civil::DateTime;
 
 use super::Reader;
 use crate::model::Version;
-use crate::state::calendars::people::COMPLETE;
+use crate::state::calendars::people::{COMPLETE, read_people};
 use crate::state::calendars::rows::{
     EFFECTIVE_SPAN, FIRST_OCCURRENCE, UNDATED, local_seconds, time_key, time_of,
 };
@@ -50,6 +51,43 @@ impl Reader<'_> {
             }
         }
         Ok(found)
+    }
+
+    /// The UIDs of the events near a range that [no longer invite](Self::removed_address) a user with these addresses.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    #[doc(hidden)]
+    pub fn near_without(
+        &self,
+        range: &Range<Timestamp>,
+        addresses: &[String],
+    ) -> Result<Vec<String>, DiskError> {
+        let mut found = Vec::new();
+        for uid in self.near(range)? {
+            if self.removed_address(&uid, addresses)?.is_some() {
+                found.push(uid);
+            }
+        }
+        Ok(found)
+    }
+
+    /// The one of a user's addresses that an event invited earlier, unless it still invites any of them.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    #[doc(hidden)]
+    pub fn removed_address(
+        &self,
+        uid: &str,
+        addresses: &[String],
+    ) -> Result<Option<String>, DiskError> {
+        let people = read_people(self.disk, Tag::of(uid))?;
+        let is_invited = |address: &String| people.invited.contains(&Tag::of(address));
+        if people.former.is_empty() || addresses.iter().any(is_invited) {
+            return Ok(None);
+        }
+        Ok(addresses.iter().find(|address| people.former.contains(&Tag::of(address))).cloned())
     }
 
     /// The UIDs of the events without a time, which are tasks.

@@ -241,7 +241,12 @@ impl EventPeople {
 
     /// Whether a user who cannot see it now could earlier.
     pub(crate) fn was_seen_by(&self, user: &User) -> bool {
-        self.was_public || self.lists(&self.former, user)
+        self.was_public || self.once_invited(user)
+    }
+
+    /// Whether it invited the user earlier, whether or not it does now.
+    pub(crate) fn once_invited(&self, user: &User) -> bool {
+        self.lists(&self.former, user)
     }
 
     /// Whether the user created it or made it private.

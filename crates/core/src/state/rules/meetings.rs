@@ -56,13 +56,16 @@ pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &
     };
     // A user who saves an invitation creates the event here, but is still only its attendee.
     let is_guest = || is_invited && meeting.organizer().is_some() && !is_only_copy();
-    let is_own = calendars.people().of(uid).belongs_to(user) && !is_guest();
+    let people = calendars.people().of(uid);
+    let is_own = people.belongs_to(user) && !is_guest();
+    // The app of its last guest may answer their cancellation by deleting it, which must not take it from the organizer.
+    let is_removed_guest = meeting.organizer().is_some() && people.once_invited(user);
 
     if is_own || meeting.is_organized_by(user) {
         Role::Organizer
     } else if is_invited {
         Role::Attendee
-    } else if is_meeting {
+    } else if is_meeting || is_removed_guest {
         Role::Bystander
     } else {
         Role::Colleague
