@@ -201,3 +201,75 @@ fn an_approval_that_does_not_bring_a_predecessor_back_says_so() {
     decide(&kim, "approve", "OLD");
     assert_eq!(standing(&kim, "OLD"), "in_force");
 }
+
+fn daily_meeting(time: &str) -> Value {
+    json!({ "rule": "FREQ=DAILY", "time": time, "timeZone": "America/Denver", "duration": "PT1H" })
+}
+
+#[test]
+fn a_successor_names_the_deadlines_and_rooms_that_end_with_its_predecessor() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let kim = operator.add("kim", "approver");
+    let book = |room: &str, policy: &str| {
+        operator.ok("POST /v1/bookings", json!({ "resource": room, "uid": policy }));
+    };
+    let start = |id: &str, first_day: &str, deadlines: Value| {
+        let meeting = daily_meeting("09:00");
+        let terms = json!({ "start_date": first_day, "fasti:deadlines": deadlines, "fasti:meeting": meeting });
+        publish(&operator, "policy_start", id, terms);
+    };
+    let deadlines =
+        json!({ "Interim": "2089-06-01", "Audit": "2090-03-01", "Final": "2090-06-01" });
+    start("OLD", "2089-01-01", deadlines);
+    start("NEW", "2090-01-01", json!({ "Audit": "2090-03-01" }));
+    decide(&kim, "approve", "OLD");
+    for room in ["Hall", "Lab"] {
+        operator.ok("POST /v1/resources", json!({ "name": room }));
+        book(room, "OLD");
+    }
+    book("Hall", "NEW");
+
+    let all = warnings(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }));
+    let [deadline, room] = all.lines().collect::<Vec<_>>()[..] else { panic!("{all}") };
+    assert_says(
+        deadline,
+        "this cancels the deadline \"Final\" of \"OLD\": All offices, on 2090-06-01",
+    );
+    assert_says(room, "this releases the room \"Lab\"");
+    assert_says(room, "from 2090-01-01");
+
+    // A later change of the successor ends nothing more.
+    publish(&operator, "policy_update", "NEW", json!({ "title": "Corrected" }));
+    assert_eq!(decide(&kim, "approve", "NEW"), "");
+}
+
+#[test]
+fn a_new_meeting_names_the_options_that_it_drops() {
+    let with_options = |time: &str| {
+        let mut meeting = daily_meeting(time);
+        meeting["room"] = json!("Hall");
+        meeting["except"] = json!(["2090-01-05", "2090-03-05"]);
+        meeting
+    };
+    let change = |meeting: Value| {
+        let node = TestNode::start();
+        let operator = User::office(&node);
+        operator.ok("POST /v1/resources", json!({ "name": "Hall" }));
+        let terms = json!({ "start_date": "2090-01-01", "fasti:meeting": with_options("09:00") });
+        publish(&operator, "policy_start", "A", terms);
+        let amendment = json!({ "fasti:from": "2090-02-01", "fasti:meeting": meeting });
+        publish(&operator, "policy_update", "A", amendment)
+    };
+
+    let dropped = change(daily_meeting("10:00"));
+    assert_says(&dropped, "drops the meeting's room \"Hall\" and skipped day 2090-03-05");
+    assert_eq!(change(with_options("10:00")), "");
+
+    // These change nothing else, so they mean it.
+    for option in ["room", "except"] {
+        let mut meeting = with_options("09:00");
+        meeting.as_object_mut().unwrap().remove(option);
+        assert_eq!(change(meeting), "");
+    }
+}

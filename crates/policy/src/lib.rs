@@ -132,7 +132,7 @@ pub use self::paragraphs::ChangedParagraph;
 pub use self::parts::family as part_family;
 pub use self::payload::{amended_fields, name_in_payload, payload, published};
 #[doc(hidden)]
-pub use self::skips::skip_meetings;
+pub use self::skips::{current_meeting, skip_meetings};
 #[doc(hidden)]
 pub use self::standing_words::StandingWords;
 pub use self::succession::{end_by, fit_span};

@@ -72,6 +72,14 @@ pub fn skip_meetings(
     Ok(payload)
 }
 
+/// The meeting that a publication's own `fasti:meeting` replaces. `from` is its `fasti:from`.
+pub fn current_meeting(policy: &Object, from: Option<Date>, today: Date) -> Option<Object> {
+    let day = from.unwrap_or(today).max(Timeline::of(policy).first);
+    let (_, list) =
+        amendments::values(policy, &MEETING).filter(|(start, _)| *start <= day).last()?;
+    list[0].as_object().cloned()
+}
+
 /// The regular days of the meetings that a user means by a day. A moved meeting is skipped by its regular day, but users
 /// know it by its new one.
 fn regular_days(

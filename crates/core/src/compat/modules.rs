@@ -98,8 +98,9 @@ pub mod overlay {
 pub mod policy {
     #[doc(hidden)]
     pub use fasti_policy::{
-        CANCELED_MARK, TERMS, Term, UNADOPTED_MARK, cell_digests, fields, lists_office,
-        part_family, path_label, published_amendments, published_fields, skip_meetings,
+        CANCELED_MARK, TERMS, Term, UNADOPTED_MARK, cell_digests, current_meeting, fields,
+        lists_office, part_family, path_label, published_amendments, published_fields,
+        skip_meetings,
     };
     pub use fasti_policy::{
         ChangedParagraph, DutyState, EffectKind, Effects, FieldOutcome, OutcomeKind, POLICIES,

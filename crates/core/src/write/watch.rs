@@ -240,7 +240,15 @@ impl Touched {
         warnings.extend(surprises);
 
         if let (Some(before), Some(after)) = (&before, &after) {
-            let act = Act { log, calendars, uid, before, after, is_approval: self.is_approved };
+            let act = Act {
+                log,
+                calendars,
+                uid,
+                before,
+                after,
+                is_approval: self.is_approved,
+                is_predecessor: self.is_predecessor,
+            };
             warnings.extend(act.warnings());
         }
         effects

@@ -1,13 +1,87 @@
-//! Warnings about an act that leaves neither a policy nor its successor in force, or both.
+//! Warnings about an act that leaves neither a policy nor its successor in force, or both, and about what ends with
+//! a predecessor.
 //!
 //! A *successor* is a policy that was approved in the place of a *predecessor*. Once it has begun, it displaces the
 //! predecessor even if it is canceled or revoked. Only another approval of the predecessor ends that, and for all days.
 
-use fasti_base::ids::{OfficeId, OfficeIdentity};
+use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use jiff::civil::Date;
 
 use super::{Days, Facts, office_list};
+use crate::meeting::{Meeting, meeting_on};
+use crate::parts;
 use crate::timeline::{Standing, Timeline};
+
+/// A room that one office has booked for a predecessor's meeting, and not for its successor's.
+pub struct OwnRoom {
+    /// The room.
+    pub id: ResourceId,
+    /// Its name.
+    pub name: String,
+    /// The office.
+    pub office: OfficeIdentity,
+    /// The office's name.
+    pub office_name: String,
+}
+
+/// Names the deadlines from today on that a predecessor loses from `before` to `after`, unless a successor has them too.
+pub fn on_lost_deadlines(
+    before: &Facts,
+    after: &Facts,
+    successors: &[Facts],
+    today: Date,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (name, day) in parts::deadlines(&after.content).into_iter().filter(|(_, day)| *day >= today)
+    {
+        let has_it = |later: &&Facts| parts::deadlines(&later.content).contains(&(name, day));
+        let heirs: Vec<&Facts> = successors.iter().filter(has_it).collect();
+        let offices = offices_where(&[before, after], |office| {
+            before.timeline.deadline_applies(office, day)
+                && !after.timeline.deadline_applies(office, day)
+                && !heirs.iter().any(|later| later.timeline.deadline_applies(office, day))
+        });
+        warnings.extend(offices.map(|offices| {
+            format!(
+                "this cancels the deadline {name:?} of {:?}: {offices}, on {day}; to keep it, add it to the successor",
+                after.id
+            )
+        }));
+    }
+    warnings
+}
+
+/// Warns if an office's own room is released, although its meeting goes on under a successor.
+pub fn on_released_room(
+    before: &Facts,
+    after: &Facts,
+    successor: &Facts,
+    room: &OwnRoom,
+    today: Date,
+) -> Option<String> {
+    let old_meetings = Meeting::by_period(&before.content, before.timeline.first);
+    let new_meetings = Meeting::by_period(&successor.content, successor.timeline.first);
+    let is_released_on = |day: &Date| {
+        let standing = |policy: &Facts| policy.timeline.standing(&room.office, *day);
+        let Some(next) = meeting_on(&new_meetings, *day) else { return false };
+        let keeps_room = next.meeting.room.as_ref().is_some_and(|named| named.id == room.id);
+        standing(before) == Standing::InForce
+            && standing(after) == Standing::Superseded
+            && standing(successor) == Standing::InForce
+            && meeting_on(&old_meetings, *day).is_some()
+            && !keeps_room
+    };
+
+    let mut turning_days = before.timeline.standing_days();
+    turning_days.extend(after.timeline.standing_days());
+    turning_days.extend(old_meetings.keys().chain(new_meetings.keys()).copied());
+    turning_days.extend([today]);
+    let from = turning_days.into_iter().filter(|day| *day >= today).filter(is_released_on).min()?;
+    Some(format!(
+        "this releases the room {:?}, which was booked for the meeting of {:?}: {}, from {from}; to keep it, that office must book it for {:?}",
+        room.name, after.id, room.office_name, successor.id
+    ))
+}
 
 /// Warns if canceling or revoking a running successor, from `before` to `after`, does not bring its predecessor back.
 pub fn on_cancellation(

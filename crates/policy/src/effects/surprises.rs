@@ -120,6 +120,7 @@ pub(super) fn find(
         warnings.extend(check.deadlines(after));
         warnings.extend(check.early_deadlines(after));
         warnings.extend(check.meetings(after));
+        warnings.extend(check.dropped_meeting_options(after));
         warnings.extend(check.overwrites(after));
     }
     warnings
@@ -347,6 +348,35 @@ impl Check<'_> {
             office_list(self.offices.names(&offices).as_deref()),
             FROM.name
         ))
+    }
+
+    /// A meeting is replaced as a whole, so a request that has only its new time also drops its room and its skipped days.
+    fn dropped_meeting_options(&self, after: &Facts) -> Option<String> {
+        if self.named.has_base {
+            return None;
+        }
+        let old = Meeting::by_period(&self.before.content, self.before.timeline.first);
+        let new = Meeting::by_period(&after.content, after.timeline.first);
+        let remaining = Days { from: self.today, until: after.timeline.last.unwrap_or(Date::MAX) };
+
+        let first_days: BTreeSet<Date> = old.keys().chain(new.keys()).copied().collect();
+        let meetings_on =
+            |day| Pair { before: meeting_on(&old, day), after: meeting_on(&new, day) };
+        let runs = Days::runs(first_days.into_iter().map(|day| (day, meetings_on(day))));
+
+        runs.into_iter().find_map(|(days, meetings)| {
+            let days = days.intersection(remaining)?;
+            let dropped =
+                Meeting::dropped_options(meetings.before?, meetings.after?, days.from..=days.until);
+            (!dropped.is_empty()).then(|| {
+                format!(
+                    "this drops the meeting's {} under {:?}: All offices, {days}; to keep them, repeat them in {}",
+                    dropped.join(" and "),
+                    after.id,
+                    MEETING.name
+                )
+            })
+        })
     }
 
     /// Names the fields of existing amendments that a request replaces without having seen them.

@@ -55,6 +55,7 @@ fn an_act_that_leaves_neither_or_both_of_a_succession_in_force_is_announced() {
     let fields = fields.as_object().unwrap().clone();
     let succession = [
         start(),
+        update(&json!({ "fasti:deadlines": { "Due report": "2090-04-20" } })),
         Step::Publish { by: Actor(Core, User::Bob), policy: "B", kind: "policy_start", fields },
         Step::Check,
         approve(),

@@ -2,12 +2,16 @@
 //!
 //! [`fasti_policy::effects::succession`] has the rules.
 
+use std::collections::BTreeSet;
+
 use fasti_policy as policy;
+use fasti_policy::effects::succession::OwnRoom;
 use fasti_policy::effects::{Facts, differs, succession};
 use fasti_replication::replica::Replica;
 
 use super::snapshot;
 use crate::state::CalendarState;
+use crate::state::rules::meeting_rooms::{base_uid, chosen};
 use crate::state::snapshot::Snapshot;
 
 /// A policy before and after a command.
@@ -19,6 +23,8 @@ pub(super) struct Act<'a> {
     pub(super) after: &'a Snapshot,
     /// Whether the command approved this policy.
     pub(super) is_approval: bool,
+    /// Whether the command is about one of its successors.
+    pub(super) is_predecessor: bool,
 }
 
 impl Act<'_> {
@@ -36,6 +42,9 @@ impl Act<'_> {
         }
 
         warnings.extend(self.on_return());
+        if self.is_predecessor {
+            warnings.extend(self.on_takeover());
+        }
         let is_superseded = !after.timeline.successors.is_empty();
         if self.is_approval && is_superseded && !differs(&before.content, &after.content) {
             warnings.extend(succession::on_unchanged_approval(after, self.calendars.today()));
@@ -66,6 +75,44 @@ impl Act<'_> {
         let warning =
             |id: &String| succession::on_return(before, after, &self.adopted(&policy::uid(id))?);
         former.filter(|id| !is_kept(id)).filter_map(warning).collect()
+    }
+
+    /// Names the deadlines and the offices' own rooms that end where a successor takes over.
+    fn on_takeover(&self) -> Vec<String> {
+        let before = &self.before.adopted;
+        let after = &self.after.adopted;
+        let today = self.calendars.today();
+        let uids = after.timeline.successors.iter().map(|later| policy::uid(&later.id));
+        let successors: Vec<Facts> = uids.filter_map(|uid| self.adopted(&uid)).collect();
+
+        let mut warnings = succession::on_lost_deadlines(before, after, &successors, today);
+        for successor in &successors {
+            for room in self.rooms_not_chosen_for(&policy::uid(&successor.id)) {
+                warnings
+                    .extend(succession::on_released_room(before, after, successor, &room, today));
+            }
+        }
+        warnings
+    }
+
+    /// The rooms that offices have chosen for this policy's meeting, and not for a successor's.
+    fn rooms_not_chosen_for(&self, successor: &str) -> Vec<OwnRoom> {
+        let roster = self.log.roster();
+        let offices: BTreeSet<_> =
+            roster.members().keys().map(|key| roster.identity(key)).collect();
+
+        let mut rooms = Vec::new();
+        for office in offices {
+            let key = office.first_key();
+            let kept = chosen(self.calendars, &base_uid(successor), &key);
+            let own = chosen(self.calendars, &base_uid(self.uid), &key);
+            for id in own.into_iter().filter(|id| !kept.contains(id)) {
+                let Some(room) = self.calendars.bookings().register(&id) else { continue };
+                let name = room.description().name.clone();
+                rooms.push(OwnRoom { id, name, office, office_name: self.log.current_name(&key) });
+            }
+        }
+        rooms
     }
 
     /// Another policy after the command.

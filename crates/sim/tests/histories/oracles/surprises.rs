@@ -45,6 +45,7 @@ pub(crate) fn unless_announced(
             "a status is ignored" => says("\"fasti:status\": ignored"),
             "neither a policy nor its predecessor is in force" => says("leaves neither"),
             "both a policy and its successor are in force" => says("puts both"),
+            "another policy's deadline is canceled" => says("cancels the deadline"),
             _ => false,
         };
         if !is_announced {
@@ -208,6 +209,25 @@ pub(crate) fn succession(
         if returns && successor_of(policy).is_some_and(|successor| is(successor, "in_force")) {
             let effect = "both a policy and its successor are in force";
             findings.add(fault(effect), format!("{policy} at {office}"));
+        }
+    }
+}
+
+/// A decision on one policy leaves the others' upcoming deadlines in the calendar, or has one of its own on that day.
+pub(crate) fn other_deadlines(
+    policy: &str,
+    before: &Snapshot,
+    after: &Snapshot,
+    findings: &mut Findings,
+) {
+    let days = |snapshot: &Snapshot, id: &str| -> BTreeSet<Date> {
+        let all = snapshot.agenda.deadlines(id).map(|deadline| deadline.start.date());
+        all.filter(|day| *day >= snapshot.today).collect()
+    };
+    for other in before.policies.keys().filter(|id| *id != policy) {
+        let kept = &days(after, other) | &days(after, policy);
+        for day in days(before, other).difference(&kept) {
+            findings.add(fault("another policy's deadline is canceled"), format!("{other}, {day}"));
         }
     }
 }

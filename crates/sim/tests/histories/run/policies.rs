@@ -340,6 +340,7 @@ impl Run {
         read_back::decision(&mut self.world, by, policy, action, &after, &mut self.findings);
         surprises::unless_announced(&response, &mut self.findings, |found| {
             surprises::succession(policy, &before, &after, found);
+            surprises::other_deadlines(policy, &before, &after, found);
         });
         match action {
             "approve" => surprises::unless_announced(&response, &mut self.findings, |found| {
