@@ -9,6 +9,7 @@ pub(crate) mod remote;
 
 use std::collections::BTreeMap;
 
+use fasti_calendar::Zone;
 use fasti_core::OfficeId;
 use fasti_core::command::{AwaitedOffice, NodeSummary, OfficeLinks, SubscriptionView};
 use schemars::JsonSchema;
@@ -107,6 +108,8 @@ pub(crate) struct Facts {
     /// The stored filters, holds and periods that match nothing.
     pub(crate) unmatched: Vec<String>,
     pub(crate) requires_approval: bool,
+    /// The time zone in which policies' days begin.
+    pub(crate) network_zone: Option<Zone>,
 }
 
 pub(crate) fn run(facts: &Facts) -> Vec<Check> {
@@ -125,6 +128,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             network::clock(status),
             network::versions(status),
             network::time_zones(status),
+            office_zone(status, facts.network_zone.as_ref()),
             network::names(status),
             unmatched_names(&facts.unmatched),
             required_approval(status, facts.requires_approval),
@@ -169,6 +173,24 @@ pub(crate) fn audit_log(failures: &AuditFailures) -> Check {
             format!("The audit log works again. Records that could not be written: {count}."),
             "Save the lines with \"unwritten audit record\" from the node's log. A restart clears this warning.",
         ),
+    }
+}
+
+fn office_zone(status: &NodeSummary, network_zone: Option<&Zone>) -> Check {
+    const ID: &str = "office_zone";
+    match network_zone {
+        Some(network) if status.time_zone_unset && !network.is_utc() => Check::warning(
+            ID,
+            format!(
+                "This office has no time zone set, so its rooms' days and its mail are in UTC. The network's zone is {}.",
+                network.name()
+            ),
+            "Set `time-zone` to this office's zone, or to UTC if that is right, and restart the node.",
+        ),
+        _ => {
+            let zone = status.time_zone.as_deref().unwrap_or("UTC");
+            Check::ok(ID, format!("This office's time zone is {zone}."))
+        }
     }
 }
 

@@ -80,6 +80,16 @@ impl Zone {
         &self.0.name
     }
 
+    /// Whether its clocks have shown UTC since 1970, whatever its name.
+    ///
+    /// Internal: outside the compatibility promise.
+    #[doc(hidden)]
+    pub fn is_utc(&self) -> bool {
+        let Kind::Rules(zone) = &self.0.kind else { return false };
+        let epoch = Timestamp::UNIX_EPOCH;
+        zone.to_offset(epoch).is_zero() && zone.following(epoch).next().is_none()
+    }
+
     /// Converts a local time to a timestamp, or returns `None` if the result is out of range.
     ///
     /// A time that a clock change repeats or skips uses the offset from before the change (RFC 8984, 1.4.5).

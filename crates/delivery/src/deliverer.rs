@@ -5,6 +5,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use fasti_calendar::Zone;
 use fasti_core::Disk;
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{
@@ -25,7 +26,7 @@ use crate::oauth::RefreshTokens;
 use crate::outcome::{Confirmation, outcome};
 use crate::reach::Reach;
 use crate::report::Report;
-use crate::system::System;
+use crate::system::{System, shown_in};
 use crate::target::TargetError;
 
 /// Runs delivery attempts and imports, and sends their results as [`Report`]s. Clones are cheap and share connections.
@@ -34,6 +35,8 @@ pub struct Deliverer(Arc<Inner>);
 
 struct Inner {
     runtime: Handle,
+    /// The office's time zone.
+    zone: Zone,
     reach: Reach,
     proxy: Proxy,
     disk: Arc<dyn Disk>,
@@ -110,19 +113,38 @@ impl Deliverer {
         proxy: Proxy,
         disk: Arc<dyn Disk>,
     ) -> (Self, mpsc::UnboundedReceiver<Report>) {
+        Self::in_zone(Zone::utc(), reach, proxy, disk)
+    }
+
+    /// Like [`Self::with_observations`], for an office that is not on UTC. Synced calendars get events without a time
+    /// zone in this one, unless their `zone` option names another.
+    ///
+    /// # Panics
+    /// If called outside a Tokio runtime.
+    pub fn in_zone(
+        zone: Zone,
+        reach: Reach,
+        proxy: Proxy,
+        disk: Arc<dyn Disk>,
+    ) -> (Self, mpsc::UnboundedReceiver<Report>) {
         let (reports, results) = mpsc::unbounded_channel();
         let systems = Mutex::default();
         let runtime = Handle::current();
         let refresh_tokens = RefreshTokens::new(Arc::clone(&disk), reports.clone());
         let attempts = AttemptLog::default();
         let inner =
-            Inner { runtime, reach, proxy, disk, reports, refresh_tokens, systems, attempts };
+            Inner { runtime, zone, reach, proxy, disk, reports, refresh_tokens, systems, attempts };
         (Self(Arc::new(inner)), results)
     }
 
     /// The addresses that deliveries may connect to.
     pub fn reach(&self) -> Reach {
         self.0.reach
+    }
+
+    /// Like [`crate::shown`], with this office's time zone as the default.
+    pub fn shown(&self, target: &Target) -> serde_json::Value {
+        shown_in(target, &self.0.zone)
     }
 
     /// Starts each attempt in its own task, inside the current span. Each outcome arrives as a [`Report::Tried`].
@@ -315,7 +337,8 @@ impl Deliverer {
     }
 
     fn open(&self, target: &Target) -> Result<System, TargetError> {
-        System::new(target, self.0.reach, &self.0.proxy, &self.0.disk, &self.0.refresh_tokens)
+        let Inner { zone, reach, proxy, disk, refresh_tokens, .. } = &*self.0;
+        System::new(target, zone, *reach, proxy, disk, refresh_tokens)
     }
 
     fn systems(&self) -> MutexGuard<'_, BTreeMap<SubscriptionId, CachedSystem>> {

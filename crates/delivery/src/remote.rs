@@ -23,7 +23,6 @@ use futures::future::BoxFuture;
 use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, HeaderValue, USER_AGENT};
 use hyper::{Request, StatusCode};
-use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -324,6 +323,9 @@ pub(crate) struct Options {
     pub(crate) oauth: Option<Credentials>,
     /// The IANA time zone for events that have none.
     pub(crate) zone: Option<String>,
+    /// The default for `zone`.
+    #[serde(skip, default = "Zone::utc")]
+    pub(crate) office_zone: Zone,
     #[serde(skip)]
     pub(crate) direction: Direction,
     /// The mail address of the calendar's owner, in lowercase.
@@ -348,6 +350,7 @@ impl Default for Options {
             api: None,
             oauth: None,
             zone: None,
+            office_zone: Zone::utc(),
             direction: Direction::Both,
             address: None,
             max_title_chars: None,
@@ -396,10 +399,9 @@ impl Options {
         }
     }
 
-    /// The time zone for events that have none: the configured one, or else this machine's.
+    /// The time zone for events that have none: the configured one, or else the office's.
     pub(crate) fn zone(&self) -> Zone {
-        let machine = TimeZone::system();
-        self.zone.as_deref().or(machine.iana_name()).and_then(Zone::iana).unwrap_or_else(Zone::utc)
+        self.zone.as_deref().and_then(Zone::iana).unwrap_or_else(|| self.office_zone.clone())
     }
 
     /// The options, without secrets.

@@ -3,6 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
+use fasti_calendar::Zone;
 use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
 use fasti_core::{Disk, Memory};
 use fasti_proxy::Proxy;
@@ -40,6 +41,7 @@ pub(crate) enum System {
 impl System {
     pub(crate) fn new(
         target: &Target,
+        office_zone: &Zone,
         reach: Reach,
         proxy: &Proxy,
         disk: &Arc<dyn Disk>,
@@ -61,6 +63,7 @@ impl System {
                 let url = &target.url;
                 let mut options = Options::of(target, refresh_tokens)?;
                 options.proxy = proxy.clone();
+                options.office_zone = office_zone.clone();
                 let remote: Box<dyn Remote> = match kind {
                     Kind::Google => {
                         Box::new(Cloud::new(Google::new(url, &options, reach)?, &options))
@@ -190,7 +193,7 @@ pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
     for name in ["replies", "api"] {
         check_password(name, options[name].as_str().unwrap_or_default())?;
     }
-    offline(target, reach).map(drop)
+    offline(target, &Zone::utc(), reach).map(drop)
 }
 
 /// Whether the target is a feed, which is only imported and receives no deliveries.
@@ -208,7 +211,7 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
             ("text/calendar", mirror::written(delivery))
         }
         Some(Kind::Directory) => ("text/calendar", folder::written(delivery)),
-        Some(Kind::Mail) => match offline(target, Reach::Any) {
+        Some(Kind::Mail) => match offline(target, &Zone::utc(), Reach::Any) {
             Ok(System::Mail(mail)) if let Some(calendar) = mail.preview(delivery) => {
                 ("text/calendar", calendar)
             }
@@ -224,7 +227,11 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
 
 /// A target's options as JSON for display, without secrets.
 pub fn shown(target: &Target) -> Value {
-    let system = offline(target, Reach::Any);
+    shown_in(target, &Zone::utc())
+}
+
+pub(crate) fn shown_in(target: &Target, office_zone: &Zone) -> Value {
+    let system = offline(target, office_zone, Reach::Any);
     let mut shown = system.map_or(Value::Null, |system| system.shown());
     let stored: Value = serde_json::from_str(&target.options).unwrap_or_default();
     // The API has the kind as a field, and refuses it as an option.
@@ -237,7 +244,7 @@ pub fn shown(target: &Target) -> Value {
 }
 
 /// A system that is only inspected, and never contacted.
-fn offline(target: &Target, reach: Reach) -> Result<System, TargetError> {
+fn offline(target: &Target, office_zone: &Zone, reach: Reach) -> Result<System, TargetError> {
     let disk: Arc<dyn Disk> = Arc::new(Memory::default());
-    System::new(target, reach, &Proxy::default(), &disk, &RefreshTokens::default())
+    System::new(target, office_zone, reach, &Proxy::default(), &disk, &RefreshTokens::default())
 }

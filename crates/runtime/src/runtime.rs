@@ -24,6 +24,7 @@ mod keeper;
 mod network_file;
 mod node;
 mod notices;
+mod office_zone;
 mod open;
 pub(crate) mod preflight;
 mod renewal;

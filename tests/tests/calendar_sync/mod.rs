@@ -29,6 +29,7 @@ mod meeting_rooms;
 mod meetings;
 mod model;
 mod moves;
+mod office_zone;
 mod one_way;
 mod originals;
 mod partial_copies;

@@ -295,6 +295,40 @@ fn one_flag_skips_a_meeting_and_keeps_the_series() {
 }
 
 #[test]
+fn one_flag_changes_a_meeting_and_keeps_its_other_options() {
+    let cluster = Cluster::found(&fasti(), "Ohio").unwrap();
+    let ohio = &cluster.nodes[0];
+    run(ohio, "resource add Hall");
+    run(
+        ohio,
+        "policy publish policy_start --policy A --start 2090-01-02 --meeting FREQ=WEEKLY;BYDAY=MO --meeting-time 09:00 \
+         --meeting-zone Asia/Tokyo --meeting-length 45m --meeting-title Sync --meeting-room Hall --meeting-except 2090-03-06",
+    );
+    let meeting = |day: &str| {
+        let terms = ohio.api().get(&format!("/v1/policies/A/terms?on={day}"));
+        terms.unwrap()["payload"]["fasti:meeting"].take()
+    };
+    let original = meeting("2090-01-02");
+    let update = "policy publish policy_update --policy A --from 2090-02-01";
+
+    run(ohio, &format!("{update} --meeting-time 10:00"));
+    run(ohio, &format!("{update} --meeting-title Review --meeting-except 2090-03-13"));
+    let mut expected = original.clone();
+    expected["time"] = json!("10:00");
+    expected["title"] = json!("Review");
+    expected["except"] = json!(["2090-03-06", "2090-03-13"]);
+    assert_eq!([meeting("2090-01-31"), meeting("2090-02-01")], [original, expected]);
+
+    let whole = format!("{update} --meeting FREQ=WEEKLY;BYDAY=MO --meeting-time 11:00 --dry-run");
+    let dropped = "title and room \"Hall\" and 2 skipped days, first 2090-03-06";
+    fasti_tests::warns(ohio.dir(), &whole.split(' ').collect::<Vec<_>>(), dropped);
+
+    run(ohio, "policy publish policy_start --policy B --start 2090-01-02");
+    let time_only = ["policy", "publish", "policy_update", "--policy=B", "--meeting-time=10:00"];
+    refuses(ohio.dir(), &time_only, "has no meeting to change");
+}
+
+#[test]
 #[ignore = "needs libfaketime"]
 fn an_amendment_arrives_although_the_node_was_off_on_its_day() {
     let runtime = tokio::runtime::Runtime::new().unwrap();

@@ -222,6 +222,42 @@ fn the_runtime_logs_through_its_own_macros() {
     }
 }
 
+/// An office has one zone, and every part has the same rules for it.
+#[test]
+fn only_listed_modules_read_the_machines_time_zones() {
+    const READS_ZONE: [&str; 3] = ["TimeZone::system", "TimeZone::try_system", "Zoned::now"];
+    const READS_DATABASE: [&str; 4] =
+        ["TimeZone::get(", ".in_tz(", "tz::db", "TimeZoneDatabase::from_"];
+    const MAY_READ_ZONE: [&str; 3] = [
+        // The default of the office's zone.
+        "runtime/src/runtime/office_zone.rs",
+        // The zone of the command line's user.
+        "node/src/args/times.rs",
+        // A syslog header has no zone, and the machine's daemon reads it in its own.
+        "runtime/src/folder/audit.rs",
+    ];
+
+    let crates = std::fs::read_dir("..").unwrap().map(|entry| entry.unwrap().path().join("src"));
+    let mut paths: Vec<_> = crates.collect();
+    let mut readers = Vec::new();
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(std::fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let code = std::fs::read_to_string(&path).unwrap();
+            let database = READS_DATABASE.iter().find(|call| code.contains(**call));
+            assert_eq!(database, None, "{} must use the bundled database", path.display());
+            if READS_ZONE.iter().any(|call| code.contains(call)) {
+                readers.push(path);
+            }
+        }
+    }
+
+    let is_listed = |path: &std::path::PathBuf| MAY_READ_ZONE.iter().any(|end| path.ends_with(end));
+    assert!(readers.iter().all(is_listed), "use the office's zone: {readers:#?}");
+    assert_eq!(readers.len(), MAY_READ_ZONE.len(), "{readers:#?}");
+}
+
 /// Only `statement` and `bodies` name the calendar's types, because they define the wire format.
 #[test]
 fn replication_knows_nothing_about_calendars() {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::Json;
+use fasti_calendar::Zone;
 use fasti_core::CommandError;
 use fasti_core::command::{
     DescribeNode, ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings, Resources,
@@ -104,6 +105,7 @@ async fn gather_facts(app: &AppState) -> Option<Facts> {
     let client_certificates = subscriptions.iter().filter_map(expiry).collect();
 
     let status = app.handle.ask(DescribeNode).await.map_err(|error| error.to_string());
+    let settings = app.handle.ask(PolicySettings {}).await.ok();
     let retention_rules = status.as_ref().map_or(&[][..], |status| &status.kept);
     let unmatched = unmatched_names(app, &subscriptions, retention_rules).await.unwrap_or_default();
 
@@ -128,11 +130,8 @@ async fn gather_facts(app: &AppState) -> Option<Facts> {
         status,
         unmatched,
         loops: app.handle.ask(SyncLoops).await.unwrap_or_default(),
-        requires_approval: app
-            .handle
-            .ask(PolicySettings {})
-            .await
-            .is_ok_and(|settings| settings.require_approval),
+        requires_approval: settings.as_ref().is_some_and(|settings| settings.require_approval),
+        network_zone: settings.and_then(|settings| Zone::iana(&settings.time_zone)),
         flagged: subscriptions
             .iter()
             .filter(is_flagged)

@@ -8,11 +8,11 @@ use fasti_replication::gossip::Gossip;
 use fasti_replication::notice::{Presence, Topic};
 use fasti_replication::replica::Replica;
 
-use crate::state::calendars::directory::Directory;
+use crate::state::calendars::directory::{AnnouncedZone, Directory};
 
 pub(super) struct OfficeZones {
     /// This office's zone, which applies before the node has announced it.
-    own: Option<String>,
+    own: Option<AnnouncedZone>,
     /// `None` before the first update.
     last_inputs: Option<Inputs>,
 }
@@ -27,7 +27,7 @@ struct Inputs {
 impl OfficeZones {
     /// `version` is the tagged version that this node announces.
     pub(super) fn new(version: &str) -> Self {
-        Self { own: Presence::zone_in(version), last_inputs: None }
+        Self { own: zone_in(version), last_inputs: None }
     }
 
     pub(super) fn update(&mut self, log: &Replica, gossip: &Gossip, directory: &mut Directory) {
@@ -39,17 +39,22 @@ impl OfficeZones {
 
         let mut zones = BTreeMap::new();
         for key in members.keys() {
-            let name = if *key == log.office() { self.own.clone() } else { announced(gossip, key) };
-            // Another release may have zones that this node's database lacks.
-            if let Some(name) = name.filter(|name| Zone::iana(name).is_some()) {
-                zones.insert(log.roster().identity(key).first_key(), name);
+            let zone = if *key == log.office() { self.own.clone() } else { announced(gossip, key) };
+            if let Some(zone) = zone {
+                zones.insert(log.roster().identity(key).first_key(), zone);
             }
         }
         directory.set_zones(zones);
     }
 }
 
-fn announced(gossip: &Gossip, office: &OfficeId) -> Option<String> {
+fn announced(gossip: &Gossip, office: &OfficeId) -> Option<AnnouncedZone> {
     let presence = gossip.latest.about(office, Topic::Presence)?.presence()?;
-    Presence::zone_in(&presence.version)
+    zone_in(&presence.version)
+}
+
+fn zone_in(version: &str) -> Option<AnnouncedZone> {
+    // Another release may have zones that this node's database lacks.
+    let name = Presence::zone_in(version).filter(|name| Zone::iana(name).is_some())?;
+    Some(AnnouncedZone { name, is_unset: Presence::is_zone_unset_in(version) })
 }

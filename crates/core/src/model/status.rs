@@ -41,6 +41,12 @@ pub struct NodeSummary {
     pub office: OfficeId,
     /// The office's name.
     pub name: String,
+    /// The office's IANA time zone. Null if none is set and the machine's has no name.
+    #[serde(default)]
+    pub time_zone: Option<String>,
+    /// Whether the office is on UTC only because no zone is set.
+    #[serde(default)]
+    pub time_zone_unset: bool,
     /// The network's ID.
     pub network: NetworkId,
     /// A digest that is equal on two nodes if and only if they hold the same entries.

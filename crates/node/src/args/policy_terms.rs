@@ -27,20 +27,20 @@ pub struct PolicyTermsArgs {
     /// Set the recurring meeting, with an RRULE such as "FREQ=WEEKLY;BYDAY=MO"; replaces all its earlier options
     #[arg(long, value_name = "RULE", requires = "meeting_time")]
     pub meeting: Option<String>,
-    /// The meeting's start, such as 09:00
-    #[arg(long, value_name = "TIME", value_parser = time_of_day, requires = "meeting")]
+    /// The meeting's start, such as 09:00. Without --meeting, this and the next options change only that part of it
+    #[arg(long, value_name = "TIME", value_parser = time_of_day, conflicts_with = "no_meeting")]
     pub meeting_time: Option<Time>,
     /// The meeting's time zone [default: the system time zone]
-    #[arg(long, value_name = "ZONE", requires = "meeting")]
+    #[arg(long, value_name = "ZONE", conflicts_with = "no_meeting")]
     pub meeting_zone: Option<Zone>,
     /// The meeting's length, such as 30m [default: 1h]
-    #[arg(long, value_name = "DURATION", requires = "meeting")]
+    #[arg(long, value_name = "DURATION", conflicts_with = "no_meeting")]
     pub meeting_length: Option<Duration>,
     /// The meeting's title [default: the policy's title]
-    #[arg(long, value_name = "TITLE", requires = "meeting")]
+    #[arg(long, value_name = "TITLE", conflicts_with = "no_meeting")]
     pub meeting_title: Option<String>,
     /// A room to book for the meeting
-    #[arg(long, value_name = "NAME", requires = "meeting")]
+    #[arg(long, value_name = "NAME", conflicts_with = "no_meeting")]
     pub meeting_room: Option<String>,
     /// Days without a meeting (comma-separated); without --meeting, adds to the skipped days
     #[arg(long, value_delimiter = ',', value_parser = day, value_name = "DATES", conflicts_with = "no_meeting")]
@@ -82,17 +82,32 @@ impl PolicyTermsArgs {
         fields
     }
 
+    /// The members of the meeting that the options give, besides its rule and its skipped days.
+    pub(crate) fn meeting_details(&self) -> Object {
+        let members = [
+            ("time", self.meeting_time.map(|time| time.strftime("%H:%M").to_string())),
+            ("timeZone", self.meeting_zone.as_ref().map(|zone| zone.as_str().to_owned())),
+            ("duration", self.meeting_length.as_ref().map(Duration::iso)),
+            ("title", self.meeting_title.clone()),
+            ("room", self.meeting_room.clone()),
+        ];
+        let given = |(name, value): (&str, Option<String>)| Some((name.to_owned(), json!(value?)));
+        members.into_iter().filter_map(given).collect()
+    }
+
     /// `None` without `--meeting` and its time.
     fn meeting_json(&self) -> Option<Value> {
-        Some(json!({
+        let mut meeting = json!({
             "rule": self.meeting.as_ref()?,
             "time": self.meeting_time?.strftime("%H:%M").to_string(),
-            "timeZone": Zone::or_here(self.meeting_zone.as_ref()).as_str(),
-            "duration": self.meeting_length.as_ref().map_or("PT1H".into(), Duration::iso),
-            "title": self.meeting_title,
-            "room": self.meeting_room,
+            "timeZone": Zone::or_here(None).as_str(),
+            "duration": "PT1H",
+            "title": null,
+            "room": null,
             "except": self.meeting_except.iter().map(Date::to_string).collect::<Vec<_>>(),
-        }))
+        });
+        meeting.as_object_mut()?.extend(self.meeting_details());
+        Some(meeting)
     }
 }
 

@@ -75,7 +75,7 @@ pub struct RunArgs {
     /// Do not keep the policy calendar as an Automerge document, and delete the stored one
     #[arg(long, env = "FASTI_NO_AUTOMERGE", value_parser = BoolishValueParser::new())]
     pub no_automerge: bool,
-    /// The office's time zone, such as America/Denver. All-day and floating events book the office's rooms in it
+    /// The office's time zone, such as America/Denver. Its rooms' days, its mail and its synced calendars use it
     /// [default: the system time zone]
     #[arg(long, env = "FASTI_TIME_ZONE", value_name = "ZONE")]
     pub time_zone: Option<Zone>,

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use fasti_import::dates::Written;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::friendly::{Spacing, SpanPrinter};
-use jiff::tz::{Offset, TimeZone};
+use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};
 use jiff::{Span, SpanRelativeTo, Timestamp, ToSpan as _};
 
 /// A duration, such as `30m`, `1h30m` or `7d`; `PT1H30M` (ISO 8601) means the same as `1h30m`.
@@ -127,11 +127,12 @@ pub struct Zone(String);
 impl Zone {
     /// The system's time zone, if it has an IANA name.
     pub fn here() -> Option<Self> {
-        let zone = TimeZone::system();
-        if zone.is_unknown() {
-            return None;
-        }
-        zone.iana_name().map(|name| Self(name.into()))
+        TimeZone::system().iana_name()?.parse().ok()
+    }
+
+    /// The rules of the system's zone. They are the bundled ones, unless it has no IANA name.
+    pub(crate) fn rules_here() -> TimeZone {
+        Self::here().map_or_else(TimeZone::system, |zone| zone.rules())
     }
 
     /// The given zone, or else the system's, or else UTC.
@@ -144,9 +145,17 @@ impl Zone {
         &self.0
     }
 
-    /// Its rules.
+    /// Its rules in the bundled database, which the node uses too. The system's may be older.
     pub fn rules(&self) -> TimeZone {
-        TimeZone::get(&self.0).unwrap_or(TimeZone::UTC)
+        TimeZoneDatabase::bundled().get(&self.0).unwrap_or(TimeZone::UTC)
+    }
+
+    /// Whether two zones show the same time throughout the next year, as Toronto and New York do.
+    pub(crate) fn agrees_with(&self, other: &Self) -> bool {
+        let own = self.rules();
+        let other = other.rules();
+        let mut days = Timestamp::now().series(24.hours()).take(366);
+        days.all(|time| own.to_offset(time) == other.to_offset(time))
     }
 }
 
@@ -155,7 +164,8 @@ impl FromStr for Zone {
 
     fn from_str(text: &str) -> Result<Self, String> {
         // The lookup ignores case, so `america/denver` becomes `America/Denver`.
-        let name = TimeZone::get(text).ok().and_then(|zone| zone.iana_name().map(str::to_owned));
+        let zone = TimeZoneDatabase::bundled().get(text).ok();
+        let name = zone.and_then(|zone| zone.iana_name().map(str::to_owned));
         name.map(Self).ok_or_else(|| "expected an IANA time zone such as America/Denver".into())
     }
 }
@@ -189,6 +199,11 @@ impl Local {
     /// Whether it names its offset from UTC.
     pub fn has_offset(&self) -> bool {
         self.offset.is_some()
+    }
+
+    /// Whether it has a time of day, and so needs a zone, but no offset.
+    pub(crate) fn needs_zone(&self) -> bool {
+        !self.is_day() && !self.has_offset()
     }
 
     /// The date.
@@ -284,7 +299,7 @@ impl FromStr for Local {
         let expected = || {
             "expected a day or a date and time, such as 2024-04-01 or 2024-04-01T09:00".to_owned()
         };
-        let today = TimeZone::system().to_datetime(Timestamp::now()).date();
+        let today = Zone::rules_here().to_datetime(Timestamp::now()).date();
 
         // A relative day is replaced with its date, so that the rest parses as usual.
         let (word, rest) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
@@ -453,7 +468,7 @@ mod tests {
 
     #[test]
     fn relative_days_are_those_of_the_given_zone() {
-        let zone = TimeZone::get("Pacific/Kiritimati").unwrap();
+        let zone = "Pacific/Kiritimati".parse::<Zone>().unwrap().rules();
         let today = || zone.to_datetime(Timestamp::now()).date();
         for (text, days, time) in
             [("today", 0, ""), ("Tomorrow 9:30", 1, "T09:30:00"), ("2pm", 0, "T14:00:00")]

@@ -9,7 +9,7 @@ use fasti_runtime::folder::encryption;
 
 use super::log_filter;
 use super::sign_on::sign_on;
-use crate::args::{RunArgs, Zone};
+use crate::args::RunArgs;
 
 pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
     encryption::check(&args.backup_recipients)?;
@@ -33,7 +33,6 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
     http.behind_proxy = args.http_behind_proxy;
     http.sign_on = sign_on(&args.sign_on, &proxy)?;
     http.staff_groups = args.sign_on.staff_groups.0;
-    http.time_zone = Zone::or_here(args.time_zone.as_ref()).as_str().to_owned();
 
     let mut config = Config::new(dir);
     config.listen = args.listen;

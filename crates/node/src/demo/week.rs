@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 
 use fasti_calendar::Zone;
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
@@ -229,8 +228,9 @@ fn approve_and_sign_off(cluster: &Cluster) -> anyhow::Result<()> {
 
 /// The demo's zone, and the current day there. A host on UTC says nothing about its user, so it gets a zone of the offices.
 pub(crate) fn local_day() -> (String, Date) {
-    let system = TimeZone::system();
-    let name = system.iana_name().filter(|name| *name != "UTC" && !name.starts_with("Etc/"));
+    let system = crate::args::Zone::here();
+    let name = system.as_ref().map(crate::args::Zone::as_str);
+    let name = name.filter(|name| *name != "UTC" && !name.starts_with("Etc/"));
     let zone = Zone::iana(name.unwrap_or("America/Chicago")).unwrap_or_else(Zone::utc);
     (zone.name().to_owned(), zone.to_local(Timestamp::now()).date())
 }

@@ -6,6 +6,7 @@
 //! | Tag | Meaning |
 //! |---|---|
 //! | `+zone.America/Denver` | The office's time zone |
+//! | `+unset` | That zone is UTC only because the office has set none. |
 //! | `+clocks` | The node reads reports on its clock. |
 //! | `+selections` | See [`Presence::supports_selections`]. |
 //! | `+tzdb.2025b` | The version of its time zone database |
@@ -56,6 +57,21 @@ impl Presence {
         Some(rest.split('+').next()?.replace("%2B", "+"))
     }
 
+    /// Notes that the zone is UTC only by default. Call it before [`Self::tag_zone`], whose tag must come first.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn tag_unset_zone(version: &str) -> String {
+        let (program, tags) = version.split_at(version.find('+').unwrap_or(version.len()));
+        format!("{program}{UNSET_TAG}{tags}")
+    }
+
+    /// Whether a version has the tag of [`Self::tag_unset_zone`].
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn is_zone_unset_in(version: &str) -> bool {
+        version.split('+').any(|tag| tag == &UNSET_TAG[1..])
+    }
+
     /// Whether the node reads reports on its clock.
     pub(crate) fn supports_clocks(&self) -> bool {
         self.version.split('+').any(|tag| tag == &CLOCKS_TAG[1..])
@@ -84,6 +100,7 @@ impl Presence {
 
 const TZDB_TAG: &str = "+tzdb.";
 const ZONE_TAG: &str = "+zone.";
+const UNSET_TAG: &str = "+unset";
 const CLOCKS_TAG: &str = "+clocks";
 
 /// The tag of [`Presence::supports_selections`].

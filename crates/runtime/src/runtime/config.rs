@@ -6,10 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fasti_api::SignOn;
-use fasti_calendar::Zone;
 use fasti_net::Multiaddr;
 use fasti_proxy::Proxy;
-use jiff::tz::TimeZone;
 
 /// The port for other offices.
 const PEER_PORT: u16 = 8378;
@@ -41,7 +39,7 @@ pub struct Config {
     pub mdns: bool,
     /// The HTTP API, web UI and CalDAV server. The `fasti` command needs it to reach the node.
     pub http: Option<HttpConfig>,
-    /// The office's IANA time zone, in which all-day and floating events book its rooms. The default is
+    /// The office's IANA time zone, for its rooms' days, its mail and its synced calendars. The default is
     /// [`HttpConfig::time_zone`] unless that is UTC, and otherwise the system's zone.
     pub time_zone: Option<String>,
     /// Whether to keep the policy calendar as an Automerge document. If not, a stored one is deleted.
@@ -83,16 +81,6 @@ impl Config {
     pub fn loopback(dir: impl Into<PathBuf>) -> Self {
         Self { listen: vec![tcp(Ipv4Addr::LOCALHOST, 0)], mdns: false, ..Self::new(dir) }
     }
-
-    /// The zone to announce. `None` if none is set and the system's has no IANA name.
-    pub(super) fn office_zone(&self) -> Option<String> {
-        let of_server =
-            self.http.as_ref().map(|http| http.time_zone.as_str()).filter(|name| *name != "UTC");
-        let system = TimeZone::system();
-        let mut names =
-            [self.time_zone.as_deref(), of_server, system.iana_name()].into_iter().flatten();
-        names.find(|name| Zone::iana(name).is_some()).map(str::to_owned)
-    }
 }
 
 /// An address of another office.
@@ -120,12 +108,12 @@ pub struct HttpConfig {
     pub sign_on: SignOn,
     /// The single sign-on groups whose members are staff. Like those in [`SignOn::roles`], they restrict access.
     pub staff_groups: BTreeSet<String>,
-    /// The IANA time zone for events that have none. An unknown name means UTC.
+    /// The IANA time zone for events that have none. `UTC` means the office's zone, and an unknown name UTC.
     pub time_zone: String,
 }
 
 impl HttpConfig {
-    /// Serves at `address`, in UTC and without single sign-on.
+    /// Serves at `address`, in the office's zone and without single sign-on.
     pub fn new(address: SocketAddr) -> Self {
         Self {
             address,
@@ -136,6 +124,11 @@ impl HttpConfig {
             staff_groups: BTreeSet::new(),
             time_zone: "UTC".into(),
         }
+    }
+
+    /// The server's zone, unless it has the default.
+    pub(super) fn own_time_zone(&self) -> Option<&str> {
+        (self.time_zone != "UTC").then_some(self.time_zone.as_str())
     }
 }
 

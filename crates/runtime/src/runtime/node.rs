@@ -36,6 +36,7 @@ use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::introductions::{self, Introducer};
 use super::network_file::NetworkFile;
+use super::office_zone::OfficeZone;
 use super::open::{self, Opened};
 use super::renewal::Renewal;
 use super::requests::Requests;
@@ -144,17 +145,16 @@ async fn start(
     folder::require_node(&config.dir)?;
     // With the lock, a second node in this directory is told so, and not that its ports are in use.
     let certificate = Store::while_locked(&config.dir, || preflight::check(&config))??;
-    if let Some(name) = config.time_zone.take_if(|name| fasti_calendar::Zone::iana(name).is_none())
-    {
-        return Err(StartError::UnknownTimeZone(name));
+    let zone = OfficeZone::of(&config)?;
+    if let Some(http) = config.http.as_mut().filter(|http| http.own_time_zone().is_none()) {
+        http.time_zone = zone.zone().name().to_owned();
     }
-    config.time_zone = config.office_zone();
 
-    let opened = open::open(&config.dir, config.cache_bytes, config.time_zone.as_deref())?;
+    let opened = open::open(&config.dir, config.cache_bytes, &zone)?;
     let http = config.http.take().map(|http| HttpServer::bind(http, certificate, &config.dir));
     let mut http = http.transpose()?;
-    let mut parts = Parts::start(&config, &options, opened, readers).await?;
-    match parts.become_ready(config, options, http.as_mut()).await {
+    let mut parts = Parts::start(&config, &options, &zone, opened, readers).await?;
+    match parts.become_ready(config, options, &zone, http.as_mut()).await {
         Ok(()) => Ok((parts, http)),
         Err(error) => {
             drop(http);
@@ -185,6 +185,7 @@ impl Parts {
     async fn start(
         config: &Config,
         options: &DaemonOptions,
+        zone: &OfficeZone,
         opened: Opened,
         readers: &ReaderThreads,
     ) -> Result<Self, StartError> {
@@ -195,7 +196,7 @@ impl Parts {
         let disk = Arc::clone(&store) as Arc<dyn Disk>;
         let reach = if config.public_targets_only { Reach::Public } else { Reach::Any };
         let (deliverer, reports) =
-            Deliverer::with_observations(reach, config.proxy.clone(), Arc::clone(&disk));
+            Deliverer::in_zone(zone.zone(), reach, config.proxy.clone(), Arc::clone(&disk));
         let audit = AuditLog::new(&config.dir, config.audit_syslog.clone());
         let services = NodeServices::new(
             &store,
@@ -238,7 +239,7 @@ impl Parts {
         runtime.spawn(search.run());
 
         // The engine keeps the key and the zone, to reload its core after a failed commit.
-        let zone = config.time_zone.clone();
+        let zone = zone.clone();
         let reopened = Arc::clone(&store);
         let io = Io {
             clock,
@@ -254,7 +255,7 @@ impl Parts {
             handle: handle.clone(),
             reopen: Box::new(move |now| {
                 reopened.reopen()?;
-                Ok(open::core(&reopened, &signer, zone.as_deref(), now)?)
+                Ok(open::core(&reopened, &signer, &zone, now)?)
             }),
         };
         let engine_finished = spawn_engine(Engine::new(io, core))?;
@@ -275,6 +276,7 @@ impl Parts {
         &mut self,
         config: Config,
         options: DaemonOptions,
+        zone: &OfficeZone,
         mut http: Option<&mut HttpServer>,
     ) -> Result<(), StartError> {
         let Self { store, services, handle, .. } = self;
@@ -318,9 +320,16 @@ impl Parts {
         }
         let http = http.as_deref();
         let web_url = http.map(HttpServer::web_url);
-        notices::start(handle, self.deliverer.clone(), Arc::clone(store), web_url);
+        notices::start(handle, self.deliverer.clone(), Arc::clone(store), web_url, zone.zone());
         let fingerprint = http.and_then(HttpServer::fingerprint);
-        logging::info!(http = http.map(HttpServer::local_url), fingerprint, ?listen, "ready");
+        let time_zone = zone.zone().name().to_owned();
+        logging::info!(
+            http = http.map(HttpServer::local_url),
+            fingerprint,
+            ?listen,
+            time_zone,
+            "ready"
+        );
         Ok(())
     }
 

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_api::{Assignee, Duties, DutyKind, Handle};
+use fasti_calendar::Zone;
 use fasti_core::CommandError;
 use fasti_delivery::{Deliverer, Notified};
 use fasti_store::Store;
@@ -38,6 +39,7 @@ pub(crate) fn start(
     deliverer: Deliverer,
     store: Arc<Store>,
     web_url: Option<String>,
+    zone: Zone,
 ) {
     let stored = store.setting(NOTIFIED).ok().flatten();
     let mut notifier = Notifier {
@@ -48,6 +50,7 @@ pub(crate) fn start(
         deliverer,
         store,
         web_url,
+        zone,
     };
     tokio::spawn(async move {
         loop {
@@ -64,6 +67,8 @@ struct Notifier {
     deliverer: Deliverer,
     store: Arc<Store>,
     web_url: Option<String>,
+    /// The office's time zone, in which mail gives times.
+    zone: Zone,
     duties: Duties,
     /// The office's duties in the last round. Users' lists are computed again only when these change.
     office_items: Vec<Item>,
@@ -203,7 +208,7 @@ impl Notifier {
                 break;
             }
             let page = self.duties.page(&self.handle, assignee, &after, PAGE).await?;
-            items.extend(page.items.into_iter().map(Item::of));
+            items.extend(page.items.into_iter().map(|duty| Item::of(duty, &self.zone)));
             next = page.next;
         }
         Ok(items)

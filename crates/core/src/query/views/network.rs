@@ -198,7 +198,10 @@ pub(crate) fn status(
         !log.is_member() && gossip.peers().next().is_none()
     };
 
+    let first_key = log.origin().first_key();
     NodeSummary {
+        time_zone: calendars.directory().zone_of(&first_key).map(str::to_owned),
+        time_zone_unset: calendars.directory().is_zone_unset(&first_key),
         isolated,
         last_contact: others().filter_map(|member| member.last_seen).max(),
         disputes: Vec::new(),

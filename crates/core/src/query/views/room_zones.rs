@@ -39,7 +39,7 @@ pub(crate) fn shifted(
         let mut claims = room.live(&uid, |author| is_owner || *author == office);
         if claims.any(|claim| room.span(claim).end > now.div_euclid(1000))
             && let Some(event) = effective::scheduled(log, calendars, &uid)
-            && let Some(warning) = room_zones::warning(calendars, room, &event, now)
+            && let Some(warning) = room_zones::warning(log, calendars, room, &event, now)
         {
             found.push(format!("event {uid:?} ({warning})"));
         }

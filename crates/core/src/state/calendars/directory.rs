@@ -11,6 +11,15 @@ use fasti_base::ids::OfficeId;
 /// All addresses of each user, by any of them.
 type UsersByAddress = BTreeMap<String, Arc<[String]>>;
 
+/// The time zone that an office has announced.
+#[derive(Clone)]
+pub(crate) struct AnnouncedZone {
+    /// Its IANA name.
+    pub(crate) name: String,
+    /// Whether it is UTC only because the office has set none, and its machine runs on UTC.
+    pub(crate) is_unset: bool,
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct Directory {
     /// This office's users. `None` until the node has provided them.
@@ -20,7 +29,7 @@ pub(crate) struct Directory {
     local: UsersByAddress,
     remote: UsersByAddress,
     /// The IANA time zones that members have announced, by each office's first key.
-    zones: BTreeMap<OfficeId, String>,
+    zones: BTreeMap<OfficeId, AnnouncedZone>,
 }
 
 impl Directory {
@@ -45,12 +54,17 @@ impl Directory {
         self.remote = index(remote);
     }
 
-    pub(crate) fn set_zones(&mut self, zones: BTreeMap<OfficeId, String>) {
+    pub(crate) fn set_zones(&mut self, zones: BTreeMap<OfficeId, AnnouncedZone>) {
         self.zones = zones;
     }
 
     pub(crate) fn zone_of(&self, first_key: &OfficeId) -> Option<&str> {
-        self.zones.get(first_key).map(String::as_str)
+        self.zones.get(first_key).map(|zone| zone.name.as_str())
+    }
+
+    /// Whether an office has announced no zone, or UTC only by default.
+    pub(crate) fn is_zone_unset(&self, first_key: &OfficeId) -> bool {
+        self.zones.get(first_key).is_none_or(|zone| zone.is_unset)
     }
 
     /// The primary addresses of other offices' users.

@@ -10,6 +10,7 @@ use fasti_events::parsed::Event;
 use fasti_events::schedule::ZONE;
 use fasti_events::time_fields::{START, TIME_ZONE};
 use fasti_replication::bodies::resource::ResourceKind;
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::bookings::Times;
@@ -68,6 +69,7 @@ pub(crate) fn first_room<'a>(
 
 /// Says why an event's booking may miss the room's day. `now` is a Unix time in milliseconds.
 pub(crate) fn warning(
+    log: &Replica,
     calendars: &CalendarState,
     room: ResourceBookings<'_>,
     event: &Event,
@@ -83,14 +85,24 @@ pub(crate) fn warning(
             "{name} is booked in {used}, because its office has not announced a time zone"
         ));
     };
-    if used == local {
-        return None;
-    }
 
     // Two names, such as America/Toronto and America/New_York, can give the same hours.
-    let has_same_hours =
-        Times::live(event, now).ok() == Times::live(&in_zone(event, local), now).ok();
-    (!has_same_hours).then(|| format!("{name} is booked in {used}, but its office is in {local}"))
+    let differs_in = |zone: &str| {
+        zone != used && Times::live(event, now).ok() != Times::live(&in_zone(event, zone), now).ok()
+    };
+    if differs_in(local) {
+        return Some(format!("{name} is booked in {used}, but its office is in {local}"));
+    }
+
+    // A server on UTC says nothing about its office. If the network's days begin elsewhere, the room's probably do too.
+    let network = calendars.settings().zone(log.graph(), &|_| true);
+    let is_doubtful = calendars.directory().is_zone_unset(&room.owner()) && !network.is_utc();
+    is_doubtful.then(|| {
+        format!(
+            "{name} is booked in {used}, because its office has not set a time zone, although the network's is {}",
+            network.name()
+        )
+    })
 }
 
 /// The event with this zone for its bookings.

@@ -147,7 +147,7 @@ fn default_zone(
 fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option<String> {
     let event = rules::effective::scheduled(tx.log(), tx.calendars(), uid)?;
     let room = tx.calendars().bookings().register(&resource)?;
-    room_zones::warning(tx.calendars(), room, &event, tx.time())
+    room_zones::warning(tx.log(), tx.calendars(), room, &event, tx.time())
 }
 
 /// Releases one resource. Without one, releases all and cancels the event.

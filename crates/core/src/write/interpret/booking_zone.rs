@@ -25,7 +25,7 @@ pub(super) fn record(
     target: &Target<'_>,
     resolved: &mut Resolved,
 ) -> Option<String> {
-    let Request { calendars, channel, time, .. } = request;
+    let Request { log, calendars, channel, time, .. } = request;
     let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = resolved else {
         return None;
     };
@@ -67,7 +67,7 @@ pub(super) fn record(
     let invited = wanted::invited_unless_canceled(calendars, uid, Some(&after)).ids();
     let mut added =
         invited.difference(&invited_before).filter_map(|id| calendars.bookings().register(id));
-    added.find_map(|room| room_zones::warning(calendars, room, &after, time))
+    added.find_map(|room| room_zones::warning(log, calendars, room, &after, time))
 }
 
 /// Whether an edit asks for new hours. A new title does not, even if the room's owner has canceled the booking.

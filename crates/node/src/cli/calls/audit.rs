@@ -5,11 +5,10 @@ use std::path::Path;
 use fasti_api::Record;
 use fasti_core::command::Person;
 use fasti_runtime::folder::{self, audit};
-use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
 
-use crate::args::AuditArgs;
+use crate::args::{AuditArgs, Zone};
 use crate::cli::client::Client;
 use crate::cli::print::{Cell, RED, cell, clean, styled, table, time, word};
 
@@ -32,7 +31,7 @@ struct User {
 
 pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<String> {
     folder::require_node(dir)?;
-    let zone = TimeZone::system();
+    let zone = Zone::rules_here();
     let from = match &args.from {
         Some(from) => from.start(&zone)?,
         None => Timestamp::now().checked_sub((7 * 24).hours())?,

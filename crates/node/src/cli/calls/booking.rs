@@ -12,7 +12,7 @@ use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::room_zone;
+use super::{office_zone, room_zone};
 use crate::args::{BookArgs, BookingCall, BookingsArgs, Local, Period, Zone};
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{
@@ -67,6 +67,9 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
         (given, _) => Zone::or_here(given.as_ref()),
     };
 
+    let uses_system_zone =
+        args.time_zone.is_none() && args.start.as_ref().is_some_and(Local::needs_zone);
+
     let mut body = json!({ "resource": args.resource });
     // Otherwise the node chooses, and an event that is already booked keeps its zone.
     if args.time_zone.is_some() || room_zone.is_none() {
@@ -83,6 +86,9 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
         (None, None) => {}
     }
     let response = client.post("/v1/bookings", &body)?;
+    if uses_system_zone {
+        office_zone::warn_if_different(client, "--time-zone ");
+    }
     booked(client, &response, &zone, json)
 }
 

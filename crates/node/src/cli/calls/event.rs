@@ -23,6 +23,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use self::unadopted::Mark;
+use super::office_zone;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
 use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
@@ -58,11 +59,18 @@ pub(crate) fn call(
     match call {
         EventCall::Add(args) => {
             let path = write_path("/v1/events", args.dry_run);
+            let uses_system_zone =
+                args.time_zone.is_none() && args.start.as_ref().is_some_and(Local::needs_zone);
             let event = match &args.json_event {
                 Some(file) => read_event(file)?,
                 None => new_event(args)?,
             };
-            written(&client()?.post(&path, &event)?, json)
+            let client = client()?;
+            let response = client.post(&path, &event)?;
+            if uses_system_zone {
+                office_zone::warn_if_different(&client, "--time-zone ");
+            }
+            written(&response, json)
         }
         EventCall::Show { uid, as_of } => {
             let needs_mark = as_of.is_none() && !json;
@@ -74,11 +82,14 @@ pub(crate) fn call(
         }
         EventCall::List { from, to } => list::list(&client()?, from, to, json),
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
+            let mut uses_system_zone = false;
             let patch = match merge {
                 Some(patch) => patch,
                 None => {
                     let mut patch = merge_patch(assignments)?;
+                    let names_zone = patch.contains_key("timeZone");
                     edited_times::resolve(&mut patch, || client()?.get(&path(&uid)))?;
+                    uses_system_zone = !names_zone && patch.contains_key("timeZone");
                     patch
                 }
             };
@@ -89,6 +100,9 @@ pub(crate) fn call(
                 if_match.as_deref(),
                 Some(&patch),
             )?;
+            if uses_system_zone {
+                office_zone::warn_if_different(&client()?, "timeZone=");
+            }
             written(&response, json)
         }
         EventCall::Cancel { uid, if_match, dry_run, reason } => {

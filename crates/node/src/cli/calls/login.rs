@@ -6,6 +6,7 @@ use std::path::Path;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::office_zone;
 use crate::cli::client::{Client, read};
 use crate::cli::print::fact;
 
@@ -13,7 +14,7 @@ pub(crate) fn login(client: &Client, json: bool) -> anyhow::Result<String> {
     Ok(fact("link", &link(client)?, json))
 }
 
-/// Prints the web UI's address and a link, for the user who started `fasti run`.
+/// Prints the web UI's address, a link and the office's time zone, for the user who started `fasti run`.
 pub(crate) fn greet(dir: &Path) -> anyhow::Result<()> {
     let client = Client::open(dir)?;
     let link = link(&client)?;
@@ -23,6 +24,9 @@ pub(crate) fn greet(dir: &Path) -> anyhow::Result<()> {
         anstream::stdout(),
         "Web UI: {page}/\nLog in: {link}\n        (valid once, for {minutes} minutes; run fasti login for a new link)"
     )?;
+    if let Some(zone) = office_zone::find(&client) {
+        writeln!(anstream::stdout(), "Time zone: {}", zone.as_str())?;
+    }
     Ok(())
 }
 

@@ -1,13 +1,13 @@
-//! `--meeting-except` without `--meeting`, which adds to the days that a policy's meeting skips.
+//! The meeting options without `--meeting`, which skip days of a policy's meeting or change one of its details.
 //!
 //! `fasti policy publish` calls this while it builds its payload. A publication replaces the whole meeting, so this reads the current
-//! one, and sends it back with the further days.
+//! one, and sends it back with those changes.
 
-use anyhow::{anyhow, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use fasti_api::path_segment;
 use fasti_core::CommandError;
 use fasti_core::command::Object;
-use fasti_core::policy::skip_meetings;
+use fasti_core::policy::{current_meeting, skip_meetings};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -15,19 +15,21 @@ use crate::args::PolicyTermsArgs;
 use crate::cli::client::Client;
 use crate::cli::response::WorkingCopy;
 
-/// Adds the meeting with its new skipped days to a payload. Returns the ETag of the version whose meeting it edited.
+/// Adds the meeting with its new details and skipped days to a payload. Returns the ETag of the version whose meeting it edited.
 pub(super) fn apply(
     client: &Client,
     policy: &str,
     args: &PolicyTermsArgs,
     payload: &mut Object,
 ) -> anyhow::Result<Option<String>> {
-    if args.meeting_except.is_empty() || args.meeting.is_some() {
+    let details = args.meeting_details();
+    let changes_nothing = details.is_empty() && args.meeting_except.is_empty();
+    if changes_nothing || args.meeting.is_some() {
         return Ok(None);
     }
     ensure!(
         ["fasti:meeting", "fasti:amendments"].iter().all(|field| !payload.contains_key(*field)),
-        "--meeting-except: this command also changes the meeting or an amendment; skip the days in a separate one"
+        "this command also changes the meeting or an amendment; give --meeting-except and the other meeting options in a separate one"
     );
 
     // The working copy has the pending days too.
@@ -41,5 +43,14 @@ pub(super) fn apply(
         CommandError::Invalid { problem, .. } => anyhow!("--meeting-except: {problem}"),
         other => other.into(),
     })?);
+
+    if !details.is_empty() {
+        let with_skips = payload.get("fasti:meeting").and_then(Value::as_object).cloned();
+        let meeting = with_skips.or_else(|| current_meeting(&current.content, from, today));
+        let mut meeting =
+            meeting.context("this policy has no meeting to change; add one with --meeting")?;
+        meeting.extend(details);
+        payload.insert("fasti:meeting".into(), meeting.into());
+    }
     Ok(Some(current.etag))
 }

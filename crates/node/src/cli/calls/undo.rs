@@ -1,11 +1,10 @@
 //! `fasti undo`: reverts the edits that one user or system made at this office in a period.
 
 use fasti_core::command::UndoOutcome;
-use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::args::UndoArgs;
+use crate::args::{UndoArgs, Zone};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, RED, cell, effects, pretty, signer, styled, table, warnings};
 
@@ -18,7 +17,7 @@ struct Undone {
 }
 
 pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Result<String> {
-    let zone = TimeZone::system();
+    let zone = Zone::rules_here();
     let until = args.until.as_ref().map(|until| until.end(&zone)).transpose()?;
     let body = json!({
         "person": args.person.clone().unwrap_or_default(),

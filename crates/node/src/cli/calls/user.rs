@@ -5,11 +5,10 @@ mod responses;
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
 use fasti_core::address::in_uri;
-use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use self::responses::{ChangedUser, Credentials, HandOver, NewPassword, Revocation, User, Users};
-use crate::args::{AccountCall, Local, UserCall};
+use crate::args::{AccountCall, Local, UserCall, Zone};
 use crate::cli::client::Client;
 use crate::cli::print::{DRY_RUN, clean, pretty, render_write, time};
 use crate::cli::response::Whole;
@@ -157,7 +156,7 @@ fn without(mut assigned: Vec<String>, removed: &[String]) -> anyhow::Result<Vec<
 
 /// The end of a day or a local time, in Unix milliseconds.
 fn milliseconds(end: &Local) -> anyhow::Result<i64> {
-    Ok(end.end(&TimeZone::system())?.as_millisecond())
+    Ok(end.end(&Zone::rules_here())?.as_millisecond())
 }
 
 fn path(name: &str) -> String {

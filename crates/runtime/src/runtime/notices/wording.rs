@@ -3,10 +3,10 @@
 use std::fmt::Write as _;
 
 use fasti_api::{Duty, DutyKind, Ended};
+use fasti_calendar::Zone;
 use fasti_calendar::encoding::one_line;
 use fasti_core::command::{ConflictKind, ConflictView};
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use serde_json::Value;
 
 /// The number of free times that are suggested for a displaced booking.
@@ -26,7 +26,7 @@ pub(super) struct Item {
 }
 
 impl Item {
-    pub(super) fn of(duty: Duty) -> Self {
+    pub(super) fn of(duty: Duty, zone: &Zone) -> Self {
         let action = match duty.kind {
             DutyKind::SignOff if duty.days_left < Some(0) => "Sign-off overdue",
             DutyKind::SignOff => "Sign-off due",
@@ -43,7 +43,7 @@ impl Item {
         if duty.kind == DutyKind::Resolve
             && let Some(conflict) = &duty.conflict
         {
-            text.push_str(&sides(conflict));
+            text.push_str(&sides(conflict, zone));
         }
         let key = duty.id + &duty.days_left.map(reminder).unwrap_or_default();
         let subject = format!("{action}: {title}");
@@ -82,11 +82,11 @@ fn reminder(days_left: i64) -> String {
     }
 }
 
-fn sides(conflict: &ConflictView) -> String {
+fn sides(conflict: &ConflictView, zone: &Zone) -> String {
     let ConflictView { values, choices, .. } = conflict;
     let mut text = String::new();
     for value in values {
-        let shown = describe(conflict.kind, &value.value);
+        let shown = describe(conflict.kind, &value.value, zone);
         let who = signer(&value.name, value.person.as_deref());
         let act = if value.what == "withdrawn" { "revoked" } else { value.what.as_str() };
         let _ = writeln!(text, "  - {}", one_line(&format!("{who}: {shown} ({act})")));
@@ -95,7 +95,7 @@ fn sides(conflict: &ConflictView) -> String {
         let free =
             choices.iter().filter_map(|choice| choice.keep.as_str()?.parse::<Timestamp>().ok());
         let free = free.filter(|start| *start > Timestamp::now()).take(CHOICES_MAX);
-        let free: Vec<String> = free.map(local_time).collect();
+        let free: Vec<String> = free.map(|start| local_time(start, zone)).collect();
         if !free.is_empty() {
             let _ = writeln!(text, "  Next available: {}", free.join("; "));
         }
@@ -104,11 +104,11 @@ fn sides(conflict: &ConflictView) -> String {
 }
 
 /// One side of a conflict. Bookings and schedules are JSON objects, which mail shows in words.
-fn describe(kind: ConflictKind, value: &Value) -> String {
+fn describe(kind: ConflictKind, value: &Value, zone: &Zone) -> String {
     let start = value["start"].as_str().and_then(|start| start.parse().ok());
     match (kind, value["title"].as_str(), start) {
         (ConflictKind::Booking, Some(title), Some(start)) => {
-            format!("{title}, {}", local_time(start))
+            format!("{title}, {}", local_time(start, zone))
         }
         _ => match value["summary"].as_str().or(value.as_str()) {
             Some(text) => excerpt(text),
@@ -124,8 +124,8 @@ fn excerpt(text: &str) -> String {
     if start.len() < text.len() { start + "..." } else { start }
 }
 
-fn local_time(time: Timestamp) -> String {
-    time.to_zoned_datetime(TimeZone::system()).strftime("%a, %b %-d, %H:%M").to_string()
+fn local_time(time: Timestamp, zone: &Zone) -> String {
+    format!("{} {}", zone.to_local(time).strftime("%a, %b %-d, %H:%M"), zone.name())
 }
 
 fn signer(office: &str, person: Option<&str>) -> String {
@@ -147,9 +147,10 @@ mod tests {
     #[test]
     fn the_sides_of_a_conflict_are_described_without_json() {
         let booking = json!({ "title": "Review", "uid": "a", "start": "2027-05-15T12:00:00Z" });
+        let zone = Zone::iana("Pacific/Auckland").unwrap();
+        let describe = |kind, value: &Value| describe(kind, value, &zone);
         let text = describe(ConflictKind::Booking, &booking);
-        // The day depends on this machine's time zone.
-        assert!(text.starts_with("Review, S") && text.contains(", May 1"), "{text}");
+        assert_eq!(text, "Review, Sun, May 16, 00:00 Pacific/Auckland");
         let schedule = json!({ "start": "2027-05-15T12:00:00", "summary": "all day" });
         assert_eq!(describe(ConflictKind::Field, &schedule), "all day");
         assert_eq!(describe(ConflictKind::Field, &json!("Room 2")), "Room 2");

@@ -24,7 +24,7 @@ impl Targets for TargetService {
     }
 
     fn describe(&self, target: &Target) -> Value {
-        fasti_delivery::shown(target)
+        self.0.shown(target)
     }
 
     fn preview(&self, target: &Target, delivery: &Delivery) -> (&'static str, String) {

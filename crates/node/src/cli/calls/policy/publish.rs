@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::policy_path;
 use crate::args::PublishArgs;
-use crate::cli::calls::{documents, skips};
+use crate::cli::calls::{documents, office_zone, skips};
 use crate::cli::client::{Client, Refused, read, write_path};
 use crate::cli::print::{warnings, written};
 
@@ -86,6 +86,9 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
             return Err(message.map_or(error, anyhow::Error::msg));
         }
     };
+    if args.terms.meeting.is_some() && args.terms.meeting_zone.is_none() {
+        office_zone::warn_if_different(client, "--meeting-zone ");
+    }
     if let Some(before) = before
         && before == read::<Version>(&response)?
     {
