@@ -111,10 +111,13 @@ fn office_of_creator(log: &Replica, creator: Option<OfficeId>) -> OfficeIdentity
     creator.map_or_else(|| log.origin(), |key| log.roster().identity(&key))
 }
 
-/// The zone of a floating event: that of its bookings, or else the network's.
+/// The zone of a floating event: that of its bookings, or else this office's if it has set one, or else the network's.
 fn zone_of(log: &Replica, calendars: &CalendarState, event: &Event) -> Zone {
-    let booked = event.schedule().booking_zone().and_then(Zone::iana);
-    booked.unwrap_or_else(|| calendars.settings().zone(log.graph(), &|_| true))
+    let office = log.origin().first_key();
+    let directory = calendars.directory();
+    let own = if directory.is_zone_unset(&office) { None } else { directory.zone_of(&office) };
+    let known = event.schedule().booking_zone().or(own).and_then(Zone::iana);
+    known.unwrap_or_else(|| calendars.settings().zone(log.graph(), &|_| true))
 }
 
 /// The timed and busy occurrences within a span, up to as many as a booking covers. Each is also given in the form that
