@@ -7,7 +7,7 @@
 //! | Sign-offs | Record that this office has implemented a policy | Editor |
 //! | Revisions | Revise own work that another user rejected, overruled, or *ended* (retracted or discarded) | Editor |
 //! | Repairs | Fix a failing subscription, or replace an API token that expires | Operator |
-//! | Proposals | Approve or reject a policy's first proposal | Approver |
+//! | Proposals | Approve, reject or send back a policy's first proposal | Approver |
 //! | Conflicts | Resolve a conflict, or decide on a pending change | Staff |
 //!
 //! Duties are not stored, but derived for each request. `own_keys` are this office's current and former signing keys, by which
@@ -26,6 +26,7 @@ use fasti_core::UserRole;
 use fasti_core::command::{
     Act, DescribeMembers, OwnKeys, POLICIES_AT_ONCE, PolicyRange, SignatureView, Subscriptions,
 };
+use fasti_core::internal::IsDeadlocked;
 use fasti_core::query::{Page, Viewer};
 use fasti_core::statement::Role;
 use fasti_core::{CommandError, OfficeId};
@@ -206,7 +207,7 @@ async fn add_repairs(
     Ok(())
 }
 
-/// Adds the first proposals that the user may approve.
+/// Adds the first proposals that the user may approve, and those that no approver may.
 async fn add_proposals(client: &Client, page: &mut Collector<'_>) -> Result<(), CommandError> {
     let mut next = page.resume(PROPOSALS);
     while page.has_room()
@@ -219,9 +220,23 @@ async fn add_proposals(client: &Client, page: &mut Collector<'_>) -> Result<(), 
             let may_approve = policy.may.as_ref().is_none_or(|may| may.contains(&Act::Approve));
             if may_approve {
                 page.add(PROPOSALS, &policy.uid, Duty::approve(policy));
+                continue;
+            }
+
+            if unless_erased(client.ask(IsDeadlocked { policy: policy.uid.clone() }).await)? {
+                let duty = Duty::send_back(&policy.policy, &policy.title, &policy.version);
+                page.add(PROPOSALS, &policy.uid, duty);
             }
         }
         next = proposals.next;
     }
     Ok(())
+}
+
+/// A policy that was erased since it was listed must not fail the whole list.
+fn unless_erased<T: Default>(answer: Result<T, CommandError>) -> Result<T, CommandError> {
+    match answer {
+        Err(CommandError::UnknownPolicy(_)) => Ok(T::default()),
+        answer => answer,
+    }
 }

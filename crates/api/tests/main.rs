@@ -43,6 +43,7 @@ mod retries;
 mod roles;
 mod schedule;
 mod search;
+mod send_back;
 mod sessions;
 mod sign_on;
 mod slices;

@@ -223,6 +223,7 @@ fn a_drafts_id_gets_the_same_answers_as_an_unknown_id() {
     let users = ["staff", "reader"].map(|role| office.add(role, role));
     office.ok("POST /v1/resources", json!({ "name": "Hall" }));
     office.publish("LAYOFFS", json!({ "start_date": day(1), "fasti:review": "draft" }));
+    office.publish("OPEN", json!({ "start_date": day(1) }));
     users[0].ok("PUT /v1/events/own", series("Own", 13));
     let mut secret = series("Secret", 9);
     secret["privacy"] = json!("secret");
@@ -253,6 +254,22 @@ fn a_drafts_id_gets_the_same_answers_as_an_unknown_id() {
                 (format!("GET /v1/report?policy={name}"), Value::Null),
                 (format!("GET /v1/deliveries/Payroll/{name}"), Value::Null),
             ]);
+
+            let policy = ["terms", "versions/1", "review", "compare", "documents"];
+            let policy = policy.map(|part| format!("policies/{name}/{part}"));
+            let filtered = [
+                "status?policy",
+                "report/overview?policy",
+                "report?format=csv&policy",
+                "policies/OPEN/compare?against",
+                "conflicts?uid",
+                "changes?uid",
+                "bookings?uid",
+                "deliveries?uid",
+                "search?words",
+            ];
+            let paths = policy.into_iter().chain(filtered.map(|path| format!("{path}={name}")));
+            requests.extend(paths.map(|path| (format!("GET /v1/{path}"), Value::Null)));
         }
         let send = |(request, body): (String, Value)| (user.send(&request, body), request);
         let mut all = Vec::from_iter(requests.into_iter().map(send));

@@ -34,6 +34,9 @@ pub struct Account {
     /// Identifies the earlier users of these addresses: the ID of a new account for each of their author names and its address.
     #[serde(default)]
     pub predecessors: BTreeSet<String>,
+    /// Whether the user is enabled and may approve policies. It is not stored, because it follows from the user's role.
+    #[serde(skip)]
+    pub is_approver: bool,
 }
 
 impl Account {

@@ -59,6 +59,8 @@ pub enum Mutation {
     DropReason,
     /// Automerge panics on an edit of a description.
     PanicOnDescription,
+    /// A change that no approver can approve gets no warning and no duty.
+    IgnoreDeadlock,
 }
 
 #[cfg(any(test, feature = "mutations"))]

@@ -294,7 +294,7 @@ impl Core {
     fn run_due_work(&mut self, now: Now) {
         self.gossip.tick(&mut self.log, now);
         self.zones.update(&self.log, &self.gossip, self.calendars.directory_mut());
-        self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
+        self.directory.update(&self.log, &mut self.calendars, &mut self.gossip, now);
         self.collect_alarms();
 
         if !self.parked.is_empty() && self.gate.try_open(&mut self.log, &self.gossip, now) {

@@ -6,6 +6,7 @@
 mod request;
 
 pub(crate) mod access;
+pub(crate) mod approver_duties;
 pub(crate) mod bookings;
 mod caldav;
 mod cards;

@@ -38,6 +38,7 @@ mod repeats;
 mod revocations;
 mod run;
 mod sample;
+mod send_back;
 mod shrink;
 mod stages;
 mod step;
@@ -52,7 +53,9 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::sync::Mutex;
 
-use self::generator::{APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
+use self::generator::{
+    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, SEND_BACK_SEEDS, TEXT_SEEDS,
+};
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
 use self::run::run;
@@ -94,6 +97,11 @@ fn the_rules_hold_with_many_seeds() {
 }
 
 #[test]
+fn the_rules_hold_when_approvers_correct_each_other() {
+    Sweep::run(SEND_BACK_SEEDS.start..SEND_BACK_SEEDS.start + 2, 1).assert_nothing_new();
+}
+
+#[test]
 fn the_rules_hold_on_text_urls() {
     let sweep = Sweep::run(TEXT_SEEDS..TEXT_SEEDS + 4, 1);
     sweep.assert_nothing_new();
@@ -128,7 +136,7 @@ fn the_seeds_of_rare_faults_pass() {
         .into_iter()
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
         .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948, 5_396_760_002_407])
-        .chain([1_000_222, 8_101_000_319])
+        .chain([1_000_222, 8_101_000_319, 9_101_000_046])
         .chain([5_397_201_473_204, 5_397_201_473_352])
         .chain(known::rare().map(|(_, seed)| seed).filter(|seed| !needs_node(seed)))
     {

@@ -103,9 +103,11 @@ impl People {
 
         let mut accounts = Accounts::default();
         for user in self.users().all() {
+            let mut account = user.account.clone();
+            account.is_approver = !user.is_disabled() && user.role >= UserRole::Approver;
             match user.removed {
-                None => accounts.current.push(user.account.clone()),
-                Some(_) => accounts.removed.push(user.account.clone()),
+                None => accounts.current.push(account),
+                Some(_) => accounts.removed.push(account),
             }
         }
 

@@ -10,11 +10,13 @@ use fasti_core::command::{
     CONFLICTS_AT_ONCE, ConflictCard, ConflictCards, ConflictKind, ConflictView, ConflictsQuery,
     ReadScope,
 };
+use fasti_core::internal::{IsDeadlocked, RetractedBy};
 use fasti_core::query::{ListConflicts, Viewer};
 use fasti_core::{CommandError, OfficeId, UserRole};
 
 use super::collector::{CONFLICTS, Collector};
-use super::{Assignee, Duty};
+use super::item::POLICY_PREFIX;
+use super::{Assignee, Duty, unless_erased};
 use crate::Client;
 
 /// Adds the conflicts and pending changes that the assignee should decide. `approves` says whether they are an approver.
@@ -61,18 +63,29 @@ async fn duty_for(
     Ok(is_duty.then(|| Duty::of_conflict(conflict)))
 }
 
-/// An approver's duty to decide on a policy's pending changes, if they may approve any of them.
+/// An approver's duty to decide on a policy's pending changes, if they may approve any of them or no approver may.
 ///
 /// If Dana changes the budget and Maria the title, neither may approve the whole policy. Each is asked about the other's change.
 async fn approval(client: &Client, conflict: ConflictView) -> Result<Option<Duty>, CommandError> {
     let may_approve_all =
         conflict.choices.iter().any(|choice| choice.may && choice.keep == "approve");
-    if may_approve_all {
-        return Ok(Some(Duty::of_conflict(conflict)));
-    }
+    let uid = conflict.uid.clone();
 
-    let part = card(client, &conflict).await?.and_then(|card| card.approvable_part);
-    Ok(part.map(|part| Duty::approve_part(conflict, &part)))
+    let duty = if may_approve_all {
+        Duty::of_conflict(conflict)
+    } else if let Some(part) = card(client, &conflict).await?.and_then(|card| card.approvable_part)
+    {
+        Duty::approve_part(conflict, &part)
+    } else {
+        let is_deadlocked = unless_erased(client.ask(IsDeadlocked { policy: uid.clone() }).await)?;
+        let policy = uid.strip_prefix(POLICY_PREFIX).unwrap_or(&uid);
+        return Ok(is_deadlocked.then(|| Duty::send_back(policy, &conflict.title, &conflict.id)));
+    };
+
+    Ok(Some(match unless_erased(client.ask(RetractedBy { policy: uid }).await)? {
+        Some(by) => duty.retracted_by(&by),
+        None => duty,
+    }))
 }
 
 /// Whether a side of the conflict is a request to the approvers, even one that the working copy does not show.

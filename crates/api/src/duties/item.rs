@@ -74,6 +74,9 @@ pub struct Duty {
     /// The user's values that lost a conflict, or that were replaced while they awaited approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overruled: Vec<OverruledValue>,
+    /// For `approve`: whether every approver is an author, so that the request must be rejected and proposed again. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub send_back: bool,
     /// The sign-off request: `original`, or the day of an amendment.
     pub request: Option<String>,
     /// The last day for a sign-off.
@@ -111,6 +114,7 @@ impl Duty {
             reason: None,
             ended: None,
             overruled: Vec::new(),
+            send_back: false,
             request: None,
             due: None,
             days_left: None,
@@ -127,6 +131,22 @@ impl Duty {
         let summary = format!("{} requests your approval.", by.as_deref().unwrap_or("A user"));
         let id = format!("{} {}", policy.uid, policy.version);
         Self { by, ..Self::new(DutyKind::Approve, id, &policy.policy, &policy.title, summary) }
+    }
+
+    /// A request to end a deadlock, in which the four-eyes rule bars every approver. `version` identifies what they wrote.
+    pub(super) fn send_back(policy: &str, title: &str, version: &str) -> Self {
+        let summary = "No approver can approve this, because each one wrote or proposed part of it. Send it back: reject it, and approve it once another author has proposed it again.";
+        let id = format!("send-back {policy} {version}");
+        Self { send_back: true, ..Self::new(DutyKind::Approve, id, policy, title, summary.into()) }
+    }
+
+    /// Words a request to approve a pending change, whose proposal a user has retracted.
+    pub(super) fn retracted_by(self, by: &SignatureView) -> Self {
+        let by = signer(&by.name, by.person.as_deref());
+        let summary = format!(
+            "{by} retracted the request, but the change is still pending. Reject it, unless it is still wanted."
+        );
+        Self { summary, ..self }
     }
 
     pub(super) fn rejected(policy: &str, title: &str, by: &SignatureView, reason: &str) -> Self {

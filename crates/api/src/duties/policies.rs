@@ -194,6 +194,13 @@ fn authors_of_last_rejection(
         authors.extend(rejected_work(until_rejection).into_iter().map(|edit| edit.by.clone()));
     }
 
+    // An approver who sends a policy back is one of its authors, and now waits for the others.
+    if let Some(rejection) = until_rejection.last()
+        && authors.iter().any(|author| !is_same_user(author, &rejection.by))
+    {
+        authors.retain(|author| !is_same_user(author, &rejection.by));
+    }
+
     // A plain edit counts only while a change awaits approval.
     let is_submission = |edit: &WrittenView| outline.changed || edit.decision.is_some();
     let has_resubmitted = |author: &SignatureView| {

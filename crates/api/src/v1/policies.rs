@@ -186,6 +186,7 @@ pub(crate) async fn read(app: AppState, Id(policy): Id) -> Result<Json<DatedPoli
 
 pub(crate) const PROPOSE: Doc =
     Doc::new("proposePolicy", "Request approval of a policy's current version")
+        .details("With `If-Match`, a user also takes over the rejected edits that the policy lists in `take_over`. Their authors can then approve it.")
         .path(POLICY)
         .errors(&[404, 413]);
 
@@ -292,7 +293,7 @@ pub(crate) async fn withdraw(
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's proposal")
-    .details("It never ends a policy that is in force. If another user made the proposal, they get a duty.")
+    .details("It never ends a policy that is in force, and a change to one stays pending. If another user made the proposal, they get a duty.")
     .path(POLICY)
     .errors(&[404, 409, 412, 422]);
 

@@ -3,6 +3,9 @@
 //! Each office announces its users' calendar addresses in a gossip notice. The *directory* has those of all offices, so that
 //! rules can recognize a user under any of their addresses.
 
+use std::collections::BTreeMap;
+
+use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_base::time::Now;
 use fasti_events::address;
@@ -11,7 +14,8 @@ use fasti_replication::notice::{SignedNotice, Topic, Users};
 use fasti_replication::replica::Replica;
 
 use crate::query::views::levels;
-use crate::state::calendars::directory::Directory;
+use crate::state::CalendarState;
+use crate::state::calendars::seen_addresses;
 
 /// Release 0.1 drops every frame that has a notice of [`Topic::Users`].
 const LEVEL: Level = Level(2);
@@ -37,10 +41,11 @@ impl DirectorySync {
     pub(super) fn update(
         &mut self,
         log: &Replica,
-        directory: &mut Directory,
+        calendars: &mut CalendarState,
         gossip: &mut Gossip,
         now: Now,
     ) {
+        let directory = calendars.directory();
         let latest = &gossip.latest;
         let members = log.roster().members();
         let inputs = Inputs {
@@ -58,31 +63,62 @@ impl DirectorySync {
 
         let office = log.address_name_of(&log.office());
         let accounts = directory.accounts();
-        let local: Vec<Vec<String>> = accounts
-            .into_iter()
-            .flatten()
-            .map(|account| address::of_account(account, &office))
-            .collect();
-        let remote = remote_addresses(log, gossip);
+        let mut local = Vec::new();
+        let mut local_approvers = Vec::new();
+        for account in accounts.into_iter().flatten() {
+            let addresses = address::of_account(account, &office);
+            if account.is_approver {
+                local_approvers.extend(addresses.first().cloned());
+            }
+            local.push(addresses);
+        }
 
         // The accounts are unknown until the API server has stated them.
         if accounts.is_some() && can_all_offices_read_users(log, gossip) {
-            gossip.announce_users(log, now, &Users::new(&local));
+            gossip.announce_users(log, now, &Users::with_approvers(&local, &local_approvers));
         }
-        directory.set_addresses(local, remote);
+
+        let mut remote = Vec::new();
+        let mut approvers = BTreeMap::from([(log.office(), local_approvers)]);
+        for (office, users) in remote_users(log, gossip) {
+            approvers.insert(office, users.approvers());
+            remote.extend(users.into_addresses());
+        }
+
+        remember_new_addresses(log, calendars, local.iter().chain(&remote));
+        calendars.directory_mut().set_addresses(local, remote);
+        calendars.directory_mut().set_approvers(approvers);
     }
 }
 
-/// The addresses of each user that another member has announced.
-fn remote_addresses(log: &Replica, gossip: &Gossip) -> Vec<Vec<String>> {
-    let mut addresses = Vec::new();
-    for office in log.roster().members().keys().filter(|office| **office != log.office()) {
-        let notice = gossip.latest.about(office, Topic::Users);
-        if let Some(users) = notice.and_then(SignedNotice::users) {
-            addresses.extend(users.into_addresses());
+/// The users that each other member has announced.
+fn remote_users(log: &Replica, gossip: &Gossip) -> Vec<(OfficeId, Users)> {
+    let others = log.roster().members().keys().filter(|office| **office != log.office());
+    let announced = |office: &OfficeId| {
+        let users = gossip.latest.about(office, Topic::Users).and_then(SignedNotice::users)?;
+        Some((*office, users))
+    };
+    others.filter_map(announced).collect()
+}
+
+/// Skips the users that the directory already has, so that an outdated notice does not bring an erased person back.
+fn remember_new_addresses<'a>(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    users: impl Iterator<Item = &'a Vec<String>>,
+) {
+    // An auditor approves nothing, and carries out no erasure of a person.
+    if log.is_member() && !log.may_write() {
+        return;
+    }
+
+    for addresses in users {
+        let directory = calendars.directory();
+        let is_known = addresses.iter().any(|address| directory.addresses_of(address) == addresses);
+        if !is_known {
+            seen_addresses::remember(calendars.people_mut().pages_mut(), addresses);
         }
     }
-    addresses
 }
 
 fn can_all_offices_read_users(log: &Replica, gossip: &Gossip) -> bool {

@@ -42,6 +42,7 @@ const LOCAL_ROWS: &[&[u8]] = &[
     b"personal/",
     b"receipts/acks/",
     b"refresh-token/",
+    b"seen-addresses/",
     b"sent/",
     b"version",
 ];

@@ -94,6 +94,9 @@ pub struct CardChoice {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "SignatureView")]
     pub by: Option<SignatureView>,
+    /// The other users who have since added a sentence or an item that choosing another side would drop.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub continued_by: Vec<SignatureView>,
     /// Whether the working copy has this result now. Among a policy's versions, whether it is the adopted one. At most one choice is shown.
     pub shown: bool,
     /// Whether a policy's adopted version has this result.

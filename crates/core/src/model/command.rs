@@ -69,6 +69,7 @@ pub use self::slices::{
     BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
     ScanConflicts, SelectConflicts,
 };
+use crate::model::approver_duties::{IsDeadlocked, RetractedBy};
 pub use crate::model::bookings::RoomClashes;
 pub use crate::model::cards::{
     CardChoice, CardConflict, CardDays, CardTime, ConflictCard, ConflictCards,
@@ -400,6 +401,8 @@ commands! {
     Readiness(Vec<PolicyReadiness>) for CheckReadiness;
     PartialCount(PartialCount) for CountMissing, CountReplay;
     AwaitsApproval(bool) for AwaitsApproval;
+    IsDeadlocked(bool) for IsDeadlocked;
+    RetractedBy(Option<SignatureView>) for RetractedBy;
     /// Unix milliseconds, for the edits that state a time.
     AuthorTimes(std::collections::BTreeMap<fasti_base::ids::EntryHash, i64>) for AuthorTimes;
     /// The signed entries.

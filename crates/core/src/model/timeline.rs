@@ -271,6 +271,26 @@ pub struct DatedPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub created_by: Option<String>,
+    /// Who retracted the request for a change that is still pending. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "SignatureView")]
+    pub retracted_by: Option<SignatureView>,
+    /// What the caller takes over by proposing with `If-Match`. Absent in a list of policies, and if there is nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "TakeOver")]
+    pub take_over: Option<TakeOver>,
+}
+
+/// Other users' work on a rejected policy. The user who takes it over replaces them as its author, so they can approve it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct TakeOver {
+    /// Those users, each with their last edit or proposal, oldest first.
+    pub authors: Vec<SignatureView>,
+    /// Whether one of them created the policy, so that `changes` has all of its terms.
+    pub whole: bool,
+    /// The terms that have changed since just before their first edit.
+    pub changes: Vec<ChangedTerm>,
 }
 
 /// A term that has another value in the working copy, for display.

@@ -34,6 +34,7 @@ pub(crate) mod receipt_index;
 pub(crate) mod recent;
 pub(crate) mod required;
 pub(crate) mod rows;
+pub(crate) mod seen_addresses;
 pub(crate) mod sent;
 mod updates;
 mod validation;

@@ -7,6 +7,7 @@
 //! A request *names* the days and values that it explicitly changes. An effect beyond those can be *surprising*, and then
 //! gets a warning. A request has a *base* if its author has seen the values that it replaces, as an ETag shows.
 
+mod deadlock;
 mod overwrites;
 mod succession;
 
@@ -66,6 +67,8 @@ struct Touched {
     is_predecessor: bool,
     /// Whether the command approves it.
     is_approved: bool,
+    /// The user who edits or proposes it in this command.
+    contributor: Option<Actor>,
 }
 
 /// The policies that an approval statement or an erasure names, by UID.
@@ -94,6 +97,7 @@ impl Watch {
 
         let writer = || Writer::new(Scope::now(log, calendars), actor, uid, fields);
         touched.note_request(&edit.named, writer);
+        touched.contributor = Some(actor.clone());
     }
 
     /// Records the policy before a publisher's approval. That approval comes without an edit if the working copy already
@@ -124,6 +128,7 @@ impl Watch {
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
+        actor: &Actor,
         statement: &Statement,
     ) {
         let Some(Affected { subjects, superseded, named }) =
@@ -137,6 +142,10 @@ impl Watch {
             touched.named.get_or_insert_with(|| named.clone());
             touched.after = None;
             touched.is_approved |= matches!(statement, Statement::Approval(Approval::Approve(_)));
+
+            // The edit that comes with a decision, such as a rejection's revert, contributes nothing.
+            let is_proposal = matches!(statement, Statement::Approval(Approval::Propose(_)));
+            touched.contributor = is_proposal.then(|| actor.clone());
         }
 
         let successors = &subjects | &superseded;
@@ -200,6 +209,7 @@ impl Watch {
             writer: None,
             is_predecessor: false,
             is_approved: false,
+            contributor: None,
         };
         Some(self.touched.entry(uid.to_owned()).or_insert_with(first))
     }
@@ -225,7 +235,8 @@ impl Touched {
         warnings: &mut Vec<String>,
     ) -> Effects {
         let before = self.before;
-        let after = snapshot(log, calendars, uid, self.after);
+        let record = record(log, calendars, uid, self.after);
+        let after = record.as_ref().and_then(Snapshot::of);
         let mut named = self.named.unwrap_or_default();
 
         if let (Some(writer), Some(before), Some(after)) = (self.writer, &before, &after) {
@@ -250,6 +261,9 @@ impl Touched {
                 is_predecessor: self.is_predecessor,
             };
             warnings.extend(act.warnings());
+        }
+        if let (Some(record), Some(actor)) = (&record, &self.contributor) {
+            warnings.extend(deadlock::warning(record, actor));
         }
         effects
     }
@@ -291,6 +305,16 @@ fn snapshot(
     uid: &str,
     known: Option<Event>,
 ) -> Option<Snapshot> {
+    Snapshot::of(&record(log, calendars, uid, known)?)
+}
+
+/// The record from which [`snapshot`] reads.
+fn record<'a>(
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    uid: &str,
+    known: Option<Event>,
+) -> Option<PolicyRecord<'a>> {
     if calendars.private().contains(uid) {
         return None;
     }
@@ -298,5 +322,5 @@ fn snapshot(
         Some(event) => WorkingCopy { uid: uid.into(), etag: String::new(), creator: None, event },
         None => calendars.event(log, uid)?,
     };
-    Snapshot::of(&PolicyRecord::of(log, calendars, copy))
+    Some(PolicyRecord::of(log, calendars, copy))
 }

@@ -43,6 +43,8 @@ pub enum PolicyCall {
         policy: String,
     },
     /// Request approval of a policy's current version
+    ///
+    /// After a rejection, --if-match also takes over the other users' edits that `fasti policy show` lists, so that they can approve.
     #[command(name = "propose")]
     ProposeWithReason {
         /// Which policy.

@@ -107,7 +107,8 @@ impl Gossip {
         let held = self.latest.about(&replica.office(), Topic::Users).and_then(SignedNotice::users);
         if held.unwrap_or_default() != *users && replica.is_member() {
             self.latest.sign(&replica.writer().signer, Topic::Users, users, now.wall);
-            self.schedule_notices(replica, now);
+            // No batching: the four-eyes rule at other offices needs a new user's addresses before that user's first edit.
+            self.notices_due = Some(now.monotonic);
         }
     }
 

@@ -6,6 +6,7 @@
 //! ```text
 //! "a.org"                  ["ann", "bob"]     the primary addresses in a domain
 //! "a.org b.org\nann an"    []                 a table: its domains, and then a line for each user
+//! "approvers ann@a.org"    []                 the approvers. Earlier releases read it as a table without users.
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::NOTICE_BYTES_MAX;
+
+/// The start of the key that lists the approvers.
+const APPROVERS: &str = "approvers ";
+/// The limit on the listed approvers. So many are practically never all authors of one change.
+const APPROVERS_MAX: usize = 8;
 
 /// The calendar addresses of an office's users: the parts before the last `@`, by domain.
 ///
@@ -26,10 +32,23 @@ impl Users {
     ///
     /// Internal: outside the compatibility promise.
     pub fn new(all: &[Vec<String>]) -> Self {
+        Self::with_approvers(all, &[])
+    }
+
+    /// Like [`Self::new`], and lists the primary addresses of the users who may approve policies.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn with_approvers(all: &[Vec<String>], approvers: &[String]) -> Self {
         let addresses: BTreeSet<&String> = all.iter().filter_map(|own| own.first()).collect();
         // `bytes` is an upper bound on the encoded size. Each length takes up to two bytes.
         let mut bytes = 2;
         let mut users = Self::default();
+        if !approvers.is_empty() {
+            let listed = approvers[..approvers.len().min(APPROVERS_MAX)].join(" ");
+            bytes += APPROVERS.len() + listed.len() + 3;
+            users.0.insert(format!("{APPROVERS}{listed}"), Vec::new());
+        }
+
         for (name, domain) in addresses.iter().filter_map(|address| address.rsplit_once('@')) {
             let domain_bytes = if users.0.contains_key(domain) { 0 } else { domain.len() + 4 };
             let length_bytes = 1 + name.len() / 128;
@@ -55,6 +74,17 @@ impl Users {
         }
         users.0.extend(tables.into_iter().map(|(head, lines)| (head + &lines, Vec::new())));
         users
+    }
+
+    /// The approvers' primary addresses. Release 0.7 lists none.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn approvers(&self) -> Vec<String> {
+        let mut lines = self.0.keys().filter(|key| !key.contains('\n'));
+        let Some(listed) = lines.find_map(|key| key.strip_prefix(APPROVERS)) else {
+            return Vec::new();
+        };
+        listed.split(' ').take(APPROVERS_MAX).map(str::to_owned).collect()
     }
 
     /// Each primary address alone, and then all addresses of each user who has several.

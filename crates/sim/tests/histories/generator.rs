@@ -12,9 +12,11 @@ mod offices;
 mod revocations;
 mod rivals;
 mod rooms;
+mod send_back;
 mod text_urls;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use fasti_sim::Rng;
 use jiff::ToSpan as _;
@@ -90,6 +92,8 @@ pub(crate) const DRAFT_SEEDS: u64 = 800_000;
 pub(crate) const TEXT_SEEDS: u64 = 900_000;
 /// Seeds from this one on have every input, and reach level 5.
 pub(crate) const CURRENT_SEEDS: u64 = 1_000_000;
+/// In these, the four-eyes rule stays on, and both approvers write the same change.
+pub(crate) const SEND_BACK_SEEDS: Range<u64> = 1_200_000..1_300_000;
 
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     let inputs = match seed {
@@ -167,6 +171,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.book_whole_days(seed);
         generator.maybe_audit(seed);
         generator.add_mailing_list(seed);
+    }
+    if SEND_BACK_SEEDS.contains(&seed) {
+        generator.add_send_backs(first);
     }
     generator.steps
 }

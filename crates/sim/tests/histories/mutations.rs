@@ -3,7 +3,9 @@
 use fasti_core::mutation::{self, Mutation};
 use serde_json::json;
 
-use super::oracles::{Fault, filters, merges, overwrites, read_back, reasons, rejections, times};
+use super::oracles::{
+    Fault, dead_ends, filters, merges, overwrites, read_back, reasons, rejections, times,
+};
 use super::passages::{LIST, TEXT};
 use super::run::run;
 use super::sample::{approve, bob, replace, start, update, webhook};
@@ -116,6 +118,14 @@ fn a_filter_finds_a_start_that_an_update_hides() {
 fn the_history_shows_a_dropped_reason() {
     let history = [Step::WithReason("Council vote".into(), Box::new(start()))];
     assert_finds(Mutation::DropReason, &[reasons::LOST], &history);
+}
+
+#[test]
+fn the_history_shows_a_dead_end() {
+    let approvers = [Office::Core, Office::Denver].map(|office| Actor(office, User::Ann));
+    let titles = ["Torus", "Tours"].map(Into::into);
+    let history = [Step::SendBack { approvers, policy: "A", titles }];
+    assert_finds(Mutation::IgnoreDeadlock, &[dead_ends::DEAD_END, dead_ends::UNWARNED], &history);
 }
 
 #[track_caller]

@@ -7,7 +7,7 @@ use super::run::run;
 use super::sample::{approve, bob, decide, start};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{Actor, Step, User};
-use super::world::{World, items};
+use super::world::{World, items, text};
 
 #[test]
 fn an_author_is_told_if_a_pending_value_is_replaced_after_a_revocation() {
@@ -84,6 +84,35 @@ fn an_author_is_told_if_an_edit_removes_a_pending_sentence_and_leaves_a_conflict
     assert!(!is_overruled(&mut world, Boston));
 }
 
+#[test]
+fn a_user_who_added_a_sentence_to_the_losing_side_is_named_on_its_card_and_told() {
+    for is_approved in [true, false] {
+        let mut world = if is_approved { approved_policy() } else { proposed_policy() };
+        world.network.cut(Boston, Core);
+        world.network.cut(Boston, Denver);
+        update(&mut world, Boston, &json!({ TEXT: "Use the travel card for everything." }));
+        world.wait(2);
+        update(&mut world, Core, &json!({ TEXT: "Ask HR. Pay 3. Sign." }));
+        world.reconnect();
+        world.settle();
+        update(&mut world, Denver, &json!({ TEXT: "Ask HR. Tips count too. Pay 3. Sign." }));
+
+        let list = world.get(Core.operator(), "/v1/conflicts");
+        let conflict =
+            items(&list["conflicts"]).iter().find(|found| found["path"] == TEXT).unwrap();
+        let [continued, other] = items(&conflict["card"]["choices"]) else { panic!("{conflict}") };
+        assert_eq!(continued["by"]["name"], "Core");
+        assert_eq!(continued["continued_by"][0]["name"], "Denver", "{conflict}");
+        assert!(other["continued_by"].is_null());
+
+        let line = format!("POST /v1/conflicts/{}/resolve", text(&conflict["id"]));
+        world.expect(Actor(Core, User::Ann), &line, &json!({ "keep": other["keep"] }));
+        world.settle();
+        let told = [Boston, Core, Denver].map(|office| is_overruled(&mut world, office));
+        assert_eq!(told, [false, true, true], "approved: {is_approved}");
+    }
+}
+
 fn propose(office: Office, fields: &Value) -> Step {
     let mut fields = fields.as_object().unwrap().clone();
     fields.insert("fasti:review".into(), json!("proposal"));
@@ -91,12 +120,19 @@ fn propose(office: Office, fields: &Value) -> Step {
 }
 
 fn approved_policy() -> World {
+    let mut world = proposed_policy();
+    world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/approve", &json!({}));
+    world.settle();
+    world
+}
+
+fn proposed_policy() -> World {
     let mut world = World::new();
     world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 5, "force": true }));
     let payload = json!({ "policy_id": "A", "start_date": "2090-04-01", "limit": 1, TEXT: "Ask HR. Pay 1. Sign." });
     let body = json!({ "type": "policy_start", "payload": payload });
     world.expect(Core.operator(), "POST /v1/publish", &body);
-    world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/approve", &json!({}));
+    world.expect(Core.operator(), "POST /v1/policies/A/propose", &json!({}));
     world.settle();
     world
 }

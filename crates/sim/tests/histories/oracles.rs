@@ -6,6 +6,7 @@ pub(crate) mod agreement;
 pub(crate) mod answers;
 pub(crate) mod conflicts;
 pub(crate) mod copies;
+pub(crate) mod dead_ends;
 pub(crate) mod documents;
 pub(crate) mod effects;
 pub(crate) mod erasure;

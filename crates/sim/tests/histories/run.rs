@@ -11,6 +11,7 @@ mod passages;
 mod policies;
 mod races;
 mod roles;
+mod send_back;
 mod sides;
 mod whole_days;
 
@@ -326,6 +327,9 @@ impl Run {
             Step::EndWork { users, policy, title, discards } => {
                 self.end_work(*users, policy, title, *discards);
             }
+            Step::SendBack { approvers, policy, titles } => {
+                self.send_back(*approvers, policy, titles);
+            }
             Step::Wait { days } => {
                 self.audits.end_day(self.findings.steps);
                 self.world.skip_days(*days);
@@ -393,6 +397,7 @@ impl Run {
         }
         self.texts.check(&mut self.world, &mut self.findings);
         super::oracles::roles::check(&mut self.world, &mut self.findings);
+        super::oracles::dead_ends::check(&mut self.world, &mut self.findings);
         self.requests.check_lists(
             &mut self.world,
             Actor(Office::Denver, User::Ann),

@@ -202,6 +202,13 @@ pub(crate) enum Step {
         title: String,
         discards: bool,
     },
+    /// The first approver proposes the first title. The second corrects it and sends it back, and approves it once the first has
+    /// proposed it again.
+    SendBack {
+        approvers: [Actor; 2],
+        policy: &'static str,
+        titles: [String; 2],
+    },
     EraseGuest {
         void_approvals: bool,
     },
@@ -546,6 +553,12 @@ impl fmt::Display for Step {
                 write!(
                     f,
                     "{author} submits {title:?} for {policy}, {by} {verb} it, and the author undoes that"
+                )
+            }
+            Self::SendBack { approvers: [author, by], policy, titles: [title, corrected] } => {
+                write!(
+                    f,
+                    "{author} proposes {title:?} for {policy}, and {by} sends it back as {corrected:?}"
                 )
             }
             Self::Wait { days } => write!(f, "{days} days pass"),

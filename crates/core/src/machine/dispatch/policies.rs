@@ -6,6 +6,7 @@ use fasti_policy::PolicyEvent;
 use super::Dispatcher;
 use crate::machine::publishing::Publisher;
 use crate::model::FindDraftEntries;
+use crate::model::approver_duties::{IsDeadlocked, RetractedBy};
 use crate::model::command::{
     AnswerRequests, Approve, ApproveChanges, AwaitsApproval, EditPolicySettings, EditTerms,
     FourEyes, Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
@@ -164,9 +165,23 @@ impl Handler<Policy> for Dispatcher<'_> {
 
 impl Handler<AwaitsApproval> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: AwaitsApproval) -> Handled<AwaitsApproval> {
-        let working_copy = rules::policies::find(self.log, self.calendars, &query.policy)?;
-        rules::meetings::check_visible(self.log, self.calendars, actor, &working_copy.uid)?;
+        let working_copy =
+            rules::meetings::find_policy(self.log, self.calendars, actor, &query.policy)?;
         let record = rules::record::PolicyRecord::of(self.log, self.calendars, working_copy);
         Ok(record.awaits_approval())
+    }
+}
+
+impl Handler<IsDeadlocked> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: IsDeadlocked) -> Handled<IsDeadlocked> {
+        let record = views::policies::find(self.log, self.calendars, actor, &query.policy)?;
+        Ok(rules::four_eyes::deadlock::exists(&record))
+    }
+}
+
+impl Handler<RetractedBy> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: RetractedBy) -> Handled<RetractedBy> {
+        let record = views::policies::find(self.log, self.calendars, actor, &query.policy)?;
+        Ok(rules::record::approval::retraction(&record))
     }
 }

@@ -13,7 +13,7 @@ use crate::model::lists::ListDeliveries;
 use crate::model::systems::NewSubscription;
 use crate::model::{CheckReadiness, CountMissing, CountReplay, MissingSystems, WebPageReplies};
 use crate::outbox::{StepContext, reach, readiness, skipped};
-use crate::state::rules::{meetings, policies};
+use crate::state::rules::meetings;
 
 impl Handler<NewSubscription> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: NewSubscription) -> Handled<NewSubscription> {
@@ -134,8 +134,7 @@ impl Handler<Delivery> for Dispatcher<'_> {
 
 impl Handler<Reach> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Reach) -> Handled<Reach> {
-        let uid = policies::find(self.log, self.calendars, &query.policy)?.uid;
-        meetings::check_visible(self.log, self.calendars, actor, &uid)?;
+        let uid = meetings::find_policy(self.log, self.calendars, actor, &query.policy)?.uid;
         reach::reach(self.context(actor), self.gossip, self.outbox, &uid)
             .ok_or(CommandError::UnknownPolicy(query.policy))
     }

@@ -262,7 +262,7 @@ impl ReadPlan {
         }
     }
 
-    /// Only a single public policy gets its reasons and its creator, which take further reads of the log.
+    /// Only a single public policy gets its reasons, its creator and a take-over, which take further reads of the log.
     fn dated_policy(
         &self,
         record: PolicyRecord<'_>,
@@ -278,7 +278,9 @@ impl ReadPlan {
         let reasons = views::reasons::current(&record);
         let creator = record.scope.creator(&record.uid);
         let created_by = creator.map(|creator| log.current_name(&creator.first_key()));
-        DatedPolicy { reasons, created_by, ..views::terms::dated(record, &self.actor, office, day) }
+        let take_over = views::terms::take_over(&record, &self.actor);
+        let dated = views::terms::dated(record, &self.actor, office, day);
+        DatedPolicy { reasons, created_by, take_over, ..dated }
     }
 
     fn resolve_terms_request(

@@ -79,11 +79,13 @@ fn losers_by_edit(
     let mut by_edit = continued::losers(record, edits);
     by_edit.retain(|edit, _| is_recent(*edit));
 
-    // If both searches find a losing edit, the values that the candidate replaced take precedence.
+    // If both searches find a user's loss, the values that the candidate replaced take precedence.
     for candidate in candidates.iter().rev().take(EXAMINED_MAX) {
         let losers = by_edit.entry(candidate.edit).or_default();
         let replaced = overruled::by(scope, &record.uid, candidate);
-        losers.retain(|loser| replaced.iter().all(|other| other.edit != loser.edit));
+        losers.retain(|loser| {
+            replaced.iter().all(|other| !is_same_user(scope, other.edit, loser.edit))
+        });
         losers.extend(replaced);
     }
     by_edit

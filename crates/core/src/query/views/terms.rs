@@ -10,6 +10,7 @@ use std::borrow::Cow;
 use fasti_base::actor::Actor;
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
+use fasti_events::event;
 use fasti_policy::fields::{DEADLINES, ID};
 use fasti_policy::timeline::Period;
 use fasti_policy::{self as policy, Standing, amendments, display, paragraphs, text};
@@ -17,7 +18,7 @@ use jiff::civil::Date;
 
 use crate::model::{
     ApprovalView, ChangedTerm, DatedPolicy, FieldView, PendingChange, PeriodView,
-    PolicySettingsView, TermsView,
+    PolicySettingsView, TakeOver, TermsView,
 };
 use crate::state::approvals;
 use crate::state::present::Audience;
@@ -26,7 +27,7 @@ use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::record::adopted::Adopted;
 use crate::state::rules::record::pending::Change;
 use crate::state::rules::record::{PolicyRecord, approval};
-use crate::state::rules::{history, office_names};
+use crate::state::rules::{four_eyes, history, office_names};
 
 /// `now` is a Unix time in milliseconds.
 pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
@@ -77,6 +78,7 @@ pub(crate) fn dated(
     let outdated_amendment = blocking_amendment(&record).map(|day| day.to_string());
     let pending_changes = separate_changes(&record);
     let status = record.stage_view();
+    let retracted_by = approval::retraction(&record);
 
     DatedPolicy {
         policy: super::policies::view(record, actor),
@@ -94,7 +96,29 @@ pub(crate) fn dated(
         reasons: Vec::new(),
         collisions: Vec::new(),
         created_by: None,
+        retracted_by,
+        take_over: None,
     }
+}
+
+/// The other users' work that the actor would take over by proposing the policy with its ETag.
+pub(crate) fn take_over(record: &PolicyRecord<'_>, actor: &Actor) -> Option<TakeOver> {
+    let scope = record.scope;
+    let offered = four_eyes::take_over::offered(record, actor);
+    if offered.is_empty() {
+        return None;
+    }
+
+    // A later edit of a text repeats the others' words, so it is left out too.
+    let edits = &offered - &record.statements.accepted.keys().copied().collect();
+    let is_earlier = |at| !edits.iter().any(|edit| scope.precedes(*edit, at));
+    let earlier = scope.fields(&record.uid, is_earlier).unwrap_or_default();
+
+    Some(TakeOver {
+        authors: approval::authors(scope.log, offered.into_iter()),
+        whole: earlier.is_empty(),
+        changes: changes(scope, &event::unflatten(&earlier), &record.view().content),
+    })
 }
 
 /// The adopted version with which to compare the working copy. `None` unless a change is pending or the policy was refused.

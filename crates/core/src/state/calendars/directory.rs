@@ -28,6 +28,8 @@ pub(crate) struct Directory {
     version: u64,
     local: UsersByAddress,
     remote: UsersByAddress,
+    /// The primary addresses of the users who may approve, by their office's current key.
+    approvers: BTreeMap<OfficeId, Vec<String>>,
     /// The IANA time zones that members have announced, by each office's first key.
     zones: BTreeMap<OfficeId, AnnouncedZone>,
 }
@@ -52,6 +54,15 @@ impl Directory {
     pub(crate) fn set_addresses(&mut self, local: Vec<Vec<String>>, remote: Vec<Vec<String>>) {
         self.local = index(local);
         self.remote = index(remote);
+    }
+
+    pub(crate) fn set_approvers(&mut self, approvers: BTreeMap<OfficeId, Vec<String>>) {
+        self.approvers = approvers;
+    }
+
+    /// Empty if the office has none, or does not announce them.
+    pub(crate) fn approvers_at(&self, office: &OfficeId) -> &[String] {
+        self.approvers.get(office).map_or(&[], Vec::as_slice)
     }
 
     pub(crate) fn set_zones(&mut self, zones: BTreeMap<OfficeId, AnnouncedZone>) {

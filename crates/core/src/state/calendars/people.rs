@@ -77,7 +77,7 @@ impl PeopleIndex {
         Self { pages, visibility, backfill }
     }
 
-    /// Also has the rows of [`copies`].
+    /// Also has the rows of [`copies`] and [`super::seen_addresses`].
     pub(crate) fn pages(&self) -> &Pages {
         &self.pages
     }

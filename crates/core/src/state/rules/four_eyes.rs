@@ -5,20 +5,27 @@
 //!
 //! This file finds the *contributions*, which are the edits and proposals that an approval would be the first to review, and refuses
 //! their authors. An *author* is a pair: the key of the office that signed the entry, and the user's name there.
+//!
+//! If every approver is an author, the change is in a [`deadlock`]. The way out is a rejection, and then a [`take_over`].
+
+pub(crate) mod deadlock;
+pub(crate) mod take_over;
 
 use std::collections::BTreeSet;
 
 use fasti_base::actor::{Actor, is_user_name};
 use fasti_base::error::{CommandError, Who, only};
 use fasti_base::ids::OfficeId;
+use fasti_base::person::Tag;
 use fasti_events::address;
 use fasti_policy::selection;
 use fasti_replication::log::graph::Index;
 
 use super::adoption::{Scope, rejections_in};
-use super::meetings;
 use super::record::pending::{self, Change, Pending};
 use super::record::{PolicyRecord, discards};
+use crate::state::CalendarState;
+use crate::state::calendars::seen_addresses;
 
 /// Refuses an approval by an author of the selected changes, or without a selection, of any unreviewed edit.
 pub(crate) fn check(
@@ -96,18 +103,39 @@ fn is_author(scope: Scope<'_>, actor: &Actor, office: &OfficeId, author: &str) -
             || actor.account().is_some_and(|account| account.resembles(author));
     }
 
-    // At another office, the same person is recognized by an address.
-    if !is_user_name(author) {
-        return false;
+    // At another office, the same person is recognized by an address that both accounts have had.
+    let Some(account) = actor.account() else { return false };
+    let own_office = log.address_name_of(&log.office());
+    let mut own = BTreeSet::from_iter(address::user(account, &own_office).address_tags);
+    for name in &account.authors {
+        own.extend(addresses_of(calendars, &address::of_person(name, &own_office)));
     }
-    let Some(user) = meetings::user(log, actor) else { return false };
-    let address = address::of_person(author, &log.address_name_of(office));
-    let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
-    all.any(|address| user.has_address(address))
+    !own.is_disjoint(&addresses_of_author(scope, office, author))
+}
+
+/// Empty unless the author is a user.
+fn addresses_of_author(scope: Scope<'_>, office: &OfficeId, author: &str) -> BTreeSet<Tag> {
+    if !is_user_name(author) {
+        return BTreeSet::new();
+    }
+    addresses_of(scope.calendars, &address::of_person(author, &scope.log.address_name_of(office)))
+}
+
+/// The current and former addresses of the user with this one.
+fn addresses_of(calendars: &CalendarState, address: &str) -> BTreeSet<Tag> {
+    let mut all = seen_addresses::of(calendars.people().pages(), address);
+    all.extend(calendars.directory().addresses_of(address).iter().map(|other| Tag::of(other)));
+    all.insert(Tag::of(address));
+    all
+}
+
+/// The entries whose authors cannot give an approval.
+fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTreeSet<Index> {
+    take_over::apply(record, unreviewed(record, selected))
 }
 
 /// The edits and proposals that an approval would be the first to review.
-fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTreeSet<Index> {
+fn unreviewed(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTreeSet<Index> {
     // Edits that are known to be pending, and the proposals that first put them forward.
     let mut found = match selected {
         Some(changes) => changes.iter().flat_map(|change| change.edits.clone()).collect(),

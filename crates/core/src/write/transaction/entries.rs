@@ -208,7 +208,7 @@ impl Transaction<'_> {
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
         if let Some(watch) = &mut self.notes.watch {
-            watch.before_statement(self.log, self.calendars, statement);
+            watch.before_statement(self.log, self.calendars, &self.actor, statement);
         }
 
         let person = self.actor.name().unwrap_or_default();

@@ -6,7 +6,7 @@
 use fasti_base::account::UserId;
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
-use fasti_base::person::User;
+use fasti_base::person::{Tag, User};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_policy::marks::REVIEW_PATH;
 use fasti_replication::log::entry::BODY_BYTES_MAX;
@@ -14,6 +14,7 @@ use fasti_replication::statement::annotation::{Annotation, Cause, FieldNote, Fie
 
 use super::Transaction;
 use crate::state::calendars::private::Overlay;
+use crate::state::calendars::seen_addresses;
 use crate::state::retention::SweepTriggers;
 
 /// The size of each entry when an event is written again after an erasure.
@@ -123,6 +124,13 @@ impl Transaction<'_> {
 
     pub(crate) fn unlink_user(&mut self, uid: &str, user: &User) {
         self.calendars.people_mut().update(uid, |people| people.unlink(user));
+    }
+
+    /// Forgets which accounts have had an erased person's addresses.
+    pub(crate) fn forget_addresses(&mut self, is_erased: impl Fn(Tag) -> bool) {
+        if seen_addresses::forget(self.calendars.people_mut().pages_mut(), is_erased) {
+            self.calendars.cleanup_mut().note_destroyed();
+        }
     }
 
     /// Destroys users' own reminders for an event.

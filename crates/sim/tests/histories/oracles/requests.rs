@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use super::dead_ends::is_barred;
 use super::{Fault, Findings, Rule};
 use crate::histories::passages::{self, TEXT};
 use crate::histories::step::{Actor, Office, User, policy_uid};
@@ -237,13 +238,6 @@ fn has_duty_to_decide(world: &mut World, by: Actor, policy: &str) -> bool {
         let is_request = duty["kind"] == "approve" && duty["subject"] == policy;
         is_request || duty["conflict"]["uid"] == policy_uid(policy)
     })
-}
-
-/// Whether the four-eyes rule refuses this user's approval.
-fn is_barred(world: &mut World, by: Actor, policy: &str) -> bool {
-    let line = format!("POST /v1/policies/{policy}/approve?dry_run=true");
-    let response = world.send(by, &line, &json!({}));
-    response.status == 403 && response.text().contains("only other users can approve")
 }
 
 fn duties(world: &mut World, by: Actor) -> Vec<Value> {

@@ -21,6 +21,7 @@ use crate::query::views::conflicts::id;
 use crate::query::views::policies::is_approving_user;
 use crate::query::views::terms;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::overruled::continued;
 use crate::state::rules::conflicts::subject::Subject;
 use crate::state::rules::conflicts::{self, Conflict, choosing, labels, nested};
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -50,12 +51,31 @@ pub(super) fn conflict(cx: Context<'_>, conflict: &Conflict, card: &mut Conflict
         };
     }
 
+    if let Conflict::Field { path, .. } = conflict {
+        credit_additions(&record, path, &mut card.choices);
+    }
+
     if let Some(subject) = subject.filter(|subject| side_approval::is_awaited(&record, subject)) {
         card.awaits_approval = true;
         // As with `may`, a request without a user gets the same card at every office.
         card.may_approve =
             cx.actor.is_node() || side_approval::check(&record, cx.actor, &subject).is_ok();
         card.etag = Some(record.working().etag.clone());
+    }
+}
+
+/// Names the users who added to a side after its author.
+fn credit_additions(record: &PolicyRecord<'_>, path: &str, choices: &mut [CardChoice]) {
+    let values: Option<Vec<_>> = choices.iter().map(|choice| choice.value.as_ref()).collect();
+    let Some(values) = values else { return };
+    let additions = continued::additions(record, path, &values);
+
+    for (choice, edits) in choices.iter_mut().zip(additions) {
+        let mut users = approval::authors(record.scope.log, edits.into_iter());
+        if let Some(author) = &choice.by {
+            users.retain(|user| user.office != author.office || user.person != author.person);
+        }
+        choice.continued_by = users;
     }
 }
 

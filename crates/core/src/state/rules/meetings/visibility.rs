@@ -18,7 +18,9 @@ use super::user;
 use crate::model::PrivateVisibility;
 use crate::state::CalendarState;
 use crate::state::calendars::people::EventPeople;
+use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, UserInput};
+use crate::state::rules::policies;
 use crate::state::rules::privacy::other_owners;
 
 /// An event's people, if this office hides its details from those whom it does not concern.
@@ -94,6 +96,21 @@ pub(crate) fn check_visible(
         Access::Full => Ok(()),
         Access::Busy => Err(private_to_another_user(uid)),
         Access::None => Err(CommandError::UnknownEvent(uid.to_owned())),
+    }
+}
+
+/// Finds a policy whose details the actor may see. A hidden one gets the same error as an unknown ID.
+pub(crate) fn find_policy(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    id: &str,
+) -> Result<WorkingCopy, CommandError> {
+    let copy = policies::find(log, calendars, id)?;
+    match access(log, calendars, actor, &copy.uid) {
+        Access::Full => Ok(copy),
+        Access::Busy => Err(private_to_another_user(&copy.uid)),
+        Access::None => Err(CommandError::UnknownPolicy(id.to_owned())),
     }
 }
 

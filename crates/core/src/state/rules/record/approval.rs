@@ -19,7 +19,7 @@ use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
-pub(crate) use self::authorship::{Refused, adopted_edits, authors, refused};
+pub(crate) use self::authorship::{Refused, adopted_edits, authors, refused, retraction};
 use self::views::{approved_versions, proposed_versions, rejections};
 use super::{PolicyRecord, discards};
 use crate::model::{ApprovalView, PolicyView};

@@ -299,7 +299,9 @@ pub(crate) fn request(
 /// Removes an erased user as the creator and owner of private events and calendars, except held ones.
 pub(crate) fn unlink(tx: &mut Transaction<'_>, account: &Account) -> Result<(), CommandError> {
     let user = user_of(tx, account);
-    unlink_user(tx, &user)
+    unlink_user(tx, &user)?;
+    tx.forget_addresses(|address| user.author_tags.contains(&address));
+    Ok(())
 }
 
 /// An account that is named by an internal address stands for a user whose name is lost.

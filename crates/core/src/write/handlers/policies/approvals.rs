@@ -24,10 +24,11 @@ use crate::state::approvals::{
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::conflicts::outdated::{self, Outdated};
 use crate::state::rules::conflicts::rejected;
+use crate::state::rules::four_eyes::take_over;
 use crate::state::rules::permissions::{
     check_admin, check_approver, check_public, check_withdrawal, withdraws_as_proposer,
 };
-use crate::state::rules::record::{PolicyRecord, pending};
+use crate::state::rules::record::{PolicyRecord, approval, pending};
 use crate::state::rules::{effective, four_eyes, policies};
 use crate::write::handlers::adoption::carry;
 use crate::write::handlers::adoption::submission::{ENTRY_OVERHEAD, predecessor, sign};
@@ -36,12 +37,18 @@ use crate::write::handlers::rooms::claims;
 use crate::write::interpret::{Change, Interpretation, check_condition, check_not_part};
 use crate::write::transaction::Transaction;
 
+/// With an ETag, the user has seen the text. The proposal then takes over other users' rejected edits.
 pub(crate) fn propose(
     tx: &mut Transaction<'_>,
     id: &str,
     condition: &Condition,
 ) -> Result<(), CommandError> {
     let WorkingCopy { uid, event, .. } = find_public(tx, id, condition)?;
+    let has_etag = matches!(condition, Condition::Matches(_));
+    if has_etag && !take_over::offered(&tx.policy(&uid), tx.actor()).is_empty() {
+        let salt = take_over::mark(tx.salt());
+        tx.set_next_salt(Some(salt));
+    }
     tx.append(Approval::Propose(Propose { uid, content: content(event.object()) })).map(drop)
 }
 
@@ -62,6 +69,12 @@ pub(crate) fn approve(
     check_order(&record, selected.unwrap_or_default())?;
 
     let version = version_with(&record, selected)?;
+    if selected.is_none()
+        && let Some(by) = approval::retraction(&record)
+    {
+        let user = by.person.unwrap_or(by.name);
+        tx.warn(format!("this approves a change to {id:?} whose request {user} had retracted"));
+    }
     sign_version(tx, &uid, version, supersedes)
 }
 
@@ -136,7 +149,9 @@ pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), Command
     let retracts = tx.log().has_role(Role::Approver)
         && withdraws_as_proposer(tx.log(), tx.calendars(), tx.actor(), &uid);
     let statement = if retracts { Approval::Retract } else { Approval::Withdraw };
-    tx.append(statement(Withdraw { uid })).map(drop)
+    tx.append(statement(Withdraw { uid: uid.clone() }))?;
+    warn_if_still_pending(tx, &uid);
+    Ok(())
 }
 
 /// Ends this office's proposal, and nothing else.
@@ -150,7 +165,19 @@ pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandE
             "you have no open proposal for policy {id:?}"
         )));
     }
-    tx.append(Approval::Retract(Withdraw { uid })).map(drop)
+    tx.append(Approval::Retract(Withdraw { uid: uid.clone() }))?;
+    warn_if_still_pending(tx, &uid);
+    Ok(())
+}
+
+/// A retraction ends a proposal, but leaves a change to an adopted policy in the working copy.
+fn warn_if_still_pending(tx: &mut Transaction<'_>, uid: &str) {
+    if tx.policy(uid).view().changed {
+        let id = policies::label(tx.log(), tx.calendars(), uid);
+        tx.warn(format!(
+            "the change to {id:?} still awaits approval; to discard it, find it in `fasti conflicts` and resolve it with --keep restore"
+        ));
+    }
 }
 
 /// Withdraws the policy, even if it has an open proposal.

@@ -50,8 +50,9 @@ fn facts(card: &ConflictCard, choice: &CardChoice) -> Vec<String> {
         Some("approve") if !card.authors.is_empty() => &card.authors[..],
         _ => choice.by.as_slice(),
     };
+    let authors = authors.iter().chain(&choice.continued_by);
     let mut facts =
-        Vec::from_iter(authors.iter().map(|by| clean(&signer(&by.name, by.person.as_deref()))));
+        Vec::from_iter(authors.map(|by| clean(&signer(&by.name, by.person.as_deref()))));
     facts.extend(choice.from.as_ref().map(|day| format!("from {}", clean(day))));
 
     for (applies, note) in [

@@ -38,6 +38,7 @@ pub(super) fn shown(response: &Value, json: bool) -> anyhow::Result<String> {
     facts.extend(dated.terms.iter().flat_map(term_facts));
     facts.extend(review_facts(&dated, status.stage));
     facts.extend(change_facts(&dated));
+    facts.extend(take_over_facts(&dated));
     facts.extend(successor_fact(&dated));
     facts.push(("policy", cell(&policy.policy)));
     facts.push(("etag", cell(&policy.etag)));
@@ -56,6 +57,10 @@ fn review_facts(dated: &DatedPolicy, stage: PolicyStage) -> Vec<(&'static str, C
         for by in policy.proposed.iter().flat_map(|version| &version.by) {
             facts.push(("proposed", cell(format!("by {}", signed(by)))));
         }
+    }
+    if let Some(by) = &dated.retracted_by {
+        let text = format!("by {}, but the change is still pending", signed(by));
+        facts.push(("retracted", styled(text, YELLOW)));
     }
     let subject = if stage.is_adopted() { "a change, " } else { "" };
     for rejection in &policy.rejected {
@@ -89,6 +94,20 @@ fn change_facts(dated: &DatedPolicy) -> Vec<(&'static str, Cell)> {
         facts.push(("to decide", cell(text)));
     }
     facts.extend(since_proposal(dated).into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
+    facts
+}
+
+/// The other users' rejected edits, and the command that takes them over.
+fn take_over_facts(dated: &DatedPolicy) -> Vec<(&'static str, Cell)> {
+    let Some(offer) = &dated.take_over else { return Vec::new() };
+    let PolicyView { policy, etag, .. } = &dated.policy;
+    let authors = offer.authors.iter().map(|by| signer(&by.name, by.person.as_deref()));
+    let authors = Vec::from_iter(authors).join("; ");
+
+    let changes = change_lines(&offer.changes, "was").into_iter();
+    let mut facts = Vec::from_iter(changes.map(|line| ("others changed", styled(line, YELLOW))));
+    let command = format!("fasti policy propose {policy} --if-match {etag}");
+    facts.push(("to take over", cell(format!("from {authors}, who can then approve: {command}"))));
     facts
 }
 

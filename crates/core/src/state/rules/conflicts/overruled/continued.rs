@@ -5,6 +5,9 @@
 //!
 //! A *part* is a sentence of a text or an item of a list, and is *pending* while it awaits approval. For each user's last edit of
 //! such a field, this file finds the parts that it added, and then the first later edit that has none of them.
+//!
+//! Choosing a conflict's side can be that edit. If Lee adds a sentence to Pia's side, the side stays listed as hers, so only this
+//! search finds him.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +22,7 @@ use serde_json::Value;
 use super::{Loser, is_same_user, is_users_value, pending_change, read_unrevoked};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 
 /// The limit on the authors of one field that are examined.
@@ -30,7 +34,7 @@ struct Field<'a, 'scope> {
     path: &'a str,
     /// A *position* is an index into this list.
     writers: &'a [Index],
-    /// The fields of the policy's adopted version.
+    /// The fields of the policy's adopted version. Empty if it has none.
     adopted: &'a Flat,
 }
 
@@ -43,8 +47,7 @@ struct Removal {
 /// The losers of each overruling edit among `edits`, which has ancestors first. It follows only each user's last edits of a field.
 pub(crate) fn losers(record: &PolicyRecord<'_>, edits: &[Index]) -> BTreeMap<Index, Vec<Loser>> {
     let mut found = BTreeMap::<Index, Vec<Loser>>::new();
-    let Some(adopted) = record.adopted() else { return found };
-    let adopted = event::flatten(adopted.content()).unwrap_or_default();
+    let adopted = adopted_fields(record);
 
     for (path, writers) in writers_by_path(record, edits) {
         let field = Field { record, path: &path, writers: &writers, adopted: &adopted };
@@ -54,6 +57,47 @@ pub(crate) fn losers(record: &PolicyRecord<'_>, edits: &[Index]) -> BTreeMap<Ind
         }
     }
     found
+}
+
+/// For each of a conflict's values, the edits that continued its side: they added a part which it has, and another value lacks.
+pub(crate) fn additions(
+    record: &PolicyRecord<'_>,
+    path: &str,
+    values: &[&Value],
+) -> Vec<Vec<Index>> {
+    let mut found = vec![Vec::new(); values.len()];
+    let edits = record.scope.edits(&record.uid);
+    let Some(writers) = writers_by_path(record, &edits).remove(path) else { return found };
+    let field = Field { record, path, writers: &writers, adopted: &Flat::new() };
+    let parts = Vec::from_iter(values.iter().map(|value| field.parts(value)));
+
+    for position in field.last_by_user() {
+        let edit = writers[position];
+        if !has_rival(record.scope, edit, path) {
+            continue;
+        }
+
+        let mut added =
+            &field.parts(&field.value(edit)) - &field.parts(&field.inherited_by(position));
+        added.retain(|part| !parts.iter().all(|value| value.contains(part)));
+        for (continuing, value) in found.iter_mut().zip(&parts) {
+            if !value.is_disjoint(&added) {
+                continuing.insert(0, edit);
+            }
+        }
+    }
+    found
+}
+
+/// Empty if no version is adopted.
+fn adopted_fields(record: &PolicyRecord<'_>) -> Flat {
+    record.adopted().and_then(|adopted| event::flatten(adopted.content()).ok()).unwrap_or_default()
+}
+
+/// Whether an edit left a conflict in this field open, and so stores the other side.
+fn has_rival(scope: Scope<'_>, edit: Index, path: &str) -> bool {
+    let notes = Annotation::read(scope.log.graph(), edit).fields;
+    notes.get(path).is_some_and(|note| note.rival.is_some())
 }
 
 /// The edits of each text and list that users write.
@@ -117,8 +161,8 @@ impl Field<'_, '_> {
         }
 
         let (keepers, rest) = later.split_at(later.partition_point(has_added_part));
-        let remover = *rest.first()?;
-        if !self.overrules(remover, edit) {
+        let remover = self.remover_among(rest)?;
+        if !self.overrules(remover, edit, &added) {
             return None;
         }
 
@@ -142,23 +186,66 @@ impl Field<'_, '_> {
         carry::value_at(&fields.unwrap_or_default(), self.path)
     }
 
-    /// Whether a user's edit ended a change that was pending, and did not keep the replaced value as a conflict's side.
-    fn overrules(&self, remover: Index, edit: Index) -> bool {
+    /// The edit that removed some parts for good, among the later ones that lack them.
+    ///
+    /// An edit that had not seen the value which it replaced keeps that value as a conflict's side, until another ends the conflict.
+    fn remover_among(&self, edits: &[Index]) -> Option<Index> {
         let scope = self.record.scope;
         let mark = overwrite::mark(self.path);
-        let written = edit_of(scope.log.graph(), remover);
-        let mut fields = written.into_iter().flat_map(|edit| edit.fields);
-        let keeps_replaced = fields.any(|(path, _)| path == mark);
-        let writes_values = matches!(self.cause(remover), Cause::Authored | Cause::Restored);
-        if !writes_values || keeps_replaced {
+        let keeps_replaced = |at: Index| {
+            let mut fields =
+                edit_of(scope.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
+            fields.any(|(path, _)| path == mark)
+        };
+
+        let first = *edits.first()?;
+        if !keeps_replaced(first) {
+            return Some(first);
+        }
+        let keeps_conflict = |at: Index| keeps_replaced(at) || has_rival(scope, at, self.path);
+        edits.iter().copied().find(|at| !keeps_conflict(*at))
+    }
+
+    /// Whether a user removed an edit's parts while they awaited approval, or by ending a conflict that offered them.
+    fn overrules(&self, remover: Index, edit: Index, added: &BTreeSet<String>) -> bool {
+        if self.cause(remover) == Cause::Carried {
             return false;
         }
 
+        let scope = self.record.scope;
         let is_earlier = |at| at != remover && scope.precedes(at, remover);
         let before = Scope { includes: &is_earlier, ..scope };
         read_unrevoked(before, &self.record.uid, |record| {
-            pending_change(record, self.path).is_some_and(|change| change.edits.contains(&edit))
+            let change = pending_change(record, self.path);
+            if change.is_some_and(|change| change.edits.contains(&edit)) {
+                return true;
+            }
+
+            // Sentences that were adopted before the conflict began are no user's request.
+            let adopted = carry::value_at(&adopted_fields(record), self.path);
+            let was_adopted = !added.is_disjoint(&self.parts(&adopted));
+            let is_request = !was_adopted || self.is_on_side(edit);
+            is_request && self.ends_conflict(remover)
         })
+    }
+
+    /// Whether an edit began a conflict's side, or continued one.
+    fn is_on_side(&self, edit: Index) -> bool {
+        let log = self.record.scope.log;
+        has_rival(self.record.scope, edit, self.path)
+            || self.writers.iter().any(|other| log.is_concurrent(*other, &[edit]))
+    }
+
+    /// Whether the field had a conflict just before an edit, and none after it.
+    fn ends_conflict(&self, edit: Index) -> bool {
+        let scope = self.record.scope;
+        let is_contested = |includes: &dyn Fn(Index) -> bool| {
+            let paths =
+                history::contested_at(scope.log, scope.calendars, &self.record.uid, includes);
+            paths.contains(self.path)
+        };
+        is_contested(&|at| at != edit && scope.precedes(at, edit))
+            && !is_contested(&|at| scope.precedes(at, edit))
     }
 
     /// An edit's value, or else its rival, if that has one of these parts.

@@ -13,7 +13,7 @@ use fasti_replication::replica::Replica;
 
 use crate::model::SignatureView;
 use crate::state::approvals::{self, StatementKind};
-use crate::state::rules::adoption::Scope;
+use crate::state::rules::adoption::{Scope, matching, proposals_in};
 use crate::state::rules::history::{self, signature};
 use crate::state::rules::record::{PolicyRecord, pending};
 
@@ -76,6 +76,31 @@ pub(crate) fn adopted_edits(before: &PolicyRecord<'_>, after: &PolicyRecord<'_>)
     let mut edits = pending_edits(before);
     edits.retain(|edit| !remaining.left_over.contains(edit) || is_adopted_in_part(edit));
     edits
+}
+
+/// The retraction that ended the request for a change which is still pending. A later proposal, or another edit by the same
+/// user, is a new request.
+pub(crate) fn retraction(record: &PolicyRecord<'_>) -> Option<SignatureView> {
+    let scope = record.scope;
+    let retractions = matching(&record.statements, |kind| matches!(kind, StatementKind::Retracted));
+    let retraction = retractions.max_by_key(|at| scope.rank(*at))?;
+    if !record.view().changed || !record.view().proposed.is_empty() {
+        return None;
+    }
+
+    let by = signature(scope.log, retraction);
+    let edits = pending_edits(record);
+    let is_own_later_edit = |edit: &Index| {
+        let author = signature(scope.log, *edit);
+        scope.precedes(retraction, *edit)
+            && author.office == by.office
+            && author.person == by.person
+    };
+    let is_proposed_again =
+        proposals_in(&record.statements).any(|proposal| scope.precedes(retraction, proposal));
+    let is_renewed = is_proposed_again || edits.iter().any(is_own_later_edit);
+    let has_retracted_edit = edits.iter().any(|edit| scope.precedes(*edit, retraction));
+    (has_retracted_edit && !is_renewed).then_some(by)
 }
 
 /// The last of these entries by each user, oldest first.

@@ -116,6 +116,7 @@ impl PrivateScan {
         }
 
         self.release_account(tx);
+        tx.forget_addresses(|address| self.names.contains(&account_term(address)));
         let request = tx.log().graph().node(self.request).hash;
         tx.mark_person_erased(&request);
         if let Err(error) =

@@ -1,0 +1,14 @@
+//! Requests for the facts that decide what a duty asks of an approver.
+
+requests! {
+    /// Whether every approver is an author of a policy's proposal, or of one of its pending changes.
+    IsDeadlocked {
+        /// The policy ID, or an event's UID.
+        policy: String,
+    } for Anyone, query = true;
+    /// Who retracted the request for a change that is still pending.
+    RetractedBy {
+        /// The policy ID, or an event's UID.
+        policy: String,
+    } for Anyone, query = true;
+}
