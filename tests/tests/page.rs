@@ -243,6 +243,12 @@ fn a_change_reads_as_its_author_meant_it() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_request_is_sent_back_or_withdrawn() {
+    run_fast_tests("send-back", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn a_policy_is_changed_approved_and_reverted() {
     run_fast_tests("change", &["Core", "Denver"]);
 }

@@ -360,7 +360,7 @@ test('approvers reject a proposal and a pending change with a reason', async () 
   await expect(denver.event('PARKS')).toBeVisible();
   await Promise.all([kim.review('PARKS'), dan.go('policies/PARKS')]);
   await expect(button(kim, 'Reject…')).toBeVisible();
-  await expect(kim.page.getByRole('button', { name: /Decline|Retract|Revoke/ })).toHaveCount(0);
+  await expect(kim.page.getByRole('button', { name: /Decline|Withdraw|Revoke/ })).toHaveCount(0);
   await reject('<b>No</b> budget');
   await expect(dan.page.getByText('Rejected', { exact: true })).toBeVisible();
   await expect(dan.page.locator('.rejection')).toContainText(/Rejected by Lee \(Core\).*<b>No<\/b> budget/);
@@ -387,9 +387,9 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await publish('POOL', { start_date: '2031-11-03', end_date: '2031-11-30', 'fasti:meeting': MEETING });
   await core.post('/v1/policies/POOL/propose', {});
   await core.review('POOL');
-  await button(core, 'Retract proposal').click();
+  await button(core, 'Withdraw').click();
   await core.approve('POOL');
-  await core.choose('Retract proposal');
+  await core.choose('Withdraw');
   await expect(core.page.getByRole('log')).toContainText('Review it again');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved' });
 
@@ -397,10 +397,10 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await core.post('/v1/policies/POOL/propose', {});
   await core.review('POOL');
   await expect(changesAt(core)).toContainText('Pools');
-  await expect(core.page.getByRole('button', { name: /^(Retract|Revoke)/ })).toHaveText(['Retract proposal']);
-  await button(core, 'Retract proposal').click();
-  await core.choose('Retract proposal');
-  await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
+  await expect(core.page.getByRole('button', { name: /^(Withdraw|Discard|Revoke)/ })).toHaveText(['Withdraw']);
+  await button(core, 'Withdraw').click();
+  await core.choose('Withdraw');
+  await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: false, proposed: [] });
   await denver.calendar('Week', '2031-11-03');
   await expect(denver.event('POOL')).toBeVisible();
   await core.go('policies/POOL');

@@ -504,8 +504,8 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect(page.locator('.document .text')).toHaveText('Two thirds of the equipment is paid.');
   await denver.review('YSP-2027');
   await expect(page.locator('.changes')).toContainText('Nothing');
-  await page.getByRole('button', { name: 'Discard change' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Discard change' }).click();
+  await page.getByRole('button', { name: 'Withdraw' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Withdraw' }).click();
   await expect(changes).toBeHidden();
   await expect(kim.page.getByText(/✓ Kim \(Core\) approved it/)).toBeVisible();
   await kim.close();

@@ -2,13 +2,13 @@
 <script lang="ts">
   import { isPolicy } from '../calendar/effective';
   import type { Effect, Signature } from '../lib/answers';
-  import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
   import Changes from '../policies/Changes.svelte';
   import { differencesOfTerms } from '../policies/differences';
   import Differences from '../policies/Differences.svelte';
   import { proposalsOf, type Proposal } from '../policies/pending';
   import { listOf } from '../policies/schedule';
+  import { t } from '../policies/texts';
   import { signer } from '../views/said';
 
   /** `authors` are those whose values the request shows. The other side of a conflict is not among them. */
@@ -23,6 +23,7 @@
   const shows = ({ kind }: Effect): boolean => (policy.content.status === 'cancelled' ? kind !== 'duty' : kind === 'term');
 </script>
 
+{#if policy.retracted_by}<p class="note">{t.sendBack.retracted(signer(policy.retracted_by))}</p>{/if}
 {#if !isPolicy(policy.content)}
   <Differences changes={differencesOfTerms(policy.changed_terms ?? [])} isBrief />
 {:else if hasSeveralAuthors}

@@ -83,8 +83,8 @@ function dayOf({ choices }: Card, { from, by }: Offer): string | undefined {
   return by && opposesAmendment ? t.needs.fromStart : undefined;
 }
 
-function nameOf({ kind, values }: Conflict, { by }: Offer): string {
-  if (by) return signer(by);
+function nameOf({ kind, values }: Conflict, { by, continued_by = [] }: Offer): string {
+  if (by) return listOf([by, ...continued_by].map(signer));
   // Such a choice combines all sides.
   return kind === 'field' || kind === 'time' ? listOf([...new Set(values.map(signer))]) : '';
 }

@@ -1,6 +1,6 @@
 // Formats what approving one side of a conflict would adopt beyond the values on its card.
 
-import type { SideApproval } from '../lib/answers';
+import type { ChangedTerm, SideApproval } from '../lib/answers';
 import { get } from '../lib/api';
 import type { Policy } from '../lib/types';
 import { contentOn } from '../policies/amendments';
@@ -35,13 +35,17 @@ export async function unseenTerms(card: Card, offer: Offer, preview: SideApprova
   return { changes: [text, ...differencesOfTerms(preview.others.filter((term) => !quotes.includes(term)))] };
 }
 
-async function firstProposal(preview: SideApproval, chosenText: string | undefined): Promise<Unseen> {
-  const facts = preview.others.filter(({ label, after }) => label !== TEXT_LABEL && !USUAL_TERMS.includes(`${label}: ${after}`));
+/** Shows a policy whose terms are all new. */
+export function wholePolicy(terms: ChangedTerm[], text: string): Unseen {
+  const facts = terms.filter(({ label, after }) => label !== TEXT_LABEL && !USUAL_TERMS.includes(`${label}: ${after}`));
   // All of it is new, so marks would only make it harder to read.
-  const changes = differencesOfTerms(facts.map((term) => ({ ...term, before: term.after })));
-  if (!preview.others.some(({ label }) => label === TEXT_LABEL)) return { changes };
+  return { changes: differencesOfTerms(facts.map((term) => ({ ...term, before: term.after }))), text };
+}
+
+async function firstProposal(preview: SideApproval, chosenText: string | undefined): Promise<Unseen> {
+  if (!preview.others.some(({ label }) => label === TEXT_LABEL)) return wholePolicy(preview.others, '');
 
   // The node words a text without its formatting.
   const { content } = await get<Policy>(pathOf(preview));
-  return { changes, text: chosenText ?? textOf(contentOn(content, '')) };
+  return wholePolicy(preview.others, chosenText ?? textOf(contentOn(content, '')));
 }

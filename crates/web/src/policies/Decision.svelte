@@ -6,14 +6,15 @@
   import { directory } from '../lib/directory.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
   import type { Conflict, Policy } from '../lib/types';
+  import { signer } from '../views/said';
   import { adoptedOf, isUnadopted } from './amendments';
   import { discardChange, propose, withdraw } from './decisions';
   import { requestName } from './differences';
   import { forms } from './forms.svelte';
-  import { authorsOf, describeBlocks, isOwn, mayApprove, mayPropose, proposalsOf } from './pending';
+  import { authorsOf, describeBlocks, isOwn, mayApprove, mayApprovePart, mayPropose, obstacleOf, proposalsOf } from './pending';
   import type { Draft } from './proposal';
+  import { t } from './texts';
   import { isApprover, withdrawalsOf } from './withdrawal';
 
   interface Props {
@@ -22,6 +23,9 @@
     /** False until the user has read the current version. */
     isRead: boolean;
     isBusy: boolean;
+    wrotePublished: boolean;
+    /** Whether the four-eyes rule bars every approver. */
+    isDeadlocked: boolean;
     /** The reason for the next approval. */
     reason: string;
     approve: () => void;
@@ -30,18 +34,23 @@
     /** Runs any other action. */
     decide: (action: () => Promise<boolean>) => void;
   }
-  let { policy, conflicts, isRead, isBusy, reason = $bindable(), approve, reject, edit, decide }: Props = $props();
+  let { policy, conflicts, isRead, isBusy, wrotePublished, isDeadlocked, reason = $bindable(), approve, reject, edit, decide }: Props = $props();
 
   const approvers = $derived(directory.offices.filter(({ roles }) => roles.includes('approver')));
-  const count = $derived(isPolicy(policy.content) ? proposalsOf(policy.pending_changes).length : 1);
+  const proposals = $derived(isPolicy(policy.content) ? proposalsOf(policy.pending_changes) : []);
+  const count = $derived(proposals.length);
   const mayReject = $derived(policy.may?.includes('reject') && (policy.changed || policy.approved.length === 0));
   const blocked = $derived(describeBlocks(conflicts) || (policy.outdated_amendment && t.review.resolveFirst(requestName(policy.outdated_amendment))));
   const isApprovable = $derived(mayApprove(policy) && !blocked);
   /** An approver who wrote one of several changes can still approve the others. */
-  const mayApproveOne = $derived(count > 1 && mayReject);
+  const mayApproveOne = $derived(count > 1 && proposals.some((proposal) => mayApprovePart(policy, proposal, wrotePublished) && !obstacleOf(proposal, proposals, conflicts)));
   const mayGiveReason = $derived(directory.hasLevel4 ? isApprovable || mayApproveOne : false);
   const hasTypedReason = untrack(() => reason !== '');
   const isAuthor = $derived(authorsOf(policy).some(isOwn));
+  const maySendBack = $derived(mayReject && count < 2 && !policy.disputed && conflicts.length === 0 && !authorsOf(policy).every(isOwn));
+  /** Ending only the proposal of a change would leave the change on the approvers' lists. */
+  const isDiscardable = $derived(policy.changed && adoptedOf(policy) !== undefined);
+  const discardLabel = $derived(isAuthor ? t.withdrawal.request.button : t.policies.drop);
   // A disabled button would not get the focus back from its dialog.
   const whenIdle = (action: () => void) => (click: MouseEvent) => isBusy || isRepeated(click) || action();
 
@@ -58,9 +67,15 @@
 
 <section class="card decision" aria-labelledby="decision">
   <h2 id="decision" tabindex="-1">{t.review.decision}</h2>
+  {#if policy.retracted_by}<p class="note">{t.sendBack.retracted(signer(policy.retracted_by))}</p>{/if}
   {#if isApprovable}
     <p class="quiet">{count > 1 ? t.review.approvesAll(count) : policy.changed ? t.authoring.approvesChange : t.policies.signs}</p>
     {#if conflicts.length > 0}<p>{t.review.hasConflict}</p>{/if}
+  {:else if mayApproveOne && !blocked}
+    <p>{t.sendBack.ownPart}</p>
+  {:else if isDeadlocked && !blocked}
+    <p><strong>{t.sendBack.deadlock}</strong></p>
+    <p>{policy.take_over ? t.sendBack.mayTakeOver : t.sendBack.wayOut}</p>
   {:else if directory.status.value}
     {#if approvers.length > 0 && !blocked}<p><strong>{(isApprover() ? t.review.waitsForOther : t.policies.waitsFor)(approvers.map(({ name }) => name).join(', '))}</strong></p>{/if}
     <p>{obstacle()}</p>
@@ -73,11 +88,15 @@
   {#if mayGiveReason}<details open={hasTypedReason}><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}
   {#if isApprovable && !isRead && !isBusy}<p class="quiet">{t.review.readFirst}</p>{/if}
   <div class="buttons others">
+    {#if maySendBack && forms.loaded}<button type="button" class="small" onclick={() => edit(forms.loaded!.correctionOf(policy))}>{t.sendBack.correct}</button>{/if}
     {#if isAuthor || !mayApprove(policy)}
       {#if forms.loaded}<button type="button" class="small" onclick={() => edit(forms.loaded!.pendingDraftOf(policy))}>{t.authoring.edit}</button>{/if}
-      {#if mayPropose(policy)}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => propose(policy)))}>{t.policies.propose}</button>{/if}
+      {#if policy.take_over || mayPropose(policy)}<button type="button" class="small" class:primary={isDeadlocked && policy.take_over} aria-disabled={isBusy} onclick={whenIdle(() => decide(() => propose(policy)))}>{mayPropose(policy) ? t.policies.propose : `${t.sendBack.takeOver}…`}</button>{/if}
     {/if}
-    {#if withdrawalsOf(policy).includes('request')}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'request')))}>{t.withdrawal.request.button}</button>{/if}
-    {#if !mayReject && policy.changed && adoptedOf(policy)}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => discardChange(policy)))}>{t.policies.drop}</button>{/if}
+    {#if isDiscardable}
+      {#if isAuthor || !mayReject}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => discardChange(policy, discardLabel)))}>{discardLabel}</button>{/if}
+    {:else if withdrawalsOf(policy).includes('request')}
+      <button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'request')))}>{t.withdrawal.request.button}</button>
+    {/if}
   </div>
 </section>

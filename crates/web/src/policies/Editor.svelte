@@ -16,6 +16,7 @@
   import PolicyFields from './PolicyFields.svelte';
   import { canAmend, draftOf, firstDayOf, needsDay, save, type Draft } from './proposal';
   import { isStale } from './requests';
+  import { sendBack } from './sendBack';
   import { t } from './texts';
 
   let { policy, draft = $bindable(), saved, cancel }: { policy: Policy; draft: Draft; saved: (isRequest: boolean) => Promise<void>; cancel: () => void } = $props();
@@ -55,10 +56,10 @@
     const [current, wanted, submits] = [policy, $state.snapshot(draft) as Draft, event.submitter?.id !== `${id}-draft`];
     [isBusy, problem] = [true, null];
     try {
-      clashes = await inTurn(() => save(current, wanted, choices, submits));
+      clashes = await inTurn(() => (wanted.sendsBack ? sendBack(current, wanted, choices) : save(current, wanted, choices, submits)));
       if (clashes.length > 0) return;
-      await saved(submits);
-      notices.tell((submits ? t.policies.proposed : t.authoring.saved)(wanted.form.title));
+      await saved(submits && !wanted.sendsBack);
+      notices.tell((wanted.sendsBack ? t.sendBack.sent : submits ? t.policies.proposed : t.authoring.saved)(wanted.form.title));
     } catch (error) {
       if (!(error instanceof Declined)) problem = isStale(error) ? t.policies.stale : explain(error);
     } finally {
@@ -94,7 +95,7 @@
     {#if clashes.length > 0}<Clashes {policy} day={day || (policy.terms?.on ?? '')} {clashes} bind:choices />{/if}
     <div class="buttons save-bar">
       {#if canAmend(policy) && isUnadopted(policy) && policy.proposed.length === 0}<button id="{id}-draft">{t.authoring.saveDraft}</button>{/if}
-      <button class="primary">{t.policies.send}</button>
+      <button class="primary">{draft.sendsBack ? t.sendBack.submit : t.policies.send}</button>
       <button type="button" onclick={cancel}>{t.policies.cancel}</button>
     </div>
   </form>

@@ -3,16 +3,18 @@
   import { isPolicy } from '../calendar/effective';
   import { explain } from '../lib/api';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
   import type { CalendarEvent, Policy } from '../lib/types';
   import { adoptedOf, isUnadopted } from './amendments';
   import Changes from './Changes.svelte';
+  import { propose } from './decisions';
   import { differencesOfEvents, requestName } from './differences';
   import Differences from './Differences.svelte';
   import { forms } from './forms.svelte';
+  import { isOwn } from './pending';
   import type { Draft } from './proposal';
   import Rejections from './Rejections.svelte';
   import type { Revision } from './revisions';
+  import { t } from './texts';
 
   let { policy, edit, saved }: { policy: Policy; edit: (draft: Draft) => void; saved: (isRequest: boolean) => Promise<void> } = $props();
 
@@ -45,6 +47,9 @@
 <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} isChange={adoptedOf(policy) !== undefined || !['draft', 'cancelled'].includes(policy.terms?.standing ?? 'draft')}>
   {#snippet details({ by, content })}{@render work(t.rejection.showChange, by.entry, content)}{/snippet}
 </Rejections>
+{#if policy.stage === 'rejected' && policy.take_over && !policy.rejected?.some(({ by }) => isOwn(by))}
+  <p class="screen"><button type="button" class="primary" onclick={async () => (await propose(policy)) && saved(true)}>{t.sendBack.takeOver}…</button></p>
+{/if}
 {#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content, by } (version)}
   <div class="rejection screen">{@render work(t.rejection.discarded, by[0]?.entry, content)}</div>
 {/each}

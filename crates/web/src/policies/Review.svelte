@@ -17,7 +17,7 @@
   import Details from './Details.svelte';
   import { differencesOf, differencesOfTerms, requestName } from './differences';
   import Differences from './Differences.svelte';
-  import { isOpenWork, isOwn, lastReview, obstacleOf, proposalsOf, type Proposal } from './pending';
+  import { isOpenWork, isOwn, lastReview, mayApprovePart, obstacleOf, proposalsOf, type Proposal } from './pending';
   import Periods from './Periods.svelte';
   import Reasons from './Reasons.svelte';
   import { pathOf } from './requests';
@@ -96,7 +96,7 @@
                 {@const obstacle = obstacleOf(proposal, proposals, conflicts)}
                 {#if obstacle}<p class="note screen">{obstacle}</p>{/if}
                 <div class="buttons screen">
-                  {#if !obstacle && (policy.may.includes('approve') || !(wrotePublished || proposal.by.some(isOwn)))}<button type="button" class="small" class:primary={conflicts.length === 0} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
+                  {#if !obstacle && mayApprovePart(policy, proposal, wrotePublished)}<button type="button" class="small" class:primary={conflicts.length === 0} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
                   <button type="button" class="danger small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || reject(proposal)}>{t.review.rejectOne}…</button>
                 </div>
               {/if}

@@ -43,6 +43,7 @@
   const conflicts = readConflicts(() => policy.uid);
   const clashes = $derived(conflicts.all.filter((conflict) => !isOfVersions(conflict)));
   const queue = $derived(duties.value?.filter(({ kind, subject }) => kind === 'approve' && subject !== policy.policy) ?? []);
+  const isDeadlocked = $derived(duties.value?.some(({ send_back, subject }) => send_back && subject === policy.policy) ?? false);
 
   const fresh = $state<Seen>({ version: untrack(() => policy.version), at: 0, entry: undefined });
   const seen = untrack(() => resume(fresh));
@@ -129,6 +130,6 @@
       <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {wrotePublished} {approve} reject={startRejecting} />
     {/if}
   </article>
-  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} bind:reason={approvalReason.now} {approve} reject={startRejecting} {edit} {decide} /></aside>{/if}
+  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} {wrotePublished} {isDeadlocked} bind:reason={approvalReason.now} {approve} reject={startRejecting} {edit} {decide} /></aside>{/if}
 </div>
 {#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only?.title} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = undefined)} />{/if}

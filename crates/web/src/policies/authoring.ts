@@ -10,3 +10,4 @@ export { default as MeetingDialog } from './MeetingDialog.svelte';
 export { default as NewPolicy } from './NewPolicy.svelte';
 export { draftOf, pendingDraftOf } from './proposal';
 export { revisionsOf } from './revisions';
+export { correctionOf } from './sendBack';

@@ -54,8 +54,8 @@ export async function carry(policy: Policy, day: string, form: Form, amendments:
 }
 
 /** Publishes `fields` with the amendments that `carry` returned. */
-export const updateWith = (policy: Policy, fields: JsonObject, amendments: JsonObject, reason?: string) =>
-  update(policy, { ...fields, 'fasti:amendments': Object.keys(amendments).length > 0 ? amendments : undefined }, 'policy_update', reason, OVERRIDDEN);
+export const updateWith = (policy: Policy, fields: JsonObject, amendments: JsonObject, reason?: string, expected = OVERRIDDEN) =>
+  update(policy, { ...fields, 'fasti:amendments': Object.keys(amendments).length > 0 ? amendments : undefined }, 'policy_update', reason, expected);
 
 /** After a confirmation, proposes to remove an amendment and to take its changes out of later ones. Returns whether it did. */
 export async function removeAmendment(policy: Policy, day: string): Promise<boolean> {

@@ -3,20 +3,35 @@
 import { change } from '../calendar/writes';
 import { conflictsOf } from '../conflicts/list.svelte';
 import { isOfVersions, isOutdated, summaryOf } from '../conflicts/summary';
+import { wholePolicy } from '../conflicts/unseen';
+import UnseenTerms from '../conflicts/UnseenTerms.svelte';
+import type { TakeOver } from '../lib/answers';
 import { get, inTurn, withQuery } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
 import { replacing } from '../lib/patch';
 import { surprisesOf, writeChecked } from '../lib/surprises';
-import { t } from '../lib/texts';
 import type { Conflict, JsonObject, Policy } from '../lib/types';
 import { signer } from '../views/said';
-import { adoptedOf } from './amendments';
+import { adoptedOf, contentOn } from './amendments';
+import { differencesOfTerms } from './differences';
 import type { Proposal } from './pending';
 import { attempt, ifMatch, isStale, pathOf, send } from './requests';
+import { listOf } from './schedule';
+import { textOf } from './text';
+import { t } from './texts';
 import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
 
-export const propose = (policy: Policy) => attempt(() => writeChecked('POST', `${pathOf(policy)}/propose`, {}, ifMatch(policy)), t.policies.proposed(policy.title));
+/** With its ETag, the proposal takes over other users' rejected edits. So it shows those first. */
+export async function propose(policy: Policy): Promise<boolean> {
+  if (policy.take_over && !(await confirmTakeOver(policy, policy.take_over))) return false;
+  return attempt(() => writeChecked('POST', `${pathOf(policy)}/propose`, {}, ifMatch(policy)), t.policies.proposed(policy.title));
+}
+
+function confirmTakeOver({ title, content }: Policy, { authors, whole, changes }: TakeOver) {
+  const terms = { View: UnseenTerms, ...(whole ? wholePolicy(changes, textOf(contentOn(content, ''))) : { changes: differencesOfTerms(changes) }) };
+  return confirm({ title, text: t.sendBack.takesOver(listOf(authors.map(signer))), terms, action: t.sendBack.takeOver });
+}
 
 /** Without `only`, it approves the whole working copy. The review has shown the change, so it asks only if there is a warning. */
 export async function approve(policy: Policy, only: Proposal | undefined, reason: string | undefined): Promise<boolean> {
@@ -64,10 +79,11 @@ export async function withdraw(policy: Policy, kind: Withdrawal): Promise<boolea
   }, done(title));
 }
 
-export async function discardChange(policy: Policy): Promise<boolean> {
+/** `action` is the button's label: an author withdraws a change, and any other editor discards it. */
+export async function discardChange(policy: Policy, action: string): Promise<boolean> {
   const { uid, etag, content, title } = policy;
   const patch = replacing(content, adoptedOf(policy)!.content) as JsonObject;
-  const answer = await confirm({ title, text: t.authoring.drops, action: t.policies.drop, isDanger: true, hasReason: true });
+  const answer = await confirm({ title, text: t.authoring.drops, action, isDanger: true, hasReason: true });
   if (!answer) return false;
   const discard = async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch, answer.reason)).undo);
   return inTurn(discard).then(() => true, (error: unknown) => (notices.fail(error), false));

@@ -101,6 +101,9 @@ export function obstacleOf(proposal: Proposal, all: Proposal[], conflicts: Confl
   return earlier.length > 0 ? t.review.decideFirst(listOf(earlier.map(({ title }) => title))) : describeBlocks(conflicts, proposal);
 }
 
+/** Whether an approver may approve a proposal by itself, once nothing must be decided before it. A first approval also covers the published terms. */
+export const mayApprovePart = ({ may = [] }: Policy, { by }: Proposal, wrotePublished: boolean): boolean => may.includes('approve') || (may.includes('reject') && !wrotePublished && !by.some(isOwn));
+
 /** Whether a reason is for an edit or a proposal, and not for a decision. A publisher's edit shares the time of its approval. */
 export const isOpenWork = ({ decision, by: { time } }: Reason, { approved }: Policy): boolean =>
   decision ? decision === 'proposed' : !approved.some(({ by }) => by.some((approval) => approval.time === time));

@@ -29,7 +29,12 @@ export interface Draft {
   /** The day of the amendment that is being edited. Choosing another day moves it. */
   amendment?: string;
   reason?: string | undefined;
+  /** Whether an approver corrects a request, and rejects it with the same save. */
+  sendsBack?: boolean;
 }
+
+/** Sending back ends the deadlock that the correction causes. */
+const EXPECTED_IN_SEND_BACK = new RegExp(`${OVERRIDDEN.source}|^no approver can approve`);
 
 /** Starts from the working copy's terms on that day, or today. A change to a policy that has not begun is a correction by default. */
 export function draftOf({ content, terms }: Policy, day?: string): Draft {
@@ -77,6 +82,7 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   const fields = changedFields(form, theirs);
   // A save can take several requests, and only one of them has the reason.
   let reason = draft.reason?.trim() || undefined;
+  const expected = draft.sendsBack ? EXPECTED_IN_SEND_BACK : OVERRIDDEN;
   let [etag, patch] = [latest.etag, changes(form, theirs)];
   if (Object.keys({ ...fields, ...patch, ...moved }).length === 0 && (!latest.changed || latest.proposed.length > 0) && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
   if (canAmend(latest)) {
@@ -87,15 +93,15 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
       // A publication from the first day would be an amendment. Only a patch reaches the original terms.
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
       const carried = await carry(latest, from, form);
-      const { body } = await writeChecked<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), OVERRIDDEN);
-      await updateWith({ ...latest, etag: body.etag }, review, carried);
+      const { body } = await writeChecked<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), expected);
+      await updateWith({ ...latest, etag: body.etag }, review, carried, undefined, expected);
       return [];
     }
     if (moved || Object.keys(fields).length > 0) {
       const day = draft.amendment ?? (from || latest.terms!.on);
       const dated = from && !Object.keys(fields).every(isUndated) ? { 'fasti:from': from } : {};
       const carried = await carry(latest, day > theirs.first ? day : theirs.first, form, moved);
-      ({ etag } = await updateWith(latest, { ...fields, ...review, ...dated }, carried, reason));
+      ({ etag } = await updateWith(latest, { ...fields, ...review, ...dated }, carried, reason, expected));
       if (!patch.links) return [];
       reason = undefined;
     }
@@ -104,7 +110,8 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   }
   if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch, submits ? undefined : reason)).seen);
   else if (reason && !submits) throw new Error(t.authoring.unchanged);
-  if (submits) await writeChecked('POST', withQuery(`${pathOf(latest)}/propose`, { reason }), {}, ifMatch({ etag }));
+  // With an ETag, the proposal would take over other users' edits that this form has not marked.
+  if (submits) await writeChecked('POST', withQuery(`${pathOf(latest)}/propose`, { reason }), {}, latest.take_over ? {} : ifMatch({ etag }), expected);
   return [];
 }
 

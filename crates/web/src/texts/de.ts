@@ -151,6 +151,7 @@ const de: Texts = {
     moved: (who, title, room) => `${who} hat „${title}“ verschoben. ${room} ist noch für die alte Zeit belegt.`,
     follow: (room) => `${room} zieht mit`,
     approve: (who, title) => `${who} bittet Sie, „${title}“ zu genehmigen.`,
+    sendBack: (title) => `Niemand kann „${title}“ genehmigen. Geben Sie es zurück.`,
     changed: (who, title) => `Eine Änderung von ${who} an „${title}“ wartet auf Ihre Genehmigung.`,
     disputed: (title) => `Über „${title}“ sind sich die Genehmigenden nicht einig.`,
     read: 'Prüfen',
@@ -878,9 +879,22 @@ const de: Texts = {
     showChange: 'Abgelehnte Änderung anzeigen',
     isCanceled: 'Kalender zeigen diese Regelung als abgesagt. Sie kann geändert und erneut vorgelegt werden.',
   },
+  sendBack: {
+    correct: 'Korrigieren und zurückgeben …',
+    submit: 'Speichern und zurückgeben',
+    reason: 'Ich habe dies korrigiert. Bitte prüfen Sie es und bitten Sie erneut um Genehmigung.',
+    sent: (title) => `„${title}“ ist an die verfassende Person zurückgegeben.`,
+    deadlock: 'Niemand kann dies genehmigen',
+    wayOut: 'Alle Genehmigenden haben daran mitgeschrieben oder es vorgelegt. Geben Sie es zurück: Lehnen Sie es ab, und genehmigen Sie es, sobald eine andere Person erneut darum bittet.',
+    takeOver: 'Übernehmen und um Genehmigung bitten',
+    takesOver: (authors) => `Sie übernehmen die Arbeit von ${authors}. Wer sie verfasst hat, kann sie dann genehmigen. Lesen Sie sie zuerst.`,
+    mayTakeOver: 'Wenn Sie die Arbeit der anderen übernehmen, können diese sie genehmigen.',
+    ownPart: 'Sie können die Änderungen der anderen einzeln genehmigen. Ihre eigene muss jemand anderes genehmigen.',
+    retracted: (who) => `${who} hat die Bitte zurückgenommen, doch die Änderung steht noch aus. Lehnen Sie sie ab, wenn sie nicht mehr gewünscht ist.`,
+  },
   withdrawal: {
     request: {
-      button: 'Vorlage zurücknehmen',
+      button: 'Zurückziehen',
       done: (title) => `Die Vorlage von „${title}“ ist zurückgenommen.`,
     },
     policy: {

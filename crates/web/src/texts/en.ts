@@ -158,6 +158,7 @@ const en = {
     moved: (who: string, title: string, room: string) => `${who} moved “${title}”. ${room} is still booked for the old time.`,
     follow: (room: string) => `Move the ${room} booking too`,
     approve: (who: string, title: string) => `${who} requested your approval for “${title}”.`,
+    sendBack: (title: string) => `No approver can approve “${title}”. Send it back.`,
     changed: (who: string, title: string) => `${who} changed “${title}”. The change is pending your approval.`,
     disputed: (title: string) => `“${title}” has conflicting approvals.`,
     read: 'Review',
@@ -834,8 +835,8 @@ const en = {
   },
   withdrawal: {
     request: {
-      button: 'Retract proposal',
-      done: (title: string) => `The proposal for “${title}” was retracted.`,
+      button: 'Withdraw',
+      done: (title: string) => `The request for “${title}” was withdrawn.`,
     },
     policy: {
       button: 'Revoke policy',

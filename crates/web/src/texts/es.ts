@@ -151,6 +151,7 @@ const es: Texts = {
     moved: (who, title, room) => `${who} movió «${title}». ${room} sigue reservada a la hora anterior.`,
     follow: (room) => `${room} se mueve también`,
     approve: (who, title) => `${who} le pide que apruebe «${title}».`,
+    sendBack: (title) => `Ningún aprobador puede aprobar «${title}». Devuélvala.`,
     changed: (who, title) => `Un cambio de ${who} en «${title}» espera su aprobación.`,
     disputed: (title) => `Quienes aprueban no están de acuerdo sobre «${title}».`,
     read: 'Revisar',
@@ -878,9 +879,22 @@ const es: Texts = {
     showChange: 'Mostrar el cambio rechazado',
     isCanceled: 'Los calendarios muestran esta norma como cancelada. Se puede editar y proponer de nuevo.',
   },
+  sendBack: {
+    correct: 'Corregir y devolver…',
+    submit: 'Guardar y devolver',
+    reason: 'He hecho una corrección. Revísela y vuelva a pedir la aprobación.',
+    sent: (title) => `«${title}» se ha devuelto a su autor.`,
+    deadlock: 'Ningún aprobador puede aprobarlo',
+    wayOut: 'Todos los aprobadores han escrito o propuesto una parte. Devuélvalo: rechácelo y apruébelo cuando otro autor vuelva a pedir la aprobación.',
+    takeOver: 'Asumir y pedir aprobación',
+    takesOver: (authors) => `Usted asume el trabajo de ${authors}, que podrá entonces aprobarlo. Léalo primero.`,
+    mayTakeOver: 'Si asume el trabajo de los demás, ellos podrán aprobarlo.',
+    ownPart: 'Puede aprobar uno a uno los cambios de los demás autores. El suyo necesita otro aprobador.',
+    retracted: (who) => `${who} ha retirado la solicitud, pero el cambio sigue pendiente. Rechácelo, salvo que aún se desee.`,
+  },
   withdrawal: {
     request: {
-      button: 'Retirar la solicitud',
+      button: 'Retirar',
       done: (title) => `Se ha retirado la solicitud de aprobación de «${title}».`,
     },
     policy: {

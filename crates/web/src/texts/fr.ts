@@ -151,6 +151,7 @@ const fr: Texts = {
     moved: (who, title, room) => `${who} a déplacé « ${title} ». ${room} reste réservée à l’ancien horaire.`,
     follow: (room) => `${room} suit`,
     approve: (who, title) => `${who} vous demande d’approuver « ${title} ».`,
+    sendBack: (title) => `Aucun approbateur ne peut approuver « ${title} ». Renvoyez-la.`,
     changed: (who, title) => `Une modification de « ${title} » par ${who} attend votre approbation.`,
     disputed: (title) => `Les approbateurs ne sont pas d’accord sur « ${title} ».`,
     read: 'Examiner',
@@ -878,9 +879,22 @@ const fr: Texts = {
     showChange: 'Afficher la modification rejetée',
     isCanceled: 'Les calendriers affichent cette règle comme annulée. Elle peut être modifiée et proposée à nouveau.',
   },
+  sendBack: {
+    correct: 'Corriger et renvoyer…',
+    submit: 'Enregistrer et renvoyer',
+    reason: 'J’ai apporté une correction. Veuillez la vérifier, puis redemander l’approbation.',
+    sent: (title) => `« ${title} » est renvoyée à son auteur.`,
+    deadlock: 'Aucun approbateur ne peut l’approuver',
+    wayOut: 'Chaque approbateur en a écrit ou proposé une partie. Renvoyez la demande : rejetez-la, puis approuvez-la quand un autre auteur l’aura soumise de nouveau.',
+    takeOver: 'Reprendre et demander l’approbation',
+    takesOver: (authors) => `Vous reprenez le travail de ${authors}, qui pourra alors l’approuver. Lisez-le d’abord.`,
+    mayTakeOver: 'Si vous reprenez le travail des autres, ils pourront l’approuver.',
+    ownPart: 'Vous pouvez approuver un à un les changements des autres auteurs. Le vôtre nécessite un autre approbateur.',
+    retracted: (who) => `${who} a retiré la demande, mais le changement est toujours en attente. Rejetez-le, sauf s’il est encore souhaité.`,
+  },
   withdrawal: {
     request: {
-      button: 'Retirer la demande',
+      button: 'Retirer',
       done: (title) => `La demande d’approbation de « ${title} » est retirée.`,
     },
     policy: {

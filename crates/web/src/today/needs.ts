@@ -63,6 +63,6 @@ export function needOfDuty(duty: UserDuty): Need {
       return { id, title, text: duty.retrying ? t.needs.system(title, duty.retrying) : t.needs.broken(title), choices: [...retry, open(t.needs.details)] };
     }
     default:
-      return { id, title, text: t.needs.approve(by, title), choices: [open(t.needs.read)] };
+      return { id, title, text: duty.send_back ? t.needs.sendBack(title) : t.needs.approve(by, title), choices: [open(t.needs.read)] };
   }
 }
