@@ -78,7 +78,7 @@ test('a date moves without a question, and an approver decides, reverts and goes
   await expect(ann.page.getByRole('link', { name: /^Today/ })).toHaveAttribute('aria-current', 'page');
   await ann.page.getByRole('article', { name: 'Youth Sports' }).getByRole('link', { name: 'Review', exact: true }).click();
   await expect(ann.page.getByRole('region', { name: 'Reason' })).toContainText('The fields open late.');
-  await expect(ann.page.getByRole('main').getByRole('button')).toHaveText(['Approve', 'Reject…']);
+  await expect(ann.page.getByRole('main').getByRole('button')).toHaveText(['Approve', 'Reject…', 'Correct and send back…']);
   await picture(ann, 'review', true);
   await ann.approveShown();
   await picture(ann, 'approved');

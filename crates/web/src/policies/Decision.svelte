@@ -75,13 +75,14 @@
     <p>{t.sendBack.ownPart}</p>
   {:else if isDeadlocked && !blocked}
     <p><strong>{t.sendBack.deadlock}</strong></p>
+    <p>{obstacle()}</p>
     <p>{policy.take_over ? t.sendBack.mayTakeOver : t.sendBack.wayOut}</p>
   {:else if directory.status.value}
     {#if approvers.length > 0 && !blocked}<p><strong>{(isApprover() ? t.review.waitsForOther : t.policies.waitsFor)(approvers.map(({ name }) => name).join(', '))}</strong></p>{/if}
     <p>{obstacle()}</p>
   {/if}
   <div class="buttons verdicts" class:pinned={isApprovable && conflicts.length === 0}>
-    {#if isApprovable}<button type="button" class:primary={count < 2 && conflicts.length === 0 && !policy.disputed} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(approve)}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>{/if}
+    {#if isApprovable}<button type="button" class:primary={count < 2 && conflicts.length === 0 && !policy.disputed && !policy.retracted_by} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(approve)}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>{/if}
     {#if mayReject}<button type="button" class="danger" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(reject)}>{count > 1 ? t.review.rejectAll : t.rejection.reject}…</button>{/if}
     {#if withdrawalsOf(policy).includes('decline')}<button type="button" class="danger" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'decline')))}>{t.withdrawal.decline.button}</button>{/if}
   </div>
