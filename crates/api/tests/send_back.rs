@@ -40,6 +40,16 @@ fn an_approver_who_corrects_a_new_policy_is_warned_and_sends_it_back() {
 }
 
 #[test]
+fn a_draft_that_the_other_approver_proposed_goes_back_to_its_writer() {
+    let node = TestNode::start();
+    let [ana, ben] = approvers(&node);
+    ana.publish("P", json!({ "start_date": "2090-01-01", "fasti:review": "draft" }));
+    assert!(propose(&ben, json!({ "fine": 1 })).contains(DEADLOCK));
+    reject(&ben);
+    assert_eq!([ana.duties(), ben.duties()], ["revise P", ""]);
+}
+
+#[test]
 fn only_a_proposal_with_the_current_etag_takes_a_fine_over() {
     let node = TestNode::start();
     let [ana, ben] = approvers(&node);

@@ -215,10 +215,10 @@ fn authors_of_last_rejection(
 /// For example, Ana edits, Ben approves, Cy edits, Cy proposes and Ben rejects. The result is Cy's proposal and edit.
 fn rejected_work(history: &[WrittenView]) -> Vec<&WrittenView> {
     let mut earlier = history.iter().rev().skip_while(|edit| edit.decision.is_none());
-    let last_decision = earlier.next().and_then(|edit| edit.decision);
-    if last_decision != Some(Decision::Rejected) {
+    let Some(rejection) = earlier.next().filter(|last| last.decision == Some(Decision::Rejected))
+    else {
         return Vec::new();
-    }
+    };
 
     // Go back to the decision before that work.
     let mut work = Vec::new();
@@ -231,8 +231,9 @@ fn rejected_work(history: &[WrittenView]) -> Vec<&WrittenView> {
         }
     }
 
-    // Without an earlier decision, the edits include published ones that were not up for review.
-    if work.iter().any(|edit| edit.decision.is_some()) {
+    // Without an earlier decision, the edits include published ones that were not up for review. But an approver who rejects
+    // their own proposal sends it back to those who wrote it.
+    if work.iter().any(|edit| edit.decision.is_some() && !is_same_user(&edit.by, &rejection.by)) {
         work.retain(|edit| edit.decision.is_some());
     }
     work

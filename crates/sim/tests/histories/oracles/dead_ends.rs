@@ -1,6 +1,6 @@
 //! No approval is a dead end: every pending change has someone with a duty that leads to its adoption or its end.
 //!
-//! It reads only the two approvers' duties, and tries what each asks for as a dry run.
+//! It reads the two approvers' duties, and tries what each asks for as a dry run.
 
 use serde_json::{Value, json};
 
@@ -39,7 +39,7 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
                 }
             }
         }
-        if !has_way_out {
+        if !has_way_out && !has_assigned_conflict(world, policy) {
             findings.add(DEAD_END, format!("The approvers have only {lists:?} for {view}"));
         }
     }
@@ -51,6 +51,18 @@ pub(crate) fn is_barred(world: &mut World, by: Actor, policy: &str) -> bool {
     response.status == 403 && response.text().contains("only other users can approve")
 }
 
+/// A conflict can block an approval. If none of its sides is a request, its authors are asked to resolve it.
+fn has_assigned_conflict(world: &mut World, policy: &str) -> bool {
+    let users = [User::Operator, User::Ann, User::Bob];
+    let mut editors = Office::ALL.into_iter().flat_map(|at| users.map(|user| Actor(at, user)));
+    editors.any(|by| {
+        let list = world.get(by, "/v1/duties");
+        items(&list["duties"]).iter().any(|duty| {
+            is_about(duty, policy) && duty["conflict"]["card"]["blocks_approval"] == true
+        })
+    })
+}
+
 fn is_about(duty: &Value, policy: &str) -> bool {
     let is_request = duty["kind"] == "approve" && duty["subject"] == policy;
     is_request || duty["conflict"]["uid"] == policy_uid(policy)
@@ -60,8 +72,11 @@ fn can_be_done(world: &mut World, by: Actor, duty: &Value, policy: &str, view: &
     if duty["kind"] == "resolve" {
         return items(&duty["conflict"]["choices"]).iter().any(|choice| choice["may"] == true);
     }
-    if duty["send_back"] == true {
-        return dry_run(world, by, policy, "reject", &json!({ "reason": "Again" })).is_success();
+
+    // An approver who is no author can also end a request that cannot be approved, such as one whose predecessor was erased.
+    let may_end = duty["send_back"] == true || !is_barred(world, by, policy);
+    if may_end && dry_run(world, by, policy, "reject", &json!({ "reason": "No" })).is_success() {
+        return true;
     }
 
     let parts = items(&view["pending_changes"]).iter();

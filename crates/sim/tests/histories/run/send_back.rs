@@ -36,6 +36,8 @@ impl Run {
 
         self.decide(corrector, policy, "reject", &json!({ "reason": "Please check my title" }));
         self.settle();
+        // As after any step: the next decision ends the other authors' notices of this one.
+        self.requests.check_results(&mut self.world, &mut self.findings);
         if self.propose_title(author, policy, corrected).is_none() {
             return;
         }
