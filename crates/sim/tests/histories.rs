@@ -54,7 +54,7 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use self::generator::{
-    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, SEND_BACK_SEEDS, TEXT_SEEDS,
+    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, OCCUPANCY_SEEDS, SEND_BACK_SEEDS, TEXT_SEEDS,
 };
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
@@ -119,6 +119,12 @@ fn the_rules_hold_with_drafts() {
         let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
         assert_eq!(outcomes, ["already_written", "applied", "conflict", "not_applied", "pending"]);
     }
+}
+
+#[test]
+fn calendars_show_which_rooms_and_people_are_occupied() {
+    let first = OCCUPANCY_SEEDS.start;
+    Sweep::run(first..first + 4, 1).assert_nothing_new();
 }
 
 #[test]

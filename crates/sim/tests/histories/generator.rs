@@ -8,6 +8,7 @@ mod drafts;
 mod level_4;
 mod level_5;
 mod mail;
+mod occupancy;
 mod offices;
 mod revocations;
 mod rivals;
@@ -92,6 +93,8 @@ pub(crate) const DRAFT_SEEDS: u64 = 800_000;
 pub(crate) const TEXT_SEEDS: u64 = 900_000;
 /// Seeds from this one on have every input, and reach level 5.
 pub(crate) const CURRENT_SEEDS: u64 = 1_000_000;
+/// These seeds have little but events and meetings that compete for a room. Later ones may end with such steps.
+pub(crate) const OCCUPANCY_SEEDS: Range<u64> = 1_100_000..1_200_000;
 /// In these, the four-eyes rule stays on, and both approvers write the same change.
 pub(crate) const SEND_BACK_SEEDS: Range<u64> = 1_200_000..1_300_000;
 
@@ -128,6 +131,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if (TEXT_SEEDS..CURRENT_SEEDS).contains(&seed) {
         return generator.text_history(length);
+    }
+    if OCCUPANCY_SEEDS.contains(&seed) {
+        return generator.occupancy_history(length);
     }
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
@@ -174,6 +180,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if SEND_BACK_SEEDS.contains(&seed) {
         generator.add_send_backs(first);
+    }
+    if seed >= OCCUPANCY_SEEDS.end {
+        generator.maybe_compete_for_suite(seed);
     }
     generator.steps
 }

@@ -137,7 +137,19 @@ impl Calendar {
         self.events[0].value("RRULE").is_some()
     }
 
+    pub(crate) fn is_all_day(&self) -> bool {
+        self.events[0].value("DTSTART").is_some() && self.events[0].is_all_day()
+    }
+
+    pub(crate) fn is_free(&self) -> bool {
+        self.events[0].value("TRANSP") == Some("TRANSPARENT")
+    }
+
     pub(crate) fn occurrences(&self) -> BTreeSet<Occurrence> {
+        self.occurrences_until(LAST_COMPARED)
+    }
+
+    pub(crate) fn occurrences_until(&self, last_day: Date) -> BTreeSet<Occurrence> {
         let mut all = BTreeSet::new();
         for series in self.events.iter().filter(|event| event.value("RECURRENCE-ID").is_none()) {
             if series.is_canceled() {
@@ -147,13 +159,13 @@ impl Calendar {
             let changed: Vec<_> = (self.events.iter().filter(is_same))
                 .filter_map(|event| Some((event.time("RECURRENCE-ID")?, event)))
                 .collect();
-            let regular = series.starts().into_iter();
+            let regular = series.starts(last_day).into_iter();
             let regular = regular.filter(|start| changed.iter().all(|(id, _)| id != start));
             all.extend(regular.map(|start| series.occurrence(start)));
             let changed = changed.iter().filter(|(_, event)| !event.is_canceled());
             all.extend(changed.map(|(_, event)| event.occurrence(event.start())));
         }
-        all.retain(|occurrence| occurrence.start.date() <= LAST_COMPARED);
+        all.retain(|occurrence| occurrence.start.date() <= last_day);
         all
     }
 
@@ -164,7 +176,7 @@ impl Calendar {
             let is_changed = |start: &DateTime| {
                 self.events.iter().any(|event| event.time("RECURRENCE-ID") == Some(*start))
             };
-            let starts = series.starts().into_iter().filter(|_| self.is_series());
+            let starts = series.starts(LAST_COMPARED).into_iter().filter(|_| self.is_series());
             starts.filter(|start| start.date() > today && !is_changed(start)).nth(nth)
         };
         let mut added = None;
@@ -242,7 +254,7 @@ impl Calendar {
         self.events[0]
             .0
             .extend(excluded.into_iter().map(|time| format!("EXDATE{}", local(at_hour(time)))));
-        if let Some(last) = series.until().and(series.regular_starts().last()) {
+        if let Some(last) = series.until().and(series.regular_starts(LAST_COMPARED).last()) {
             self.events[0].set_until(at_hour(*last));
         }
         for event in &mut self.events[1..] {
@@ -309,7 +321,7 @@ impl Event {
         self.rule("UNTIL").map(parse_time)
     }
 
-    fn regular_starts(&self) -> Vec<DateTime> {
+    fn regular_starts(&self, last_day: Date) -> Vec<DateTime> {
         if self.value("RRULE").is_none() {
             return vec![self.start()];
         }
@@ -319,11 +331,11 @@ impl Event {
         let until = self.until().unwrap_or(DateTime::MAX).max(self.start());
         let count = self.rule("COUNT").map_or(usize::MAX, |count| count.parse().unwrap());
         let starts = self.start().series(1.week()).take(count);
-        starts.take_while(|start| *start <= until && start.date() <= LAST_COMPARED).collect()
+        starts.take_while(|start| *start <= until && start.date() <= last_day).collect()
     }
 
-    fn starts(&self) -> Vec<DateTime> {
-        let (mut starts, excluded) = (self.regular_starts(), self.times("EXDATE"));
+    fn starts(&self, last_day: Date) -> Vec<DateTime> {
+        let (mut starts, excluded) = (self.regular_starts(last_day), self.times("EXDATE"));
         starts.extend(self.times("RDATE"));
         starts.retain(|start| !excluded.contains(start));
         starts

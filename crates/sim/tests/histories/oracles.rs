@@ -17,6 +17,7 @@ pub(crate) mod invitations;
 pub(crate) mod meetings;
 pub(crate) mod merges;
 pub(crate) mod network_document;
+pub(crate) mod occupancy;
 pub(crate) mod offices;
 pub(crate) mod outcomes;
 pub(crate) mod overwrites;

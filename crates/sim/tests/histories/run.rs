@@ -6,6 +6,7 @@ mod calendars;
 mod clients;
 mod drafts;
 mod network_document;
+mod occupancy;
 mod offices;
 mod passages;
 mod policies;
@@ -152,6 +153,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         }
         if wants(&[Rule::RoomsHaveOneHolder]) {
             run.book_whole_days(history);
+            run.compete_for_suite(history);
         }
         if wants(&[Rule::PastStays, Rule::TrafficStops, Rule::OutputsAgree]) {
             history.iter().for_each(|step| run.change_office(step));
@@ -220,6 +222,9 @@ impl Run {
         self.responses.push(None);
         self.starts.push(self.world.now());
         (self.time, self.reason) = (None, None);
+        if matches!(step, Step::Occupy(_)) {
+            return;
+        }
         self.perform(step);
         super::transcript::read_cached_outputs(&mut self.world);
         self.unadopted.update(&mut self.world);
@@ -353,6 +358,7 @@ impl Run {
             }
             Step::RestoreCalendar(office) => self.restore_calendar(*office),
             Step::BookDay(_)
+            | Step::Occupy(_)
             | Step::RenameOffice(_)
             | Step::CloseOffice(_)
             | Step::RestoreReceivers => return,

@@ -4,6 +4,7 @@ mod audits;
 mod calendars;
 mod clients;
 mod drafts;
+mod occupancy;
 
 use std::fmt;
 
@@ -17,6 +18,7 @@ pub(crate) use self::calendars::{
 };
 pub(crate) use self::clients::{ClientEdit, Ending, Operation, Session};
 pub(crate) use self::drafts::DraftStep;
+pub(crate) use self::occupancy::{OccupancyStep, SUITE};
 
 pub(crate) const POLICIES: [&str; 3] = ["A", "B", "C"];
 pub(crate) const FIRST_DAY: Date = date(2090, 3, 20);
@@ -230,6 +232,7 @@ pub(crate) enum Step {
     RestoreCalendar(Office),
     /// Takes place after the last check, whose oracles know one room and one time zone.
     BookDay(DayBooking),
+    Occupy(OccupancyStep),
     /// Takes place after the last check, as does a closure.
     RenameOffice(Office),
     CloseOffice(Office),
@@ -366,6 +369,11 @@ impl Office {
         format!("{self}@example.org").to_lowercase()
     }
 
+    /// The internal address of the office's user Rita.
+    pub(crate) fn reader_address(self) -> String {
+        format!("rita@{self}.fasti.invalid").to_lowercase()
+    }
+
     /// The UID of the event that belongs to the office's staff user.
     pub(crate) fn huddle(self) -> &'static str {
         ["huddle-core", "huddle-denver", "huddle-boston"][self as usize]
@@ -497,6 +505,7 @@ impl fmt::Display for Step {
             Self::AddRoom(office) => write!(f, "{office} adds the room {ROOM}"),
             Self::Book { by, uid } => write!(f, "{by} books {ROOM} for {uid}"),
             Self::BookDay(booking) => write!(f, "In the end, a new room gets {booking:?}"),
+            Self::Occupy(step) => step.fmt(f),
             Self::Crash(crash, step) => write!(f, "{step}, and then {crash}"),
             Self::RequireApproval(is_on) => write!(f, "Core turns required approval {}", on(is_on)),
             Self::FourEyes(is_on) => write!(f, "Core turns four eyes {}", on(is_on)),

@@ -6,6 +6,7 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use serde_json::Value;
 
+use super::occupancy::{Room, Shown};
 use super::{Fault, Findings, Rule};
 use crate::histories::icalendar::{Calendar, LAST_COMPARED, zone};
 use crate::histories::step::{Actor, GATHERINGS, Office, ROOM, ROOM_ADDRESS, User};
@@ -119,6 +120,9 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
         let (fault, subject) =
             (Fault(Rule::OutputsAgree, "bookings"), format!("Compared with Core, {office}"));
         findings.compare_sets(fault, &subject, &settled, &bookings(world, office));
+
+        let room = Room { name: ROOM, owner: world.room_owner.unwrap(), capacity: 1 };
+        Shown::read(world, office).check_capacity(room, findings);
 
         let now = zone().to_datetime(world.now());
         let app = views::app_calendar(world, Actor(office, User::Rita));
