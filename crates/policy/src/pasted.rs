@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use super::id::ID_BYTES_MAX;
 use super::parts::{PART_OF, REQUIRED_BY, requirement};
+use super::readable::without_label;
 
 /// How many readings of one description are tried as a policy ID.
 const IDS_MAX: usize = 32;
@@ -48,9 +49,15 @@ fn adds_nothing(copy: &Object, original: &Object) -> bool {
     has_known_places && !has_additions && Privacy::of(copy) == Privacy::Public
 }
 
-/// Compares a member's text without regard to whitespace.
+/// Compares a member's text without regard to whitespace, or to a label such as `[Proposed]`.
+///
+/// A copy can have another label than its original, as when an office that shares the calendar already knows of an approval.
 fn has_same_words(one: &Object, other: &Object, name: &str) -> bool {
-    text(one, name).split_whitespace().eq(text(other, name).split_whitespace())
+    let [one, other] = [one, other].map(|event| {
+        let shown = text(event, name);
+        without_label(shown, shown).split_whitespace()
+    });
+    one.eq(other)
 }
 
 /// The members that schedule an event and its occurrences.
