@@ -51,9 +51,10 @@ fn each_write_of_an_event_or_a_booking_names_its_collisions() {
     let meeting =
         json!(["it overlaps a required meeting of policy FIT at 2090-03-27 09:30 America/Denver"]);
     assert_eq!(warnings(&sam, "PUT /v1/events/a", in_hall(hour("A", "28T09:30"))), room);
+    // The policy's meeting is in the Hall, although it is too far ahead to be booked.
     assert_eq!(
         warnings(&sam, "PATCH /v1/events/a", json!({"start": "2090-03-27T09:30:00"})),
-        meeting
+        json!(["Hall is taken at 2090-03-27 09:30 America/Denver", meeting[0]])
     );
     let first = sam.get("/v1/events/a/history")["edits"][0]["entry"].take();
     assert_eq!(warnings(&sam, "POST /v1/events/a/restore", json!({"as_of": first})), room);

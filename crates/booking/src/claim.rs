@@ -46,6 +46,12 @@ impl Span {
         self.start < other.end && other.start < self.end
     }
 
+    /// The shortest span that includes both.
+    #[must_use]
+    pub fn hull(self, other: Span) -> Span {
+        Span { start: self.start.min(other.start), end: self.end.max(other.end) }
+    }
+
     /// A slot's time, without buffers.
     pub fn of(slot: &Slot) -> Self {
         Self { start: slot.start, end: slot.end }

@@ -107,6 +107,21 @@ impl Held {
         Self::has_room(holders.filter(|(key, _)| !is_released(*key)), span, self.terms.capacity)
     }
 
+    /// Whether a held claim would not fit within the present capacity, after the holders that keep their time before it.
+    pub(super) fn exceeds_capacity(&self, rows: &Rows, key: Key) -> bool {
+        let capacity = self.terms.capacity;
+        let Some(own) = self.claimed(rows, key).filter(|own| own.capacity > capacity) else {
+            return false;
+        };
+
+        let holders = self.in_order(rows, &self.holding, own.span).into_iter();
+        let ahead = holders.filter(|(key, other)| {
+            let is_ahead = other.nth < own.nth || other.capacity <= capacity;
+            is_ahead && !rows.booking(self.resource, key.book).is_given_up(*key)
+        });
+        !Self::has_room(ahead.map(|(key, other)| (key, other.span)), own.span, capacity)
+    }
+
     /// Sweeps over the starts (+1) and ends (-1) of the taken spans, and checks that their count stays below `capacity`.
     fn has_room(taken: impl Iterator<Item = (Key, Span)>, span: Span, capacity: u32) -> bool {
         let mut edges: Vec<(i64, i32)> =

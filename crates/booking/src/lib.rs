@@ -116,7 +116,7 @@ mod times;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::disk::Pages;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
@@ -134,8 +134,6 @@ use self::summary::Summary;
 
 /// The maximum number of resources that an office can define under one key.
 const RESOURCES_MAX: usize = 1000;
-/// How many changed policy meetings are remembered, for clashes between those that are not booked yet.
-const RECENT_MEETINGS_MAX: usize = 32;
 
 /// The facts about an entry that depend on membership. A later removal of an office can change them.
 pub trait People {
@@ -167,9 +165,8 @@ pub struct Bookings {
     changed: BTreeSet<String>,
     /// Events whose bookings may need to be updated, usually after an edit.
     unfollowed: BTreeSet<String>,
-    recent_meetings: VecDeque<String>,
-    /// Resources whose name changed.
-    renamed: BTreeSet<ResourceId>,
+    /// Resources whose name, kind or terms changed.
+    redescribed: BTreeSet<ResourceId>,
 }
 
 #[cfg(test)]
@@ -191,8 +188,7 @@ impl Bookings {
             stale: BTreeSet::new(),
             changed: BTreeSet::new(),
             unfollowed: BTreeSet::new(),
-            recent_meetings: VecDeque::new(),
-            renamed: BTreeSet::new(),
+            redescribed: BTreeSet::new(),
         };
         for summary in bookings.rows.values(&Kind::Summary.key(&[])) {
             bookings.add(summary);
@@ -310,9 +306,9 @@ impl Bookings {
         std::mem::take(&mut self.changed)
     }
 
-    /// Returns the resources whose name changed since the last call.
-    pub fn take_renamed(&mut self) -> BTreeSet<ResourceId> {
-        std::mem::take(&mut self.renamed)
+    /// Returns the resources whose name, kind or terms changed since the last call.
+    pub fn take_redescribed(&mut self) -> BTreeSet<ResourceId> {
+        std::mem::take(&mut self.redescribed)
     }
 
     fn add(&mut self, summary: Summary) {
@@ -331,10 +327,10 @@ impl Bookings {
         change: impl FnOnce(&mut Summary, &mut Rows, &mut BTreeSet<String>),
     ) {
         let Some(summary) = self.summaries.get_mut(&id) else { return };
-        let name = summary.fold.description.name.clone();
+        let description = summary.fold.description.clone();
         change(summary, &mut self.rows, &mut self.changed);
-        if summary.fold.description.name != name {
-            self.renamed.insert(id);
+        if summary.fold.description != description {
+            self.redescribed.insert(id);
         }
         if summary.is_stale {
             self.stale.insert(id);
@@ -389,14 +385,6 @@ impl Bookings {
     /// Like [`Self::note_edited`], for an event that may need its first booking.
     pub fn request_following(&mut self, uid: &str) {
         self.unfollowed.insert(uid.to_owned());
-        self.recent_meetings.retain(|other| other != uid);
-        self.recent_meetings.push_front(uid.to_owned());
-        self.recent_meetings.truncate(RECENT_MEETINGS_MAX);
-    }
-
-    /// The latest arguments of [`Self::request_following`].
-    pub fn recent_meetings(&self) -> impl Iterator<Item = &String> {
-        self.recent_meetings.iter()
     }
 
     /// Whether [`Self::take_unfollowed`] would return any event.

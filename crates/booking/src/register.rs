@@ -231,6 +231,18 @@ impl<'a> ResourceBookings<'a> {
         self.summary.fold.held.fits(self.rows, span, is_released)
     }
 
+    /// Whether a claim was allocated when the capacity was higher than it is now.
+    pub fn had_more_capacity(self, key: Key) -> bool {
+        let claimed = self.book(key.book).claimed(key);
+        claimed.is_some_and(|claimed| claimed.capacity > self.description().terms.capacity)
+    }
+
+    /// Whether a claim is held, although other holders fill the capacity since it was lowered.
+    pub fn exceeds_capacity(self, key: Key) -> bool {
+        self.state(key) == Some(State::Held)
+            && self.summary.fold.held.exceeds_capacity(self.rows, key)
+    }
+
     /// Whether a claim lies within another one that its office made for the same occurrence.
     pub fn is_part_of(self, key: Key, other: Key) -> bool {
         let (part, whole) = (self.slot(key), self.slot(other));

@@ -49,7 +49,7 @@ mod versions;
 pub use bookings::*;
 pub use caldav::*;
 pub(crate) use cards::*;
-pub(crate) use collisions::*;
+pub use collisions::*;
 pub use confirmations::*;
 pub use conflicts::*;
 pub use copies::*;

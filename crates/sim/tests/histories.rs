@@ -54,7 +54,8 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use self::generator::{
-    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, OCCUPANCY_SEEDS, SEND_BACK_SEEDS, TEXT_SEEDS,
+    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, OCCUPANCY_SEEDS, SEND_BACK_SEEDS,
+    TEXT_SEEDS,
 };
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};

@@ -3,14 +3,13 @@
 use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
 use fasti_core::address;
-use fasti_core::command::UserAddresses;
 use fasti_core::resource::SPAN_MAX;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::busy::Busy;
-use super::outbox::{ATTENDEES_MAX, of_people};
+use super::outbox::{ATTENDEES_MAX, attendees, of_people};
 use super::request::{Context, Refusal};
 use crate::guard::auth::Caller;
 use crate::http::extract::Query;
@@ -78,7 +77,7 @@ pub(crate) async fn free_busy(
     }
 
     let context = Context::new(&app, &caller, &HeaderMap::new());
-    let users = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    let users = attendees(&context, &addresses, &range).await?;
     let found =
         context.read(move |view| of_people(view, &addresses, &users, &range, except.as_deref()));
     let found = found.await.map_err(|refusal| match refusal {

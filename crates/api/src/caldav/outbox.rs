@@ -12,12 +12,13 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
-use fasti_core::address;
 use fasti_core::command::{Free, FreeView, Person, PersonRole, UserAddresses};
 use fasti_core::domain::{self, Participant};
+use fasti_core::internal::{MeetingTime, MeetingTimes};
 use fasti_core::query::{Snapshot, Viewer};
 use fasti_core::reader::Commitments;
 use fasti_core::resource::SPAN_MAX;
+use fasti_core::{CommandError, address};
 use jiff::Timestamp;
 
 use super::busy::{self, Busy};
@@ -30,6 +31,14 @@ use super::xml::Xml;
 
 /// The most attendees in one lookup, which is more than fit on a screen.
 pub(super) const ATTENDEES_MAX: usize = 100;
+
+/// What the core knows about the user with some address.
+pub(super) struct Attendee {
+    /// All of their addresses. Empty if there is no such user.
+    addresses: Vec<String>,
+    /// For a user at another office, the policies' meetings that their office attends.
+    remote_meetings: Vec<MeetingTime>,
+}
 
 /// Answers a free/busy request for users and bookable resources.
 ///
@@ -59,7 +68,7 @@ pub(crate) async fn post(context: &Context, body: &[u8]) -> Result<Response, Ref
         busy.insert(resource.address.clone(), gaps_between(&free, &range));
     }
 
-    let users = context.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    let users = attendees(context, &addresses, &range).await?;
     context
         .read(move |view| {
             busy.extend(of_people(view, &addresses, &users, &range, None)?);
@@ -105,19 +114,37 @@ fn gaps_between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
     gaps.map(|(start, end)| Busy { is_tentative: false, start, end }).collect()
 }
 
+/// One item for each address.
+pub(super) async fn attendees(
+    context: &Context,
+    addresses: &[String],
+    range: &TimeRange,
+) -> Result<Vec<Attendee>, CommandError> {
+    let users = context.handle.ask(UserAddresses { addresses: addresses.to_vec() }).await?;
+    let request = MeetingTimes {
+        addresses: addresses.to_vec(),
+        from: range.start.as_second(),
+        to: range.end.as_second(),
+    };
+    let meetings = context.handle.ask(request).await?;
+
+    let pairs = users.into_iter().zip(meetings);
+    Ok(pairs.map(|(addresses, remote_meetings)| Attendee { addresses, remote_meetings }).collect())
+}
+
 /// The busy periods of each address that belongs to a user. A user is busy with their own appointments, their office's
 /// policy meetings, and the meetings that they have not declined.
 ///
-/// `users[i]` has all addresses of the user with `addresses[i]`, and is empty if there is no such user. The event with the
-/// UID `except` is ignored.
+/// `users` are the [`attendees`] for `addresses`. The event with the UID `except` is ignored.
 pub(super) fn of_people(
     view: &View<'_>,
     addresses: &[String],
-    users: &[Vec<String>],
+    users: &[Attendee],
     range: &TimeRange,
     except: Option<&str>,
 ) -> Result<Vec<(String, Vec<Busy>)>, Refusal> {
-    let all_addresses: Vec<&str> = users.iter().flatten().map(String::as_str).collect();
+    let all_addresses: Vec<&str> =
+        users.iter().flat_map(|user| &user.addresses).map(String::as_str).collect();
     if all_addresses.is_empty() {
         return Ok(Vec::new());
     }
@@ -131,17 +158,17 @@ pub(super) fn of_people(
     let policy_meetings = view.reader.policy_meetings(range)?;
 
     let mut found = Vec::new();
-    for (address, own_addresses) in addresses.iter().zip(users) {
+    for (address, user) in addresses.iter().zip(users) {
+        let own_addresses = &user.addresses;
         if own_addresses.is_empty() {
             continue;
         }
         let local_name = local_names.get(address);
 
         let mut own = combine(commitments.by_ref().take(own_addresses.len()));
-        for (uid, is_for_all_offices) in &policy_meetings {
-            if *is_for_all_offices || local_name.is_some() {
-                own.appointments.push(uid.clone());
-            }
+        // Audiences, stays and successors give each office its own meetings. A local user may have marked some as free.
+        if local_name.is_some() {
+            own.appointments.extend(policy_meetings.iter().map(|(uid, _)| uid.clone()));
         }
         own.meetings.retain(|uid| Some(uid.as_str()) != except);
         own.appointments.retain(|uid| Some(uid.as_str()) != except);
@@ -157,9 +184,18 @@ pub(super) fn of_people(
         let attends = |event: &Object| takes_part(event, own_addresses);
         let mut busy = busy::periods(&their_view, &Target::Home, own.meetings, range, attends)?;
         busy.extend(busy::periods(&their_view, &Target::Home, own.appointments, range, |_| true)?);
+
+        let meetings = user.remote_meetings.iter().filter(|time| Some(&*time.uid) != except);
+        busy.extend(meetings.filter_map(|time| busy_during(time, range)));
         found.push((address.clone(), busy));
     }
     Ok(found)
+}
+
+fn busy_during(meeting: &MeetingTime, range: &TimeRange) -> Option<Busy> {
+    let start = Timestamp::from_second(meeting.start).ok()?.max(range.start);
+    let end = Timestamp::from_second(meeting.end).ok()?.min(range.end);
+    Some(Busy { is_tentative: meeting.is_tentative, start, end })
 }
 
 /// Combines the commitments of one user's addresses.

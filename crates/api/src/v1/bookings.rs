@@ -7,6 +7,7 @@ use axum::Json;
 use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
     Free, FreeView, NewResource, Object, Once, Outcome, OwnKeys, ResourceEdit, ResourceView,
+    WithEffects,
 };
 use fasti_core::internal::ResourceZones;
 use fasti_core::query::{ListBookings, Page};
@@ -168,6 +169,9 @@ pub(crate) struct Resource {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<FreeView>")]
     free: Option<Vec<FreeView>>,
+    /// After an edit: warnings about the events that no longer fit. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -240,7 +244,13 @@ pub(crate) async fn resources(
             }
         };
         let time_zone = zones.remove(&resource.id);
-        resources.push(Resource { resource, local: is_local, time_zone, free });
+        resources.push(Resource {
+            resource,
+            local: is_local,
+            time_zone,
+            free,
+            warnings: Vec::new(),
+        });
     }
     Ok(Json(ResourceList { resources, next }))
 }
@@ -267,8 +277,8 @@ pub(crate) async fn add(
 
 pub(crate) const EDIT: Doc = Doc::new("editResource", "Edit or transfer a resource")
     .details(
-        "Only the owner can edit a resource. Capacity and buffers apply to later bookings. Changing the owner takes an \
-         operator at the current owner or at an admin office.",
+        "Only the owner can edit a resource. Capacity and buffers apply to later bookings. Earlier ones that exceed a lower \
+         capacity are labeled. Changing the owner takes an operator at the current owner or at an admin office.",
     )
     .path(RESOURCE).errors(&[404, 409]);
 
@@ -285,14 +295,15 @@ pub(crate) async fn edit(
         after: wanted.after_s,
         owner: owner(wanted.owner)?,
     };
-    let resource = app.handle.ask(EditResource { resource, edit }).await?;
-    Ok(Json(described(&app, resource).await?))
+    let request = WithEffects(EditResource { resource, edit });
+    let Outcome { answer: resource, warnings, .. } = app.handle.ask(request).await?;
+    Ok(Json(Resource { warnings, ..described(&app, resource).await? }))
 }
 
 async fn described(app: &AppState, resource: ResourceView) -> Result<Resource, Problem> {
     let local = app.handle.ask(OwnKeys).await?.contains(&resource.owner.office);
     let time_zone = app.handle.ask(ResourceZones {}).await?.remove(&resource.id);
-    Ok(Resource { resource, local, time_zone, free: None })
+    Ok(Resource { resource, local, time_zone, free: None, warnings: Vec::new() })
 }
 
 /// Parses the parameter `name` as a timestamp, and returns Unix seconds.
@@ -385,7 +396,8 @@ pub(crate) const CANCEL: Doc = Doc::new(
     "Release an event's bookings and cancel it",
 )
 .details(
-    "For a policy or its meeting, it releases only this office's own rooms, and cancels nothing.",
+    "For a policy or its meeting, it releases only this office's own rooms, and cancels nothing. Another \
+     office's event is not canceled either: it loses the bookings that this office made, and this office's resources.",
 )
 .errors(&[404, 409]);
 
@@ -394,6 +406,7 @@ pub(crate) async fn cancel(
     Id(uid): Id,
     Query(CancelQuery { resource }): Query<CancelQuery>,
 ) -> Result<Json<BookingList>, Problem> {
-    let bookings = app.handle.ask(CancelBooking { uid, resource }).await?;
-    Ok(Json(BookingList { bookings, warnings: Vec::new(), dry_run: false }))
+    let request = WithEffects(CancelBooking { uid, resource });
+    let Outcome { answer: bookings, warnings, .. } = app.handle.ask(request).await?;
+    Ok(Json(BookingList { bookings, warnings, dry_run: false }))
 }

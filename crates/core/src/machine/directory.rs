@@ -82,10 +82,12 @@ impl DirectorySync {
         let mut approvers = BTreeMap::from([(log.office(), local_approvers)]);
         for (office, users) in remote_users(log, gossip) {
             approvers.insert(office, users.approvers());
-            remote.extend(users.into_addresses());
+            let identity = log.roster().identity(&office);
+            remote.extend(users.into_addresses().map(|addresses| (identity, addresses)));
         }
 
-        remember_new_addresses(log, calendars, local.iter().chain(&remote));
+        let of_remote_users = remote.iter().map(|(_, addresses)| addresses);
+        remember_new_addresses(log, calendars, local.iter().chain(of_remote_users));
         calendars.directory_mut().set_addresses(local, remote);
         calendars.directory_mut().set_approvers(approvers);
     }

@@ -1,7 +1,11 @@
 //! Collisions of events with taken rooms and with the meetings that policies require.
 
+use std::ops::Range;
+
 use fasti_base::ids::OfficeId;
 use fasti_booking::Span;
+use fasti_calendar::Zone;
+use jiff::civil::DateTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +17,28 @@ requests! {
         /// The policy ID, or an event's UID.
         policy: String,
     } for Anyone, query = true;
+    /// The policies' meetings that users at other offices attend.
+    MeetingTimes {
+        /// One address of each user.
+        addresses: Vec<String>,
+        /// The start of the range, as a Unix time in seconds.
+        from: i64,
+        /// Its end.
+        to: i64,
+    } for Anyone, query = true;
+}
+
+/// One occurrence of a policy's meeting.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct MeetingTime {
+    /// A Unix time in seconds.
+    pub start: i64,
+    /// The second after its last.
+    pub end: i64,
+    /// The UID of its series.
+    pub uid: String,
+    /// Whether the policy is only proposed.
+    pub is_tentative: bool,
 }
 
 /// A reason that an occurrence may be unable to take place as planned.
@@ -36,7 +62,7 @@ pub struct Collision {
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum CollisionKind {
-    /// Another booking holds a room that the event books or names as its location.
+    /// Other events fill a room that the event books or names as its location.
     Room,
     /// A policy in force requires a meeting of the event's office.
     Meeting,
@@ -53,12 +79,12 @@ pub struct CollisionQuery {
 pub(crate) struct CandidateEvent {
     pub(crate) uid: String,
     pub(crate) creator: Option<OfficeId>,
-    /// False if the stored responses show that its bookings need no check.
+    /// False if the stored responses show that its rooms need no check.
     pub(crate) may_lack_room: bool,
     pub(crate) occurrences: Vec<Candidate>,
 }
 
-/// A timed, busy occurrence.
+/// An occurrence that takes place.
 #[derive(Clone, Debug)]
 pub(crate) struct Candidate {
     /// Empty if the event does not recur.
@@ -66,4 +92,19 @@ pub(crate) struct Candidate {
     pub(crate) span: Span,
     /// The names of its own locations.
     pub(crate) places: Vec<String>,
+    /// Whether it is timed and busy. Otherwise it collides with no meeting.
+    pub(crate) is_busy: bool,
+    /// Its local times, if neither the event nor a booking gives it a time zone.
+    pub(crate) floating: Option<Range<DateTime>>,
+}
+
+impl Candidate {
+    /// Its time in a room that has this zone.
+    pub(crate) fn span_in(&self, zone: Option<&Zone>) -> Span {
+        let (Some(local), Some(zone)) = (&self.floating, zone) else { return self.span };
+        match (zone.to_timestamp(local.start), zone.to_timestamp(local.end)) {
+            (Some(start), Some(end)) => Span { start: start.as_second(), end: end.as_second() },
+            _ => self.span,
+        }
+    }
 }

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod agreement;
+mod canceling;
 mod collisions;
 mod locations;
 mod model;

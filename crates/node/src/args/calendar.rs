@@ -492,7 +492,8 @@ pub enum BookingCall {
     List(BookingsArgs),
     /// Release all of an event's bookings and cancel the event
     ///
-    /// For a policy's meeting, release this office's own rooms and leave the meeting as it is.
+    /// For a policy's meeting, release this office's own rooms and leave the meeting as it is. For another
+    /// office's event, release the bookings that this office made and the resources that it owns, and keep the event.
     Cancel {
         /// The event UID, or a policy's ID
         uid: String,

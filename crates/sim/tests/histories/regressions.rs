@@ -851,6 +851,63 @@ fn a_draft_settles_two_offices_days_by_keeping_both() {
     assert_eq!(answers, ["not_applied", "applied, applied", ""]);
 }
 
+#[test]
+fn moving_a_displaced_occurrence_ends_its_conflict_at_once() {
+    let hall = json!({ "sendTo": { "imip": format!("mailto:{ROOM_ADDRESS}") }, "roles": { "attendee": true } });
+    let mut single = hour("2090-03-21T09:00:00");
+    single["participants"] = json!({ "1": hall });
+    let mut series = single.clone();
+    series["recurrenceRules"] = json!([{ "frequency": "weekly", "count": 4 }]);
+    assert_passes(&[
+        Step::AddRoom(Denver),
+        Step::CreateEvent { by: bob(Denver), uid: "briefing", event: single },
+        Step::CreateEvent { by: bob(Core), uid: "course", event: series },
+        Step::Resolve { by: Actor(Core, User::Ann), choice: 2 },
+    ]);
+}
+
+#[test]
+fn a_booking_that_arrives_after_its_day_labels_a_rival_in_every_output() {
+    let mut event = hour("2090-03-21T13:00:00");
+    event["locations"] = json!({ "1": { "@type": "Location", "name": ROOM } });
+    let edit = Edit::Invite(Invitation {
+        title: "Interview".into(),
+        start: "2090-03-28T13:00".parse().unwrap(),
+        organizer: "bob@core.fasti.invalid".into(),
+        attendees: vec![Boston.address(), ROOM_ADDRESS.into()],
+    });
+    let (place, item) = (Place::Synced(Boston), Item::Event("workshop"));
+    assert_passes(&[
+        Step::SyncCalendar(Boston),
+        Step::AddRoom(Boston),
+        Step::Isolate(Core),
+        Step::CreateEvent { by: bob(Boston), uid: "workshop", event },
+        Step::EditCalendar { place: Place::App(bob(Core)), item: Item::Event("interview"), edit },
+        Step::EditCalendar { place, item, edit: Edit::Postpone(7) },
+        Step::Wait { days: 30 },
+    ]);
+}
+
+#[test]
+fn cut_and_paste_in_a_shared_calendar_survives_an_approval_that_one_office_lacks() {
+    let connect =
+        |office| Step::Connect(Connection { office, has_address: true, ..Connection::new(Core) });
+    let edit = Edit::CutAndPaste { nth: 2, uid: "pasted".into(), pause_seconds: 0 };
+    assert_passes(&[
+        Step::RequireApproval(true),
+        connect(Core),
+        connect(Denver),
+        start(),
+        Step::Isolate(Denver),
+        approve(),
+        Step::EditCalendar { place: Place::Synced(Core), item: Item::MeetingOf("A"), edit },
+    ]);
+}
+
+fn hour(start: &str) -> serde_json::Value {
+    json!({ "title": "Event", "start": start, "timeZone": ZONE, "duration": "PT1H" })
+}
+
 /// The outcomes of each submit of Bob's draft of a published policy. The history must pass.
 #[track_caller]
 fn draft_answers(steps: &[Step]) -> Vec<String> {

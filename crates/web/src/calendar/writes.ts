@@ -159,7 +159,7 @@ export async function create(uid: string, event: JsonObject, room: string) {
 export async function remove(uid: string, keepsRooms = false): Promise<{ undo: Undo }> {
   const [before, rooms] = await Promise.all([look(uid), keepsRooms ? [] : roomsOf(uid)]);
   if (affectsPolicy(uid)) await confirmSurprises('DELETE', path(uid));
-  await ask('DELETE', rooms.length > 0 ? `/v1/bookings/${segment(uid)}` : path(uid));
+  await ask('DELETE', path(uid));
   const undo = async () => {
     if (!(await takeBack(uid, { status: 'cancelled' }, { status: before.event.status ?? 'confirmed' }))) return false;
     for (const room of rooms) await book(room, uid);

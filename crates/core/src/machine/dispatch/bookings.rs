@@ -9,9 +9,10 @@ use crate::model::command::{
     PendingCollisions, Resources, RoomClashes,
 };
 use crate::model::lists::ListBookings;
+use crate::model::{BookingState, MeetingTimes};
 use crate::query::views;
 use crate::state::rules::collisions;
-use crate::write::handlers::bookings;
+use crate::write::handlers::bookings::{self, Canceled};
 use crate::write::handlers::rooms::resources;
 
 impl Handler<NewResource> for Dispatcher<'_> {
@@ -48,8 +49,12 @@ impl Handler<BookRequest> for Dispatcher<'_> {
 impl Handler<CancelBooking> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: CancelBooking) -> Handled<CancelBooking> {
         let tx = &mut self.transaction(actor);
-        bookings::cancel(tx, &request.uid, request.resource.as_deref())?;
-        Ok(views::bookings::all_of_event(tx.context(), request.uid))
+        let extent = bookings::cancel(tx, &request.uid, request.resource.as_deref())?;
+        let mut all = views::bookings::all_of_event(tx.context(), request.uid);
+        if extent == Canceled::OwnPart {
+            all.retain(|booking| booking.state == BookingState::Cancelled);
+        }
+        Ok(all)
     }
 }
 
@@ -86,6 +91,12 @@ impl Handler<ShiftedBookings> for Dispatcher<'_> {
 impl Handler<CollisionQuery> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CollisionQuery) -> Handled<CollisionQuery> {
         Ok(collisions::marks(self.log, self.calendars, query, self.now.wall))
+    }
+}
+
+impl Handler<MeetingTimes> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: MeetingTimes) -> Handled<MeetingTimes> {
+        Ok(collisions::meetings::times(self.log, self.calendars, &query))
     }
 }
 

@@ -146,8 +146,10 @@ impl Reader<'_> {
             let Some(stored) = self.stored(&uid)?.filter(|row| row.is_listed(version)) else {
                 continue;
             };
-            let has_refusal =
-                stored.rsvps.iter().any(|rsvp| rsvp.attendance == Attendance::Declined);
+            let has_refusal = stored
+                .rsvps
+                .iter()
+                .any(|rsvp| matches!(rsvp.attendance, Attendance::Declined | Attendance::Partly));
             let Some(view) = self.view(&uid, stored, version)? else { continue };
             let Ok(series) = Series::new(Arc::new(times_of(&view.event))) else { continue };
 

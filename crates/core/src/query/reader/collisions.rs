@@ -15,7 +15,7 @@ use jiff::Timestamp;
 use crate::model::{
     Candidate, CandidateEvent, CollisionQuery, EventText, EventView, OccurrenceView,
 };
-use crate::state::rules::collisions::places;
+use crate::state::rules::collisions::{is_busy, places};
 
 /// The number of occurrences in one query, which writes wait for. Each takes up to about 10 µs.
 const SLICE_SIZE: usize = 500;
@@ -30,6 +30,7 @@ struct Collected {
     event: CandidateEvent,
     /// The series' [`places`].
     places: Option<Vec<String>>,
+    is_busy: bool,
     booking_zone: Option<Zone>,
 }
 
@@ -53,8 +54,9 @@ impl Candidates {
             occurrences: Vec::new(),
         };
         let booking_zone = series.get(ZONE).and_then(|name| Zone::iana(name.as_str()?));
-        self.events
-            .insert(view.uid.clone(), Collected { event, places: places(series), booking_zone });
+        let collected =
+            Collected { event, places: places(series), is_busy: is_busy(series), booking_zone };
+        self.events.insert(view.uid.clone(), collected);
     }
 
     pub(super) fn add_occurrence(&mut self, occurrence: &Occurrence, shown: &OccurrenceView) {
@@ -63,9 +65,8 @@ impl Candidates {
         let mut start = occurrence.starts_at;
         let mut end = occurrence.ends_at;
         // A floating event takes the time for which it has booked.
-        if matches!(occurrence.anchor, Anchor::Floating)
-            && let Some(zone) = &collected.booking_zone
-        {
+        let is_floating = matches!(occurrence.anchor, Anchor::Floating);
+        if is_floating && let Some(zone) = &collected.booking_zone {
             start = zone.to_timestamp(occurrence.start).unwrap_or(start);
             end = zone.to_timestamp(occurrence.end).unwrap_or(end);
         }
@@ -73,15 +74,22 @@ impl Candidates {
             return;
         }
 
-        let places = match &shown.event {
-            Some(own) => places(&own.object()),
-            None => collected.places.clone(),
+        let (places, is_busy) = match shown.event.as_ref().map(EventText::object) {
+            Some(own) => (places(&own), is_busy(&own)),
+            None => (collected.places.clone(), collected.is_busy),
         };
         let Some(places) = places else { return };
+        if !is_busy && !collected.event.may_lack_room {
+            return;
+        }
+
+        let has_no_zone = is_floating && collected.booking_zone.is_none();
         collected.event.occurrences.push(Candidate {
             recurrence_id: shown.recurrence_id.clone().unwrap_or_default(),
             span: Span { start: start.as_second(), end: end.as_second() },
             places,
+            is_busy,
+            floating: has_no_zone.then_some(occurrence.start..occurrence.end),
         });
     }
 

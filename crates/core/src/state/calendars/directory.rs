@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_base::account::Account;
-use fasti_base::ids::OfficeId;
+use fasti_base::ids::{OfficeId, OfficeIdentity};
 
 /// All addresses of each user, by any of them.
 type UsersByAddress = BTreeMap<String, Arc<[String]>>;
 
 /// The time zone that an office has announced.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(crate) struct AnnouncedZone {
     /// Its IANA name.
     pub(crate) name: String,
@@ -28,10 +28,13 @@ pub(crate) struct Directory {
     version: u64,
     local: UsersByAddress,
     remote: UsersByAddress,
+    /// The office of each remote user, by any of their addresses.
+    offices: BTreeMap<String, OfficeIdentity>,
     /// The primary addresses of the users who may approve, by their office's current key.
     approvers: BTreeMap<OfficeId, Vec<String>>,
     /// The IANA time zones that members have announced, by each office's first key.
     zones: BTreeMap<OfficeId, AnnouncedZone>,
+    has_new_zones: bool,
 }
 
 impl Directory {
@@ -51,9 +54,17 @@ impl Directory {
     }
 
     /// Each item has one user's addresses, starting with the primary one.
-    pub(crate) fn set_addresses(&mut self, local: Vec<Vec<String>>, remote: Vec<Vec<String>>) {
+    pub(crate) fn set_addresses(
+        &mut self,
+        local: Vec<Vec<String>>,
+        remote: Vec<(OfficeIdentity, Vec<String>)>,
+    ) {
+        self.offices.clear();
+        for (office, addresses) in &remote {
+            self.offices.extend(addresses.iter().map(|address| (address.clone(), *office)));
+        }
         self.local = index(local);
-        self.remote = index(remote);
+        self.remote = index(remote.into_iter().map(|(_, addresses)| addresses).collect());
     }
 
     pub(crate) fn set_approvers(&mut self, approvers: BTreeMap<OfficeId, Vec<String>>) {
@@ -66,7 +77,13 @@ impl Directory {
     }
 
     pub(crate) fn set_zones(&mut self, zones: BTreeMap<OfficeId, AnnouncedZone>) {
+        self.has_new_zones |= self.zones != zones;
         self.zones = zones;
+    }
+
+    /// Whether any office's zone has changed since the last call.
+    pub(crate) fn take_new_zones(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_zones)
     }
 
     pub(crate) fn zone_of(&self, first_key: &OfficeId) -> Option<&str> {
@@ -95,6 +112,11 @@ impl Directory {
 
     pub(crate) fn is_remote(&self, address: &str) -> bool {
         self.remote.contains_key(address) && !self.is_local(address)
+    }
+
+    /// The office of the remote user with this address.
+    pub(crate) fn office_of(&self, address: &str) -> Option<OfficeIdentity> {
+        self.offices.get(address).copied().filter(|_| !self.is_local(address))
     }
 
     /// Whether a user at any office has this address.

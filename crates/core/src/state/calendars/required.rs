@@ -32,6 +32,8 @@ pub(crate) struct MeetingSeries {
     /// The offices that must attend. Sorted.
     pub(crate) offices: Vec<OfficeIdentity>,
     pub(crate) series: Series,
+    /// False for a first proposal, whose meeting calendars show as tentative.
+    pub(crate) is_adopted: bool,
 }
 
 /// The inputs that all policies' meetings depend on: the number of entries about members and settings, and the current day. If
@@ -107,12 +109,12 @@ impl RequiredMeetings {
         !cache.index.by_policy.is_empty()
     }
 
-    /// Calls `visit` with the series of each occurrence that overlaps a span, until it returns false. A series can be visited
+    /// Calls `visit` with the time and the series of each occurrence that overlaps a span, until it returns false. One can be visited
     /// more than once. Only the span's first `PERIODS_MAX` periods are searched, which is about four years.
     pub(crate) fn each_overlapping(
         &self,
         span: Span,
-        mut visit: impl FnMut(&MeetingSeries) -> bool,
+        mut visit: impl FnMut(Span, &MeetingSeries) -> bool,
     ) {
         let index = &mut self.0.borrow_mut().index;
         let first = span.start.div_euclid(PERIOD_SECONDS);
@@ -122,7 +124,7 @@ impl RequiredMeetings {
                 Arc::make_mut(index).expand(period);
             }
             for Occurrence { time, meeting } in index.periods.get(&period).into_iter().flatten() {
-                if time.overlaps(span) && !visit(meeting) {
+                if time.overlaps(span) && !visit(*time, meeting) {
                     return;
                 }
             }

@@ -229,7 +229,7 @@ impl CalendarState {
             Statement::Reservation(reservation) => {
                 self.bookings.take(graph, at, &reservation, members);
                 match reservation {
-                    Reservation::Describe(_) | Reservation::Assign(_) => {
+                    Reservation::Define(_) | Reservation::Describe(_) | Reservation::Assign(_) => {
                         self.located.has_changed_rooms = true;
                     }
                     Reservation::Book(book) => self.conflicts.recheck_bookings([book.uid]),

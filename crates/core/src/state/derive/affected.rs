@@ -63,11 +63,7 @@ pub(super) fn find(
     note_booking_changes(log, calendars);
     add_private_changes(log, calendars, &mut edits);
 
-    // A booking can also change the labels of other events that want its room.
     let rebooked = calendars.conflicts_mut().take_stale_bookings();
-    let with_rivals = &rebooked | &rivals::of(log, calendars, &rebooked);
-    let outdated_rooms = room_news::find(log, calendars, &with_rivals, &edits);
-
     let edited = Vec::from_iter(edits.into_iter().map(|(uid, changed)| {
         let versions = effective::edited_versions(log, calendars, records, &uid);
         Edited { uid, changed, versions }
@@ -76,6 +72,14 @@ pub(super) fn find(
     let stale_policies = calendars.conflicts_mut().take_stale_policies();
     let mut unedited =
         changed_policies_and_parts(log, calendars, records, &stale_policies, &edited);
+
+    // A change can also alter the labels of other events in the same room.
+    let edited_versions = edited.iter().map(|event| (&event.uid, &event.versions));
+    let changed: BTreeMap<&String, &Projected> = edited_versions.chain(&unedited).collect();
+    let mut candidates = &rebooked | &rivals::of(log, calendars, &changed, &rebooked);
+    candidates.retain(|uid| !changed.contains_key(uid));
+    let outdated_rooms = room_news::find(log, calendars, &candidates);
+
     let quiet = add_outdated_rooms(log, calendars, outdated_rooms, rechecked, &mut unedited);
     (Affected { edited, unedited, rebooked, stale_policies }, quiet)
 }
@@ -102,8 +106,8 @@ fn note_booking_changes(log: &Replica, calendars: &mut CalendarState) {
         meetings.flat_map(|uid| meeting_rooms::series(calendars, uid)).collect();
     calendars.conflicts_mut().recheck_bookings(uids.iter().cloned().chain(series));
 
-    // Calendars show a booked room's name.
-    for id in calendars.bookings_mut().take_renamed() {
+    // Calendars show a booked room's name, and label the bookings that exceed its capacity.
+    for id in calendars.bookings_mut().take_redescribed() {
         let register = calendars.bookings().register(&id);
         let booked = register.map(|register| bookings::upcoming(calendars, register));
         calendars.conflicts_mut().recheck_bookings(booked.unwrap_or_default());
@@ -196,10 +200,6 @@ fn add_outdated_rooms(
     let unnamed = calendars.changes().unnamed(outdated.keys().cloned().collect());
 
     for (uid, OutdatedRooms { copy, news }) in outdated {
-        if unedited.contains_key(&uid) {
-            continue;
-        }
-
         // An event that a change already names is announced in any case.
         if unnamed.contains(&uid) {
             match news.announcement(is_upgrade) {

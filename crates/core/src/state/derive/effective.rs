@@ -133,7 +133,7 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTr
         return None;
     }
 
-    calendars.located_mut().invalidate();
+    calendars.located_mut().has_changed_rooms = true;
     calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
     recheck_booked_events(calendars);
     uids.retain(|uid| !has_outdated_revocation(log, calendars, uid));

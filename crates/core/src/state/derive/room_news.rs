@@ -4,7 +4,8 @@
 //! [`RoomNotes`] for calendars. Two of those notes are treated separately here:
 //!
 //! - The *booked room* is the name that calendars show as the location of an event that has none.
-//! - The label for a *typed room* warns that the room which the event only names as its location is not its own.
+//! - The label for a *typed room* warns that a room is taken at a time for which the event has no claim on it, as when it only
+//!   names the room as its location.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,6 @@ use fasti_replication::replica::Replica;
 use super::effective::{self, Projected};
 use crate::model::Rsvp;
 use crate::state::CalendarState;
-use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::RoomNotes;
 use crate::state::rules::room_status;
@@ -90,21 +90,14 @@ impl RoomData {
     }
 }
 
-/// Those of the `candidates` whose room data is outdated, by UID. The events in `edits` are left out, because they are stored
-/// again in any case.
+/// Those of the `candidates` whose room data is outdated, by UID.
 pub(super) fn find(
     log: &Replica,
     calendars: &CalendarState,
     candidates: &BTreeSet<String>,
-    edits: &[(String, Changed)],
 ) -> BTreeMap<String, OutdatedRooms> {
-    let mut unedited: BTreeSet<&String> = candidates.iter().collect();
-    for (uid, _) in edits {
-        unedited.remove(uid);
-    }
-
     let mut outdated = BTreeMap::new();
-    for uid in unedited {
+    for uid in candidates {
         let Some((copy, stored)) = calendars.projection().with_rsvps(uid) else { continue };
         let versions = effective::versions(log, calendars, Some(copy.clone()));
         let current = current_rsvps(log, calendars, &versions);

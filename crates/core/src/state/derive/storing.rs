@@ -17,7 +17,6 @@ use super::{ChangeNumbers, last_entry, people, room_news};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::collisions::typed;
 use crate::state::rules::conflicts::{detect, moved};
 use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, history};
@@ -103,12 +102,6 @@ pub(super) fn store(
         let validity = versions.as_ref().and_then(|(_, effective)| effective.validity.as_ref());
         calendars.dated_mut().set_validity(uid, validity);
     }
-
-    // Index the event if its location is the name of a room.
-    let shown =
-        versions.as_ref().map(|(copy, effective)| &effective.event.as_ref().unwrap_or(copy).event);
-    typed::update(calendars.located_mut().index_mut(), uid, shown);
-    calendars.save_located();
 
     let rsvps = room_news::current_rsvps(log, calendars, &versions);
     calendars.projection_mut().store(uid, number, versions, rsvps);

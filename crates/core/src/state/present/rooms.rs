@@ -8,7 +8,7 @@
 //! | Attendance | Note |
 //! |---|---|
 //! | `Declined` | The label, for an invited or booked room |
-//! | `Partly` | The label, for a *typed* room: one that the event only names as its location |
+//! | `Partly` | The label, for a *typed* room: one that the event only names as its location, or has not yet booked for that day |
 //! | `Accepted` | The location |
 //! | `Waiting` | The booked room |
 
@@ -30,7 +30,7 @@ pub(crate) const ROOM_SEPARATOR: &str = ", ";
 pub(crate) struct RoomNotes {
     /// The prefix of the title.
     pub(crate) label: Option<String>,
-    /// Whether the label concerns a room that the event only names as its location.
+    /// Whether the label concerns a room that the event uses without a claim.
     #[serde(skip)]
     pub(crate) is_typed: bool,
     /// Replaces the event's location.

@@ -1,19 +1,20 @@
-//! Finds what events collide with, for the warnings of writes and the marks in agendas. Nothing is stored.
+//! Finds what events collide with, for the warnings of writes and the marks in agendas. It also has the rule behind rooms' labels.
 //!
-//! | A future, timed, busy occurrence collides with | If |
+//! | A future occurrence collides with | If |
 //! |---|---|
-//! | A room that other bookings hold | It books the room, or names a room of its office as its location |
-//! | A meeting | A policy in force requires that meeting of its office |
+//! | A room | It books or names the room, and [`occupancy`] finds that taken |
+//! | A meeting | It is timed and busy, and a policy in force requires that meeting of its office |
 //!
-//! A [`Finder`] checks each occurrence (a [`Candidate`]) of one event (the [`Subject`]). An event's *office* is the one that
-//! created it. An event's *effective version* is the one that calendars show.
+//! Each occurrence (a [`Candidate`]) of one event (the [`Subject`]) is checked. An event's *office* is the one that created it. An
+//! event's *effective version* is the one that calendars show.
 //!
 //! A policy's meeting can be several recurring events, whose UIDs begin with one *base UID*. It does not collide with itself, nor
 //! with the meeting of a policy that it replaces or that replaces it.
 
-mod meetings;
+pub(crate) mod meetings;
+pub(crate) mod occupancy;
 mod rooms;
-pub(crate) mod typed;
+pub(crate) mod unclaimed;
 pub(crate) mod warnings;
 
 use std::collections::BTreeSet;
@@ -21,26 +22,27 @@ use std::collections::BTreeSet;
 use fasti_base::error::Object;
 use fasti_base::ids::{OfficeId, OfficeIdentity};
 use fasti_booking::Span;
-use fasti_calendar::{Kind, Occurrence, Zone};
+use fasti_calendar::{Anchor, Kind, Occurrence, Zone};
 use fasti_events::parsed::Event;
 use fasti_events::schedule::is_all_day;
 use fasti_events::status::Status;
 use fasti_policy::parts;
-use fasti_replication::bodies::resource::CLAIMS_MAX;
 use fasti_replication::replica::Replica;
+use jiff::Timestamp;
 use serde_json::Value;
 
-use self::rooms::{BookedRoom, NamedRooms};
 use super::bookings::{occurrence_id, timestamp};
 use super::{effective, meeting_rooms};
 use crate::model::{Candidate, CandidateEvent, Collision, CollisionKind, CollisionQuery};
 use crate::state::CalendarState;
 use crate::state::present::BOOKED;
 
-/// The limit on the meetings that are named for one occurrence.
-const MEETINGS_MAX: usize = 5;
 /// The limit on an occurrence's locations that are compared with rooms.
 const PLACES_MAX: usize = 8;
+/// For how long a series' rooms are checked: 20 years, in seconds.
+const ROOM_HORIZON: i64 = 20 * 365 * 86_400;
+/// The limit on one series' occurrences that are checked, which is eleven years of a daily one.
+const OCCURRENCES_MAX: usize = 4000;
 
 /// The collisions with which an agenda marks its occurrences. `now` is a Unix time in milliseconds.
 pub(crate) fn marks(
@@ -49,43 +51,26 @@ pub(crate) fn marks(
     query: CollisionQuery,
     now: i64,
 ) -> Vec<Collision> {
-    let Some(mut finder) = Finder::new(log, calendars, now) else { return Vec::new() };
     let mut marks = Vec::new();
-    for CandidateEvent { uid, creator, may_lack_room, occurrences } in query.events {
-        let is_meeting = parts::is_meeting(&uid);
-        // An agenda has this office's version of a policy's meeting.
-        let office = if is_meeting { log.origin() } else { office_of_creator(log, creator) };
-        let offices = [office];
-        let related = if is_meeting {
-            meeting_rooms::succession(log, calendars, &effective::source(calendars, &uid))
-        } else {
-            BTreeSet::new()
-        };
+    if !can_collide(log, calendars) {
+        return marks;
+    }
 
-        let mut subject =
-            Subject { uid: &uid, offices: &offices, related: &related, rooms: vec![] };
-        if may_lack_room && let Some(event) = effective::scheduled(log, calendars, &uid) {
-            subject.rooms = rooms::booked(calendars, &uid, &event, &offices, &related, now);
-        }
-
-        for occurrence in occurrences {
-            let recurrence_id = Some(&occurrence.recurrence_id).filter(|id| !id.is_empty());
-            for (kind, name) in finder.find(&subject, &occurrence) {
-                marks.push(Collision {
-                    uid: uid.clone(),
-                    recurrence_id: recurrence_id.cloned(),
-                    kind,
-                    name,
-                });
-            }
+    let now = now.div_euclid(1000);
+    for candidate in query.events {
+        let found = of_candidate(log, calendars, &candidate, now);
+        for (position, kind, name) in found {
+            let id = &candidate.occurrences[position].recurrence_id;
+            let recurrence_id = (!id.is_empty()).then(|| id.clone());
+            marks.push(Collision { uid: candidate.uid.clone(), recurrence_id, kind, name });
         }
     }
     marks
 }
 
-/// The names of an occurrence's own locations. `None` unless it is timed and busy.
+/// The names of an occurrence's own locations. `None` unless it is an event that takes place.
 pub(crate) fn places(event: &Object) -> Option<Vec<String>> {
-    if Kind::of(event) != Kind::Event || is_all_day(event) || !Status::blocks_time(event) {
+    if Kind::of(event) != Kind::Event || Status::of(event) == Status::Canceled {
         return None;
     }
 
@@ -96,14 +81,108 @@ pub(crate) fn places(event: &Object) -> Option<Vec<String>> {
     Some(names.take(PLACES_MAX).collect())
 }
 
+/// Whether an occurrence keeps people from a meeting. An all-day or free one does not, although it occupies its room.
+pub(crate) fn is_busy(event: &Object) -> bool {
+    !is_all_day(event) && Status::blocks_time(event)
+}
+
 /// The office that created an event. A confidential event is this office's.
-fn office_of(log: &Replica, calendars: &CalendarState, uid: &str) -> OfficeIdentity {
+pub(crate) fn office_of(log: &Replica, calendars: &CalendarState, uid: &str) -> OfficeIdentity {
     let graph = log.graph();
     let Some(hash_prefix) = calendars.documents().created(graph, uid) else { return log.origin() };
     if calendars.private().is_secret(uid) {
         return log.origin();
     }
     office_of_creator(log, graph.index_by_prefix(&hash_prefix).map(|at| graph.author(at)))
+}
+
+/// An event whose occurrences are checked.
+#[derive(Clone, Copy)]
+struct Subject<'s> {
+    uid: &'s str,
+    event: &'s Event,
+    /// The event's office. For a policy's meeting, the offices that attend it.
+    offices: &'s [OfficeIdentity],
+    /// For a policy's meeting: its base UID, and those of the meetings that it replaces or that replace it.
+    related: &'s BTreeSet<String>,
+}
+
+impl Subject<'_> {
+    fn includes(&self, uid: &str) -> bool {
+        is_same_event(self.uid, self.related, uid)
+    }
+}
+
+/// Some occurrences of an event that take place.
+#[derive(Default)]
+struct Occurrences {
+    all: Vec<Occurrence>,
+    /// The same ones, in the form that is checked.
+    candidates: Vec<Candidate>,
+}
+
+/// Whether `other` is this event, or one of its `related` meetings. Those do not collide with it.
+fn is_same_event(uid: &str, related: &BTreeSet<String>, other: &str) -> bool {
+    other == uid || related.iter().any(|base| other.starts_with(base))
+}
+
+/// False if the network has neither resources nor policies' meetings. Also brings the cache of those meetings up to date.
+fn can_collide(log: &Replica, calendars: &CalendarState) -> bool {
+    meetings::refresh(log, calendars) || calendars.bookings().registers().next().is_some()
+}
+
+/// The position of each colliding occurrence, with what it collides with. `now` is a Unix time in seconds.
+fn of_candidate(
+    log: &Replica,
+    calendars: &CalendarState,
+    candidate: &CandidateEvent,
+    now: i64,
+) -> BTreeSet<(usize, CollisionKind, String)> {
+    let CandidateEvent { uid, creator, may_lack_room, occurrences } = candidate;
+    // An agenda has this office's version of a policy's meeting.
+    let (office, related) = if parts::is_meeting(uid) {
+        let policy = effective::source(calendars, uid);
+        (log.origin(), meeting_rooms::succession(log, calendars, &policy))
+    } else {
+        (office_of_creator(log, *creator), BTreeSet::new())
+    };
+    let offices = [office];
+
+    let mut found = BTreeSet::new();
+    let is_own = |other: &str| is_same_event(uid, &related, other);
+    for (position, occurrence) in occurrences.iter().enumerate() {
+        let policies = meetings::overlapping(calendars, occurrence, &offices, &is_own, now);
+        found.extend(policies.into_iter().map(|id| (position, CollisionKind::Meeting, id)));
+    }
+
+    if *may_lack_room && let Some(event) = effective::scheduled(log, calendars, uid) {
+        let subject = Subject { uid, event: &event, offices: &offices, related: &related };
+        for need in rooms::needs(calendars, &subject) {
+            let name = &need.room.description().name;
+            let contests = need.contests(log, calendars, &subject, occurrences, now).into_iter();
+            let taken = contests.filter(|contest| contest.is_taken);
+            found.extend(taken.map(|one| (one.time.position, CollisionKind::Room, name.clone())));
+        }
+    }
+    found
+}
+
+/// The offices of a stored event. This office has its own version of a policy's meeting.
+fn offices_of(log: &Replica, calendars: &CalendarState, uid: &str) -> [OfficeIdentity; 1] {
+    [if parts::is_part(uid) { log.origin() } else { office_of(log, calendars, uid) }]
+}
+
+/// See [`Subject::related`].
+fn related_meetings(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+) -> BTreeSet<String> {
+    match parts::parent(event.object()) {
+        Some(policy) if parts::is_meeting(uid) => meeting_rooms::succession(log, calendars, policy),
+        _ => BTreeSet::new(),
+    }
 }
 
 /// The office with an event's creating key. A confidential event has none, and is this office's.
@@ -120,115 +199,39 @@ fn zone_of(log: &Replica, calendars: &CalendarState, event: &Event) -> Zone {
     known.unwrap_or_else(|| calendars.settings().zone(log.graph(), &|_| true))
 }
 
-/// The timed and busy occurrences within a span, up to as many as a booking covers. Each is also given in the form that
-/// [`Finder::find`] takes.
+/// The occurrences that end after a Unix time in seconds, for `length` seconds from the first of them.
 fn occurrences(
     log: &Replica,
     calendars: &CalendarState,
     event: &Event,
-    within: Span,
-) -> Vec<(Occurrence, Candidate)> {
-    let Ok(series) = event.series() else { return Vec::new() };
-    let range = timestamp(within.start)..timestamp(within.end);
-    let all = series.occurrences(range, &zone_of(log, calendars, event), CLAIMS_MAX).occurrences;
+    after: i64,
+    length: i64,
+) -> Occurrences {
+    let mut found = Occurrences::default();
+    let Ok(series) = event.series() else { return found };
+    let has_booking_zone = event.schedule().booking_zone().and_then(Zone::iana).is_some();
+    let zone = zone_of(log, calendars, event);
 
-    let mut found = Vec::new();
-    for occurrence in all {
-        let Occurrence { recurrence_id, starts_at, ends_at, is_override, .. } = occurrence;
+    let next = series.occurrences(timestamp(after)..Timestamp::MAX, &zone, 1).occurrences.pop();
+    let Some(next) = next else { return found };
+    let range = timestamp(after)..timestamp(next.starts_at.as_second().max(after) + length);
+
+    for occurrence in series.occurrences(range, &zone, OCCURRENCES_MAX).occurrences {
         // An occurrence that was edited by itself can have its own locations and status.
-        let edited = is_override.then(|| series.instance(recurrence_id));
-        let Some(places) = places(edited.as_ref().unwrap_or(event.object())) else { continue };
+        let edited = occurrence.is_override.then(|| series.instance(occurrence.recurrence_id));
+        let instance = edited.as_ref().unwrap_or(event.object());
+        let Some(places) = places(instance) else { continue };
 
-        let candidate = Candidate {
+        let Occurrence { start, end, starts_at, ends_at, .. } = occurrence;
+        let has_no_zone = matches!(occurrence.anchor, Anchor::Floating) && !has_booking_zone;
+        found.candidates.push(Candidate {
             recurrence_id: occurrence_id(series, &occurrence),
             span: Span { start: starts_at.as_second(), end: ends_at.as_second() },
             places,
-        };
-        found.push((occurrence, candidate));
+            is_busy: is_busy(instance),
+            floating: has_no_zone.then_some(start..end),
+        });
+        found.all.push(occurrence);
     }
     found
-}
-
-/// Checks occurrences against one state.
-struct Finder<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    /// Unix time in milliseconds.
-    now: i64,
-    /// A cache of the rooms that each location stands for.
-    named: NamedRooms<'a>,
-}
-
-/// An event whose occurrences are checked.
-struct Subject<'a, 's> {
-    uid: &'s str,
-    /// The event's office. For a policy's meeting, the offices that attend it.
-    offices: &'s [OfficeIdentity],
-    /// For a policy's meeting: its base UID, and those of the meetings that it replaces or that replace it.
-    related: &'s BTreeSet<String>,
-    /// The rooms that it books.
-    rooms: Vec<BookedRoom<'a>>,
-}
-
-impl Subject<'_, '_> {
-    /// Whether an event is this one, or one of its `related` meetings. Those do not collide with it.
-    fn includes(&self, uid: &str) -> bool {
-        uid == self.uid || self.related.iter().any(|base| uid.starts_with(base))
-    }
-}
-
-impl<'a> Finder<'a> {
-    /// `None` if the network has neither resources nor required meetings.
-    fn new(log: &'a Replica, calendars: &'a CalendarState, now: i64) -> Option<Self> {
-        let has_meetings = meetings::refresh(log, calendars, now);
-        if !has_meetings && calendars.bookings().registers().next().is_none() {
-            return None;
-        }
-        Some(Self { log, calendars, now, named: NamedRooms::default() })
-    }
-
-    /// The names of the rooms and the IDs of the policies that an occurrence collides with.
-    fn find(
-        &mut self,
-        subject: &Subject<'a, '_>,
-        occurrence: &Candidate,
-    ) -> BTreeSet<(CollisionKind, String)> {
-        // Only the part that is still to come counts.
-        let start = occurrence.span.start.max(self.now.div_euclid(1000));
-        let span = Span { start, ..occurrence.span };
-        let mut found = BTreeSet::new();
-        if span.start >= span.end {
-            return found;
-        }
-
-        // Required meetings. The search goes on while the closure returns true.
-        self.calendars.required().each_overlapping(span, |meeting| {
-            let attends = |office| meeting.offices.binary_search(office).is_ok();
-            if !subject.includes(&meeting.uid) && subject.offices.iter().any(attends) {
-                found.insert((CollisionKind::Meeting, meeting.policy_id.clone()));
-            }
-            found.len() < MEETINGS_MAX
-        });
-
-        // Rooms that the event books.
-        let is_own = |uid: &str| subject.includes(uid);
-        for room in &subject.rooms {
-            if room.is_for(&occurrence.recurrence_id)
-                && let Some(name) = room.name_if_taken(span, &is_own)
-            {
-                found.insert((CollisionKind::Room, name.to_owned()));
-            }
-        }
-
-        // Rooms that it names as its location. The location of a policy's meeting is the room that it books.
-        if let [office] = subject.offices
-            && !parts::is_meeting(subject.uid)
-        {
-            for place in &occurrence.places {
-                let taken = self.named.name_if_taken(self.calendars, *office, place, span, &is_own);
-                found.extend(taken.map(|name| (CollisionKind::Room, name.to_owned())));
-            }
-        }
-        found
-    }
 }

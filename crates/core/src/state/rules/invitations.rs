@@ -182,7 +182,13 @@ fn response_of(all: &[Rsvp], address: Option<&str>, occurrence: Option<&str>) ->
 
 /// The response to these occurrences, by the table at the top of this file. `base` names the resource.
 fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> Rsvp {
-    let state_of = |one: &Claimed| one.claim.map(|key| state(register, key));
+    let state_of = |one: &Claimed| {
+        let key = one.claim?;
+        // A lower capacity leaves a booking settled, but without its room.
+        let state = state(register, key);
+        let is_excess = state == BookingState::Settled && register.exceeds_capacity(key);
+        Some(if is_excess { BookingState::Displaced } else { state })
+    };
     if claimed.is_empty() || claimed.iter().any(|one| one.claim.is_none()) {
         let reason = "still booked for another time".into();
         return Rsvp { attendance: Attendance::Waiting, reason, ..base };

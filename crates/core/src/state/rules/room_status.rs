@@ -15,15 +15,15 @@ use fasti_booking::ResourceBookings;
 use fasti_events::overrides;
 use fasti_events::parsed::Event;
 use fasti_events::privacy::is_redacted;
-use fasti_events::room_label::{self, TAKEN, UNBOOKED};
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::ResourceKind;
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
-use self::shortage::{Expected, Shortage, is_taken};
+use self::shortage::{Expected, Shortage};
 use super::bookings::local_time;
-use super::collisions::typed;
+use super::collisions::occupancy::is_taken;
+use super::collisions::unclaimed;
 use super::invitations::{self, Invited, claimed_occurrences};
 use super::meeting_rooms;
 use crate::model::Rsvp;
@@ -75,23 +75,28 @@ pub(crate) fn notes(
     let has_place = is_room_implied || event.policy().is_some() || has_location(event.object());
     let shows_rooms = !has_place && !is_redacted(event.object());
 
-    let mut first_label = None;
+    let mut shortages = Vec::new();
     let mut names = Vec::new();
-    for room in rooms {
+    for &room in &rooms {
         let shortage = Shortage::find(log, calendars, room, uid, event, expected);
-        let label = shortage.map(|shortage| shortage.label);
-        if shows_rooms && is_for_whole_event(calendars, room, uid, event, label.as_deref()) {
+        if shows_rooms && is_for_whole_event(calendars, room, uid, event, shortage.as_ref()) {
             names.push(room.description().name.as_str());
         }
-        first_label = first_label.or(label);
+        shortages.extend(shortage);
     }
     names.sort_unstable();
     let booked = (!names.is_empty()).then(|| names.join(ROOM_SEPARATOR));
 
-    // A room that a user only typed as the location, without booking it, can be taken too.
-    let may_be_typed = first_label.is_none() && only.is_none();
-    let typed = if may_be_typed { typed::label(log, calendars, uid, event) } else { None };
-    RoomNotes { is_typed: typed.is_some(), label: first_label.or(typed), location, booked }
+    // A room can also be taken for an occurrence that has no claim on it.
+    let is_typed = shortages.is_empty();
+    if !event.is_canceled() {
+        let is_shown = |id| !is_room_implied || rooms.iter().any(|room| room.id == id);
+        let days = unclaimed::taken_days(log, calendars, uid, event, is_shown);
+        shortages.extend(Shortage::of_unclaimed(event, days));
+    }
+
+    let label = shortages.into_iter().reduce(Shortage::join).map(Shortage::label);
+    RoomNotes { is_typed: is_typed && label.is_some(), label, location, booked }
 }
 
 /// Whether a policy's meeting lacks its room at this office, today or on a later day.
@@ -119,7 +124,7 @@ fn last_day_without_room(log: &Replica, calendars: &CalendarState, uid: &str) ->
     let shortages = rooms
         .into_iter()
         .filter_map(|room| Shortage::find(log, calendars, room, uid, &event, Expected::Always));
-    shortages.map(|found| found.last_day).max()
+    shortages.flat_map(|found| found.days).max()
 }
 
 /// The rooms that this office uses for a policy's meeting, in place of the policy's own.
@@ -148,12 +153,9 @@ fn is_for_whole_event(
     room: ResourceBookings<'_>,
     uid: &str,
     event: &Event,
-    label: Option<&str>,
+    shortage: Option<&Shortage>,
 ) -> bool {
-    // A label without days applies to all occurrences.
-    let lacks_room = [TAKEN, UNBOOKED]
-        .iter()
-        .any(|opening| label == Some(room_label::label(opening, &[]).as_str()));
+    let lacks_room = shortage.is_some_and(|shortage| shortage.is_total);
     if lacks_room || room.live(uid, |_| true).all(|key| is_taken(room, key)) {
         return false;
     }

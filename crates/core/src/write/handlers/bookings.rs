@@ -22,10 +22,19 @@ use super::rooms::reconcile::{Refused, Wanted, reconcile};
 use super::rooms::{claims, meeting_rooms};
 use crate::model::BookRequest;
 use crate::state::rules::bookings::{self, Times, local_time};
+use crate::state::rules::collisions::office_of;
 use crate::state::rules::collisions::warnings::Written;
 use crate::state::rules::{self, meetings, room_zones, staff};
 use crate::write::interpret::{Change, check_not_part, check_uid};
 use crate::write::transaction::Transaction;
+
+/// What a cancellation has ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Canceled {
+    AsRequested,
+    /// The bookings of another office's event that this office made, or whose resources it owns.
+    OwnPart,
+}
 
 /// Writes the event if the request has one, and replaces its bookings of the resource.
 pub(crate) fn book(
@@ -150,19 +159,19 @@ fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option
     room_zones::warning(tx.log(), tx.calendars(), room, &event, tx.time())
 }
 
-/// Releases one resource. Without one, releases all and cancels the event.
+/// Releases one resource. Without one, releases all and cancels the event, unless that is another office's.
 pub(crate) fn cancel(
     tx: &mut Transaction<'_>,
     uid: &str,
     resource: Option<&str>,
-) -> Result<(), CommandError> {
+) -> Result<Canceled, CommandError> {
     tx.refresh_bookings();
     let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
     let meeting = find_meeting(tx, uid);
     staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_deref().unwrap_or(uid))?;
     if let Some(meeting) = meeting {
         if meeting_rooms::abandon(tx, &meeting, only)? {
-            return Ok(());
+            return Ok(Canceled::AsRequested);
         }
         // Earlier releases booked a policy's whole period under its own UID. Such a booking is released like any other.
         let has_period_booking =
@@ -180,23 +189,74 @@ pub(crate) fn cancel(
     }
 
     let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();
-    let resources = only.map_or_else(|| booked.clone(), |resource| vec![resource]);
-    claims::release(tx, uid, &resources)?;
-    if resources.iter().any(|resource| tx.calendars().bookings().is_booked(resource, uid)) {
-        return Err(CommandError::NotAllowed(
-            "only the office that booked it or the resource's owner can release this booking"
-                .into(),
-        ));
+    if let Some(resource) = only {
+        check_release(tx, uid, &[resource])?;
+        claims::release(tx, uid, &[resource])?;
+        return Ok(Canceled::AsRequested);
     }
-    if only.is_some() {
-        return Ok(());
+    if office_of(tx.log(), tx.calendars(), uid) != tx.log().origin() {
+        release_own_part(tx, uid, &booked)?;
+        return Ok(Canceled::OwnPart);
     }
 
-    match write(tx, uid, Change::Cancel, &Condition::Always) {
+    // A command cannot take back an entry, so all checks come first.
+    check_release(tx, uid, &booked)?;
+    let has_event = match tx.interpret(uid, Change::Cancel, &Condition::Always) {
+        Ok(_) => true,
         // Bookings can outlive their event.
-        Err(CommandError::UnknownEvent(_)) if !booked.is_empty() => Ok(()),
-        result => result.map(drop),
+        Err(CommandError::UnknownEvent(_)) if !booked.is_empty() => false,
+        Err(error) => return Err(error),
+    };
+
+    claims::release(tx, uid, &booked)?;
+    if has_event {
+        write(tx, uid, Change::Cancel, &Condition::Always)?;
     }
+    Ok(Canceled::AsRequested)
+}
+
+/// Releases what this office may of another office's event, as when a room's owner takes it back.
+fn release_own_part(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    booked: &[ResourceId],
+) -> Result<(), CommandError> {
+    let rights = release_rights(tx, uid, booked);
+    if rights.contains(&false) && !rights.contains(&true) {
+        return Err(not_releasable());
+    }
+
+    claims::release(tx, uid, booked)?;
+    let office = tx.log().current_name(&office_of(tx.log(), tx.calendars(), uid).first_key());
+    tx.warn(format!(
+        "the event was not canceled, because it belongs to {office}; to cancel it, use `fasti event cancel`"
+    ));
+    Ok(())
+}
+
+/// Fails unless this office may release all of an event's claims on these resources.
+fn check_release(
+    tx: &Transaction<'_>,
+    uid: &str,
+    resources: &[ResourceId],
+) -> Result<(), CommandError> {
+    if release_rights(tx, uid, resources).contains(&false) { Err(not_releasable()) } else { Ok(()) }
+}
+
+/// For each of an event's claims on these resources, whether this office may release it.
+fn release_rights(tx: &Transaction<'_>, uid: &str, resources: &[ResourceId]) -> Vec<bool> {
+    let office = tx.log().origin().first_key();
+    let mut rights = Vec::new();
+    for register in resources.iter().filter_map(|id| tx.calendars().bookings().register(id)) {
+        let may_release = |key| register.owner() == office || register.author(key) == office;
+        rights.extend(register.live(uid, |_| true).map(may_release));
+    }
+    rights
+}
+
+fn not_releasable() -> CommandError {
+    let problem = "only the office that booked it or the resource's owner can release this booking";
+    CommandError::NotAllowed(problem.into())
 }
 
 /// Releases a displaced claim, or moves its occurrence to the chosen time. Returns the event's UID.
@@ -233,6 +293,8 @@ pub(super) fn resolve_displaced(
     // The user was shown no conflict about the event's time, so this edit must leave any such conflict open.
     tx.set_from_copy();
     write(tx, &uid, Change::Patch(patch), &Condition::Always)?;
+    // A series' bookings would otherwise follow only after a pause, and leave the conflict open until then.
+    claims::follow(tx, &uid)?;
     Ok(uid)
 }
 

@@ -1,12 +1,13 @@
 //! Writes and agendas name taken rooms and required meetings. January 1, 2024 is a Monday.
 
 use fasti_core::command::{AgendaQuery, Condition, DryRun, Put, ResourceEdit, Revoke, Version};
-use fasti_core::command::{EditResource, PersonRole};
+use fasti_core::command::{CancelBooking, EditResource, PersonRole, WithEffects};
 use fasti_core::query::Reader;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{HALL, NONE, offices};
+use crate::common::records::isolate;
 use crate::policies::effective::offices::Offices;
 
 const FIT: &str = "it overlaps a required meeting of policy FIT";
@@ -61,15 +62,13 @@ impl Offices {
 }
 
 #[test]
-fn a_location_names_only_a_room_of_the_events_office() {
+fn a_location_names_a_room_by_its_whole_name() {
     let mut offices = offices();
     offices.plan(2, "holder", "09T0900", 60, HALL);
     let taken = ["Hall is taken at 2024-01-09 09:30 Etc/UTC"];
     assert_eq!(offices.warned(0, "typed", hour("09T09:30", at(" hall"))), taken);
-    assert_eq!(offices.warned(0, "after", hour("09T10:00", at("Hall"))), NONE);
+    assert_eq!(offices.warned(0, "after", hour("09T10:30", at("Hall"))), NONE);
     assert_eq!(offices.warned(0, "other", hour("09T09:30", at("Hall of Fame"))), NONE);
-    assert_eq!(offices.warned(1, "elsewhere", hour("09T09:30", at("Hall"))), NONE);
-    // The event stays with its office when another one edits it.
     let moved = ["Hall is taken at 2024-01-09 08:30 Etc/UTC"];
     assert_eq!(offices.warned(1, "typed", hour("09T08:30", at("Hall"))), moved);
     assert_eq!([0, 1, 2].map(|office| offices.marks(office)), [["typed Hall"]; 3]);
@@ -80,6 +79,129 @@ fn a_location_names_only_a_room_of_the_events_office() {
     offices.world.ask(offices.all[0], EditResource { resource: "Hall".into(), edit }).unwrap();
     assert_eq!(offices.marks(0), NONE);
     assert_eq!(offices.feed(0, "typed")["title"], "Plan");
+}
+
+#[test]
+fn an_all_day_free_or_other_offices_event_can_name_a_taken_room() {
+    let mut all_day = at("Hall");
+    all_day["start"] = json!("2024-01-09T00:00:00");
+    all_day["duration"] = json!("P1D");
+    all_day["showWithoutTime"] = json!(true);
+    let mut free = at("Hall");
+    free["freeBusyStatus"] = json!("free");
+
+    for (office, more, time) in
+        [(0, all_day, "00:00"), (0, free, "09:30"), (1, at("Hall"), "09:30")]
+    {
+        let mut offices = offices();
+        offices.plan(2, "holder", "09T0900", 60, HALL);
+        let warning = format!("Hall is taken at 2024-01-09 {time} Etc/UTC");
+        assert_eq!(offices.warned(office, "typed", hour("09T09:30", more)), [warning]);
+        assert_eq!(offices.feed(2, "typed")["title"], "[Room taken] Plan");
+        assert_eq!(offices.marks(2), ["typed Hall"]);
+    }
+}
+
+#[test]
+fn of_two_events_that_name_a_room_the_one_that_came_later_is_labeled() {
+    let mut offices = offices();
+    let taken = ["Hall is taken at 2024-01-09 09:00 Etc/UTC"];
+    assert_eq!(offices.warned(0, "old", hour("08T09:00", at("Hall"))), NONE);
+    assert_eq!(offices.warned(1, "stays", hour("09T09:00", at("Hall"))), NONE);
+    offices.world.pass(1000);
+    assert_eq!(offices.warned(0, "old", hour("09T09:00", at("Hall"))), taken);
+
+    // A new title is no new claim to the room.
+    offices.world.pass(1000);
+    let mut renamed = hour("09T09:00", at("Hall"));
+    renamed["title"] = json!("Renamed");
+    assert_eq!(offices.warned(1, "stays", renamed), NONE);
+    assert_eq!(offices.marks(2), ["old Hall"]);
+
+    offices.world.restart(offices.all[1]);
+    offices.warned(1, "stays", hour("10T09:00", at("Hall")));
+    assert_eq!(offices.feed(1, "old")["title"], "Plan");
+}
+
+#[test]
+fn a_private_location_labels_no_other_event() {
+    let mut offices = offices();
+    offices.plan(0, "private", "09T0900", 60, "LOCATION:Hall\nCLASS:PRIVATE");
+    offices.world.pass(1000);
+    assert_eq!(offices.warned(0, "public", hour("09T09:00", at("Hall"))), NONE);
+    assert_eq!(offices.feed(0, "public")["title"], "Plan");
+}
+
+#[test]
+fn a_booking_beyond_a_series_bookings_gets_a_warning_and_labels_that_day() {
+    let mut offices = offices();
+    offices.plan(1, "council", "09T0900", 60, &format!("{HALL}\nRRULE:FREQ=WEEKLY"));
+    offices.world.settle_for(10);
+
+    // January 9, 2029 is a Tuesday too.
+    let room =
+        json!({"sendTo": {"imip": "mailto:hall@fasti.invalid"}, "roles": {"attendee": true}});
+    let gala = json!({"start": "2029-01-09T09:00:00", "participants": {"1": room}});
+    assert_eq!(
+        offices.warned(2, "gala", hour("09T09:00", gala)),
+        [
+            "a recurring event that is not booked that far ahead also has Hall at 2029-01-09 09:00 Etc/UTC"
+        ]
+    );
+    let titles =
+        |offices: &Offices| [0, 1, 2].map(|at| offices.feed(at, "council")["title"].take());
+    assert_eq!(titles(&offices), ["[Room taken on 2029-01-09] council"; 3]);
+
+    offices
+        .world
+        .ask(offices.all[2], CancelBooking { uid: "gala".into(), resource: None })
+        .unwrap();
+    offices.world.settle();
+    assert_eq!(titles(&offices), ["council"; 3]);
+}
+
+#[test]
+fn a_lower_capacity_gets_a_warning_and_labels_the_later_booking() {
+    let mut offices = offices();
+    let set_capacity = |offices: &mut Offices, capacity| {
+        let edit = ResourceEdit { capacity: Some(capacity), ..ResourceEdit::default() };
+        let request = WithEffects(EditResource { resource: "Hall".into(), edit });
+        let warnings = offices.world.ask(offices.all[0], request).unwrap().warnings;
+        offices.world.settle();
+        warnings
+    };
+    let titles =
+        |offices: &Offices| ["first", "later"].map(|uid| offices.feed(2, uid)["title"].take());
+    assert_eq!(set_capacity(&mut offices, 2), NONE);
+    offices.plan(0, "first", "09T0900", 60, HALL);
+    offices.plan(1, "later", "09T0930", 60, HALL);
+    offices.world.settle();
+
+    let warning = "Hall is now too small for 1 upcoming event; `fasti agenda` shows which";
+    assert_eq!(set_capacity(&mut offices, 1), [warning]);
+    assert_eq!(titles(&offices), ["first", "[Room taken] later"]);
+    assert_eq!(offices.marks(2), ["later Hall"]);
+
+    let release = CancelBooking { uid: "first".into(), resource: Some("Hall".into()) };
+    offices.world.ask(offices.all[0], release).unwrap();
+    offices.world.settle();
+    assert_eq!(offices.feed(2, "later")["title"], "later");
+}
+
+#[test]
+fn of_two_requests_that_await_the_owner_only_the_later_is_labeled() {
+    let mut offices = offices();
+    isolate(&mut offices.world, offices.all[0]);
+    offices.world.link(offices.all[1], offices.all[2]);
+    offices.plan(2, "sooner", "09T0900", 60, HALL);
+    offices.world.settle_for(10);
+    assert_eq!(offices.feed(1, "sooner")["title"], "sooner");
+
+    offices.world.pass(1000);
+    offices.plan(1, "later", "09T0930", 60, HALL);
+    offices.world.settle_for(10);
+    let titles = ["sooner", "later"].map(|uid| offices.feed(2, uid)["title"].take());
+    assert_eq!(titles, ["sooner", "[Room taken] later"]);
 }
 
 #[test]

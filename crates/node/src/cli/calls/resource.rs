@@ -14,7 +14,7 @@ use super::member;
 use super::room_zone::{Resource, Resources};
 use crate::args::{Duration, FreeArgs, Local, ResourceCall, TermsArgs, Zone};
 use crate::cli::client::{Client, read};
-use crate::cli::print::{Cell, DIM, YELLOW, cell, pretty, render, styled, table};
+use crate::cli::print::{Cell, DIM, YELLOW, cell, pretty, render, render_write, styled, table};
 
 pub(crate) fn call(client: &Client, call: ResourceCall, json: bool) -> anyhow::Result<String> {
     match call {
@@ -27,7 +27,7 @@ pub(crate) fn call(client: &Client, call: ResourceCall, json: bool) -> anyhow::R
         ResourceCall::Edit { resource, name, terms, owner } => {
             let body = request_body(client, name, &terms, owner)?;
             let path = format!("/v1/resources/{}", path_segment(&resource));
-            render(&client.patch(&path, &body)?, json, |resource| describe(&[resource]))
+            render_write(&client.patch(&path, &body)?, json, |resource| describe(&[resource]))
         }
         ResourceCall::Free(args) => free(client, &args, json),
     }

@@ -7,16 +7,21 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
+use fasti_booking::Span;
 use fasti_events::parsed::Event;
 use fasti_policy::fields::MEETING;
 use fasti_policy::{self as policy, amendments, parts};
 use fasti_replication::replica::Replica;
 
+use crate::model::{Candidate, MeetingTime, MeetingTimes};
 use crate::state::CalendarState;
 use crate::state::calendars::required::MeetingSeries;
 use crate::state::present::Audience;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
+
+/// The limit on the meetings that are named for one occurrence.
+const MEETINGS_MAX: usize = 5;
 
 /// One series of a policy's meeting.
 pub(super) struct AttendedSeries {
@@ -24,6 +29,55 @@ pub(super) struct AttendedSeries {
     pub(super) event: Event,
     /// The offices that attend it, sorted.
     pub(super) offices: Vec<OfficeIdentity>,
+}
+
+/// The meetings that each of some users at other offices has in their own calendar.
+pub(crate) fn times(
+    log: &Replica,
+    calendars: &CalendarState,
+    query: &MeetingTimes,
+) -> Vec<Vec<MeetingTime>> {
+    let range = Span { start: query.from, end: query.to };
+    let of_user = |address: &String| {
+        let Some(office) = calendars.directory().office_of(address) else { return Vec::new() };
+        refresh(log, calendars);
+
+        let mut times = BTreeSet::new();
+        calendars.required().each_overlapping(range, |Span { start, end }, meeting| {
+            if meeting.offices.contains(&office) {
+                let uid = meeting.uid.clone();
+                times.insert(MeetingTime { start, end, uid, is_tentative: !meeting.is_adopted });
+            }
+            true
+        });
+        times.into_iter().collect()
+    };
+    query.addresses.iter().map(of_user).collect()
+}
+
+/// The IDs of the policies that require a meeting of any of these offices during an occurrence, after a Unix time in seconds.
+pub(super) fn overlapping(
+    calendars: &CalendarState,
+    occurrence: &Candidate,
+    offices: &[OfficeIdentity],
+    is_own: &dyn Fn(&str) -> bool,
+    now: i64,
+) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let span = Span { start: occurrence.span.start.max(now), ..occurrence.span };
+    if !occurrence.is_busy || span.start >= span.end {
+        return found;
+    }
+
+    // The search goes on while the closure returns true.
+    calendars.required().each_overlapping(span, |_, meeting| {
+        let attends = |office| meeting.offices.binary_search(office).is_ok();
+        if meeting.is_adopted && !is_own(&meeting.uid) && offices.iter().any(attends) {
+            found.insert(meeting.policy_id.clone());
+        }
+        found.len() < MEETINGS_MAX
+    });
+    found
 }
 
 /// Whether a policy's terms have a meeting in any period.
@@ -63,14 +117,14 @@ pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<AttendedSeries> {
 }
 
 /// Updates the cache of required meetings. Returns whether there are any.
-pub(super) fn refresh(log: &Replica, calendars: &CalendarState, now: i64) -> bool {
+pub(super) fn refresh(log: &Replica, calendars: &CalendarState) -> bool {
     // A change of the membership or the settings, or a new day, outdates the whole cache.
     let entries = log.membership().statements().len() + calendars.settings().entries().count();
     let generation = (entries, calendars.today());
     calendars.required().refresh(
         generation,
         || policies_with_meetings(calendars),
-        |uid: &str| required(log, calendars, uid, now).unwrap_or_default(),
+        |uid: &str| required(log, calendars, uid).unwrap_or_default(),
     )
 }
 
@@ -88,29 +142,23 @@ fn policies_with_meetings(calendars: &CalendarState) -> BTreeSet<String> {
     series.iter().map(|uid| effective::source(calendars, uid)).collect()
 }
 
-/// The series of an adopted policy that have not ended. Agendas name the policy to all users, so it must not be private.
-fn required(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    now: i64,
-) -> Option<Vec<MeetingSeries>> {
+/// The series of a policy that calendars show. Agendas name the policy to all users, so it must not be private.
+fn required(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Vec<MeetingSeries>> {
     let policy_id = policy::candidate_id(uid)?;
     if calendars.private().contains(uid) {
         return None;
     }
     let record = PolicyRecord::now(log, calendars, uid).existing()?;
-    if !record.lifecycle.was_adopted() {
+    let is_adopted = record.lifecycle.was_adopted();
+    if !is_adopted && !record.lifecycle.shows_proposal() {
         return None;
     }
 
-    let mut upcoming = Vec::new();
+    let mut all = Vec::new();
     for AttendedSeries { uid, event, offices } in of(&record) {
         let Ok(series) = event.series() else { continue };
-        if series.last_second().is_none_or(|last| last >= now.div_euclid(1000)) {
-            let policy_id = policy_id.to_owned();
-            upcoming.push(MeetingSeries { uid, policy_id, offices, series: series.clone() });
-        }
+        let policy_id = policy_id.to_owned();
+        all.push(MeetingSeries { uid, policy_id, offices, series: series.clone(), is_adopted });
     }
-    Some(upcoming)
+    Some(all)
 }

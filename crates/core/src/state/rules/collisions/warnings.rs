@@ -1,24 +1,27 @@
 //! Describes the collisions of whole events and policies, as warnings for writes and reviews.
 //!
-//! An occurrence collides with a room that is taken, with a meeting that a policy requires, or with an event that has its booked
-//! room as a *typed* location without booking it. A policy has a *working copy* with all edits, and an *effective version* that
+//! An occurrence collides with a room that is taken, with a meeting that a policy requires, or with an event that is in its booked
+//! room without a claim, such as one with that room as a *typed* location. A policy has a *working copy* with all edits, and an *effective version* that
 //! calendars show. A warning names a room or a policy's ID, and never another event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::ids::OfficeIdentity;
-use fasti_booking::Span;
-use fasti_calendar::{Occurrence, Zone};
+use fasti_booking::{ResourceBookings, Span};
+use fasti_calendar::Zone;
 use fasti_events::parsed::Event;
 use fasti_policy as policy;
 use fasti_policy::fields::REPLACES;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
-use super::rooms::BookedRoom;
-use super::{Finder, Subject, meetings, occurrences, office_of, rooms, typed, zone_of};
-use crate::model::{Candidate, CollisionKind};
+use super::rooms::{Contest, Need};
+use super::{
+    Occurrences, ROOM_HORIZON, Subject, can_collide, meetings, occupancy, occurrences, office_of,
+    rooms, unclaimed,
+};
+use crate::model::CollisionKind;
 use crate::state::CalendarState;
+use crate::state::calendars::located::Basis;
 use crate::state::rules::bookings::{HORIZON, timestamp};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{effective, meeting_rooms, policies};
@@ -36,7 +39,7 @@ pub(crate) enum Written {
     Applied,
 }
 
-/// The occurrences of an event whose booked room is another event's location.
+/// The occurrences of an event whose booked room another event uses without a claim.
 #[derive(Default)]
 pub(crate) struct TypedRooms {
     /// The room's name and the start of each such occurrence.
@@ -51,15 +54,36 @@ enum Obstacle {
     Collision(CollisionKind),
     /// Another event names the booked room as its location.
     TypedRoom,
+    /// Another event books the same room, but has not claimed this time yet.
+    LaterOccurrence,
+}
+
+/// The state that events are checked against.
+#[derive(Clone, Copy)]
+struct Finder<'a> {
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    /// Unix time in seconds.
+    now: i64,
+}
+
+impl<'a> Finder<'a> {
+    /// `None` if nothing can collide. `now` is a Unix time in milliseconds.
+    fn new(log: &'a Replica, calendars: &'a CalendarState, now: i64) -> Option<Self> {
+        can_collide(log, calendars).then_some(Self { log, calendars, now: now.div_euclid(1000) })
+    }
 }
 
 /// The starts of the colliding occurrences with their time zones, by obstacle and by the room's name or the policy's ID.
 type Found = BTreeMap<(Obstacle, String), BTreeMap<Timestamp, Zone>>;
 
-/// Whether an event or a policy's meeting can have a timed occurrence. Most policies have none.
+/// False for most policies, which have neither a meeting nor a timed occurrence.
 pub(crate) fn may_collide(event: &Event) -> bool {
     let schedule = event.schedule();
-    !schedule.is_all_day() || schedule.has_overrides() || meetings::has_meeting(event.object())
+    event.policy().is_none()
+        || !schedule.is_all_day()
+        || schedule.has_overrides()
+        || meetings::has_meeting(event.object())
 }
 
 /// The warnings of a command. `now` is a Unix time in milliseconds.
@@ -69,7 +93,7 @@ pub(crate) fn of_write(
     written: &BTreeMap<String, Written>,
     now: i64,
 ) -> Vec<String> {
-    let Some(mut finder) = Finder::new(log, calendars, now) else { return Vec::new() };
+    let Some(finder) = Finder::new(log, calendars, now) else { return Vec::new() };
     let titles = written.values().filter_map(|action| match action {
         Written::Edited(event) => Some(event.title()),
         Written::Proposed | Written::Applied => None,
@@ -79,7 +103,7 @@ pub(crate) fn of_write(
 
     let mut warnings = Vec::new();
     for (uid, action) in written {
-        for line in of_action(&mut finder, uid, action) {
+        for line in of_action(finder, uid, action) {
             warnings.push(match action {
                 Written::Edited(event) if names_events => format!("{:?}: {line}", event.title()),
                 _ => line,
@@ -97,16 +121,16 @@ pub(crate) fn of_pending(record: &PolicyRecord<'_>, now: i64) -> Vec<String> {
     if !may_collide(&record.working().event) || !record.awaits_approval() {
         return Vec::new();
     }
-    let Some(mut finder) = Finder::new(record.scope.log, record.scope.calendars, now) else {
+    let Some(finder) = Finder::new(record.scope.log, record.scope.calendars, now) else {
         return Vec::new();
     };
-    bounded(describe(&of_version(&mut finder, &record.if_approved())))
+    bounded(describe(&of_version(finder, &record.if_approved())))
 }
 
 /// The taken rooms of the version that calendars show.
 pub(crate) fn of_rooms(record: &PolicyRecord<'_>, now: i64) -> Vec<String> {
     let finder = Finder::new(record.scope.log, record.scope.calendars, now);
-    let mut found = finder.map(|mut finder| of_version(&mut finder, record)).unwrap_or_default();
+    let mut found = finder.map(|finder| of_version(finder, record)).unwrap_or_default();
     found.retain(|(kind, _), _| *kind != Obstacle::Collision(CollisionKind::Meeting));
     bounded(describe(&found))
 }
@@ -123,13 +147,13 @@ pub(crate) fn of_typed_rooms(
     if !is_booked || policy::parts::is_part(uid) {
         return None;
     }
-    if typed::index(log, calendars).events().is_empty() {
+    if calendars.located().is_empty() {
         return None;
     }
 
     let event = effective::scheduled(log, calendars, uid)?;
-    let mut found = of_event(&mut Finder::new(log, calendars, now)?, uid, &event);
-    found.retain(|(kind, _), _| *kind == Obstacle::TypedRoom);
+    let mut found = of_event(Finder::new(log, calendars, now)?, uid, &event);
+    found.retain(|(kind, _), _| !matches!(kind, Obstacle::Collision(_)));
 
     let mut starts = BTreeSet::new();
     for ((_, room), times) in &found {
@@ -138,9 +162,45 @@ pub(crate) fn of_typed_rooms(
     Some(TypedRooms { starts, warning: bounded(describe(&found)).join("; ") })
 }
 
+/// A warning about the upcoming events that a room's capacity has no space for. `now` is a Unix time in milliseconds.
+pub(crate) fn of_capacity(
+    log: &Replica,
+    calendars: &CalendarState,
+    room: ResourceBookings<'_>,
+    now: i64,
+) -> Option<String> {
+    let future = Span { start: now.div_euclid(1000), end: i64::MAX };
+    let mut uids = BTreeSet::new();
+    for (key, _) in room.overlapping(future) {
+        if occupancy::claimant(room, key).is_some() && occupancy::is_taken(room, key) {
+            uids.insert(room.book(key.book).uid.clone());
+        }
+    }
+
+    for uid in calendars.located().near(room.id, future) {
+        // The count would reveal a private event's location.
+        if calendars.private().contains(uid) && !calendars.bookings().is_booked(&room.id, uid) {
+            continue;
+        }
+        let Some(event) = effective::scheduled(log, calendars, uid) else { continue };
+        let days = unclaimed::taken_days(log, calendars, uid, &event, |id| id == room.id);
+        if days.last().is_some_and(|last| *last >= calendars.today()) {
+            uids.insert(uid.clone());
+        }
+    }
+
+    let name = &room.description().name;
+    let events = match uids.len() {
+        0 => return None,
+        1 => "1 upcoming event".to_owned(),
+        count => format!("{count} upcoming events"),
+    };
+    Some(format!("{name} is now too small for {events}; `fasti agenda` shows which"))
+}
+
 /// The warnings about one event, for the version that the command concerned.
-fn of_action(finder: &mut Finder<'_>, uid: &str, action: &Written) -> Vec<String> {
-    let Finder { log, calendars, .. } = *finder;
+fn of_action(finder: Finder<'_>, uid: &str, action: &Written) -> Vec<String> {
+    let Finder { log, calendars, .. } = finder;
     let has_versions =
         policy::candidate_id(uid).is_some() || policies::has_approvals(calendars, uid);
     match action {
@@ -153,7 +213,7 @@ fn of_action(finder: &mut Finder<'_>, uid: &str, action: &Written) -> Vec<String
 }
 
 /// The collisions of the working copy, which may await approval.
-fn of_edited(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Vec<String> {
+fn of_edited(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Vec<String> {
     let shown = describe(&of_version(finder, record));
     if !record.awaits_approval() {
         return shown;
@@ -166,8 +226,8 @@ fn of_edited(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Vec<String> 
 }
 
 /// The collisions of a record's effective version, and of its meetings at all offices.
-fn of_version(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Found {
-    let Finder { log, calendars, .. } = *finder;
+fn of_version(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Found {
+    let Finder { log, calendars, .. } = finder;
     let uid = &record.uid;
     if record.shown_timeline().is_draft {
         return Found::new();
@@ -185,90 +245,96 @@ fn of_version(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Found {
     related.extend(replaced.map(|id| meeting_rooms::base_uid(&policy::uid(id))));
 
     for series in meeting_series {
-        collect(finder, &series.uid, &series.event, &series.offices, &related, &mut found);
+        let meetings::AttendedSeries { uid, event, offices } = &series;
+        collect(finder, &Subject { uid, event, offices, related: &related }, &mut found);
     }
     found
 }
 
-fn of_event(finder: &mut Finder<'_>, uid: &str, event: &Event) -> Found {
+fn of_event(finder: Finder<'_>, uid: &str, event: &Event) -> Found {
     let offices = [office_of(finder.log, finder.calendars, uid)];
     let mut found = Found::new();
-    collect(finder, uid, event, &offices, &BTreeSet::new(), &mut found);
+    collect(
+        finder,
+        &Subject { uid, event, offices: &offices, related: &BTreeSet::new() },
+        &mut found,
+    );
     found
 }
 
-/// Adds the collisions of an event's upcoming occurrences. For `offices` and `related`, see [`Subject`].
-fn collect(
-    finder: &mut Finder<'_>,
-    uid: &str,
-    event: &Event,
-    offices: &[OfficeIdentity],
-    related: &BTreeSet<String>,
-    found: &mut Found,
-) {
-    let upcoming = upcoming(finder, event);
-    if upcoming.is_empty() {
-        return;
-    }
+/// Adds the collisions of an event's upcoming occurrences.
+fn collect(finder: Finder<'_>, subject: &Subject<'_>, found: &mut Found) {
+    let Finder { log, calendars, now } = finder;
+    let needs = rooms::needs(calendars, subject);
+    let length = if needs.is_empty() { HORIZON } else { ROOM_HORIZON };
+    let upcoming = occurrences(log, calendars, subject.event, now, length);
+    let Some(next) = upcoming.candidates.first() else { return };
 
-    let rooms = rooms::booked(finder.calendars, uid, event, offices, related, finder.now);
-    let subject = Subject { uid, offices, related, rooms };
-    for (occurrence, candidate) in &upcoming {
-        for (kind, name) in finder.find(&subject, candidate) {
-            add(found, Obstacle::Collision(kind), &name, occurrence);
+    // Meetings are checked as far ahead as a series is booked.
+    let end = next.span.start.max(now) + HORIZON;
+    let is_own = |other: &str| subject.includes(other);
+    for (occurrence, candidate) in upcoming.all.iter().zip(&upcoming.candidates) {
+        if candidate.span.start >= end {
+            break;
+        }
+        for policy in meetings::overlapping(calendars, candidate, subject.offices, &is_own, now) {
+            let starts = found.entry((Obstacle::Collision(CollisionKind::Meeting), policy));
+            starts.or_default().insert(occurrence.starts_at, occurrence.zone.clone());
         }
     }
-    for room in &subject.rooms {
-        collect_rivals(finder, uid, room, &upcoming, found);
+
+    for need in &needs {
+        collect_for_room(finder, subject, need, &upcoming, found);
     }
 }
 
-/// Adds the occurrences that compete for a booked room with the event's own occurrences, or with events that only name it.
-fn collect_rivals(
-    finder: &Finder<'_>,
-    uid: &str,
-    room: &BookedRoom<'_>,
-    upcoming: &[(Occurrence, Candidate)],
+fn collect_for_room(
+    Finder { log, calendars, now }: Finder<'_>,
+    subject: &Subject<'_>,
+    need: &Need<'_>,
+    upcoming: &Occurrences,
     found: &mut Found,
 ) {
-    let in_room = Vec::from_iter(
-        upcoming.iter().filter(|(_, candidate)| room.is_for(&candidate.recurrence_id)),
-    );
-    let times = Vec::from_iter(in_room.iter().map(|(_, candidate)| candidate.span));
+    let description = need.room.description();
+    let contests = need.contests(log, calendars, subject, &upcoming.candidates, now);
+    let mut own_ends = Vec::new();
+    for contest in &contests {
+        let span = contest.time.span;
+        // An event's own occurrences overlap if one was moved onto another.
+        own_ends.retain(|end| *end > span.start);
+        let has_own_rivals =
+            need.is_booking() && own_ends.len() >= description.terms.capacity as usize;
+        own_ends.push(span.end);
 
-    let mut rivals = typed::during(finder.log, finder.calendars, room.register, &times);
-    // A warning would reveal a private event's location.
-    rivals.retain(|(other, _)| other != uid && !finder.calendars.private().contains(other));
-
-    let description = room.register.description();
-    let capacity = description.terms.capacity as usize;
-    for (position, (occurrence, Candidate { span, .. })) in in_room.into_iter().enumerate() {
-        // These overlap if one occurrence was moved onto another.
-        let own_overlaps = times[..position].iter().filter(|earlier| earlier.overlaps(*span));
-        let typed_overlaps = rivals.iter().filter(|(_, times)| times.contains(span));
-        if own_overlaps.count() >= capacity {
-            add(found, Obstacle::Collision(CollisionKind::Room), &description.name, occurrence);
-        } else if typed_overlaps.count() >= capacity {
-            add(found, Obstacle::TypedRoom, &description.name, occurrence);
+        let is_taken = contest.is_taken || has_own_rivals;
+        let obstacles = is_taken.then_some(Obstacle::Collision(CollisionKind::Room));
+        let position = contest.time.position;
+        let zone = match &need.zone {
+            Some(zone) if upcoming.candidates[position].floating.is_some() => zone,
+            _ => &upcoming.all[position].zone,
+        };
+        for obstacle in obstacles.into_iter().chain(outranked(need, contest)) {
+            let starts = found.entry((obstacle, description.name.clone())).or_default();
+            starts.insert(timestamp(span.start), zone.clone());
         }
     }
 }
 
-fn add(found: &mut Found, obstacle: Obstacle, name: &str, occurrence: &Occurrence) {
-    let starts = found.entry((obstacle, name.to_owned())).or_default();
-    starts.insert(occurrence.starts_at, occurrence.zone.clone());
-}
-
-/// As many occurrences as a booking covers, from the next one on.
-fn upcoming(finder: &Finder<'_>, event: &Event) -> Vec<(Occurrence, Candidate)> {
-    let start = finder.now.div_euclid(1000);
-    let mut end = i64::MAX;
-    if let Some(series) = event.series().ok().filter(|series| series.is_recurring()) {
-        let zone = zone_of(finder.log, finder.calendars, event);
-        let next = series.occurrences(timestamp(start)..Timestamp::MAX, &zone, 1).occurrences.pop();
-        end = next.map_or(start, |next| next.starts_at.as_second().max(start)) + HORIZON;
+/// The kind of event without a claim that an occurrence's booking leaves no room for.
+fn outranked(need: &Need<'_>, contest: &Contest) -> Option<Obstacle> {
+    let rivals: Vec<_> = contest.rivals.iter().collect();
+    if !need.is_booking() || !occupancy::is_full(need.room, contest.time.span, &rivals) {
+        return None;
     }
-    occurrences(finder.log, finder.calendars, event, Span { start, end })
+
+    let has = |basis| rivals.iter().any(|rival| rival.rank.basis == basis);
+    if has(Basis::Named) {
+        Some(Obstacle::TypedRoom)
+    } else if contest.is_taken {
+        None
+    } else {
+        (has(Basis::Booked) || has(Basis::Waiting)).then_some(Obstacle::LaterOccurrence)
+    }
 }
 
 /// One warning for each room or policy.
@@ -280,6 +346,9 @@ fn describe(found: &Found) -> Vec<String> {
         let obstacle = match kind {
             Obstacle::TypedRoom => {
                 format!("another event has {name} as its location, without a booking,")
+            }
+            Obstacle::LaterOccurrence => {
+                format!("a recurring event that is not booked that far ahead also has {name}")
             }
             Obstacle::Collision(CollisionKind::Room) => format!("{name} is taken"),
             Obstacle::Collision(CollisionKind::Meeting) => {

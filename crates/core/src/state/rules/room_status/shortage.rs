@@ -13,7 +13,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
-use fasti_booking::{Key, ResourceBookings};
+use fasti_booking::ResourceBookings;
 use fasti_calendar::{Occurrence, Series};
 use fasti_events::parsed::Event;
 use fasti_events::room_label::{self, TAKEN, UNBOOKED};
@@ -21,17 +21,19 @@ use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use crate::model::BookingState;
 use crate::state::CalendarState;
-use crate::state::rules::bookings::{occurrence_id, state};
+use crate::state::rules::bookings::occurrence_id;
+use crate::state::rules::collisions::occupancy::is_taken;
 use crate::state::rules::conflicts::moved;
 use crate::state::rules::invitations::{Claimed, Invited, claimed_occurrences};
 
 /// The occurrences of an event that lack a room.
 pub(super) struct Shortage {
-    /// The prefix of the title, such as `[Room taken]`. It names the days, unless all occurrences lack the room.
-    pub(super) label: String,
-    pub(super) last_day: Date,
+    /// [`TAKEN`] or [`UNBOOKED`].
+    opening: &'static str,
+    pub(super) days: BTreeSet<Date>,
+    /// Whether all occurrences lack the room, as far ahead as it is booked.
+    pub(super) is_total: bool,
 }
 
 /// Which occurrences still expect a room after its booking is canceled.
@@ -97,18 +99,30 @@ impl Shortage {
             }
         }
 
-        let last_day = *days.iter().max()?;
-        let named_days = if days.len() == occurrences.len() { &[][..] } else { &days };
-        Some(Self { label: room_label::label(opening, named_days), last_day })
+        let is_total = days.len() == occurrences.len();
+        (!days.is_empty()).then(|| Self { opening, days: days.into_iter().collect(), is_total })
     }
-}
 
-/// Whether a claim lost its time to another, or will once the owner grants it.
-pub(super) fn is_taken(room: ResourceBookings<'_>, key: Key) -> bool {
-    match state(room, key) {
-        BookingState::Displaced => true,
-        BookingState::Tentative => !room.fits(room.span(key), |other| room.is_given_up(other)),
-        BookingState::Settled | BookingState::Cancelled => false,
+    /// The shortage on the days on which a room is taken for occurrences without a claim. `None` if there are none.
+    pub(super) fn of_unclaimed(event: &Event, days: BTreeSet<Date>) -> Option<Self> {
+        if days.is_empty() {
+            return None;
+        }
+        let is_total = !event.series().ok()?.is_recurring();
+        Some(Self { opening: TAKEN, days, is_total })
+    }
+
+    /// An event has one label for all its rooms.
+    pub(super) fn join(mut self, other: Self) -> Self {
+        self.days.extend(other.days);
+        self.is_total |= other.is_total;
+        self
+    }
+
+    /// The prefix of the title, such as `[Room taken]`. It names the days, unless all occurrences lack the room.
+    pub(super) fn label(self) -> String {
+        let days = if self.is_total { Vec::new() } else { self.days.into_iter().collect() };
+        room_label::label(self.opening, &days)
     }
 }
 

@@ -13,6 +13,7 @@ use fasti_replication::statement::Role;
 
 use crate::model::{NewResource, ResourceEdit};
 use crate::state::rules::bookings;
+use crate::state::rules::collisions::warnings;
 use crate::write::transaction::Transaction;
 
 pub(crate) fn add(tx: &mut Transaction<'_>, new: NewResource) -> Result<ResourceId, CommandError> {
@@ -48,6 +49,7 @@ pub(crate) fn edit(
         check_unused(tx, &description.name)?;
     }
 
+    let is_smaller = description.terms.capacity < old.terms.capacity;
     let office = log.origin().first_key();
     let owner = register.owner();
     if let Some(new_owner) = &edit.owner {
@@ -71,6 +73,13 @@ pub(crate) fn edit(
         tx.append(statement)?;
     }
     tx.refresh_bookings();
+
+    let register = bookings::register(tx.calendars(), &resource)?;
+    if is_smaller
+        && let Some(warning) = warnings::of_capacity(tx.log(), tx.calendars(), register, tx.time())
+    {
+        tx.warn(warning);
+    }
     Ok(resource)
 }
 
