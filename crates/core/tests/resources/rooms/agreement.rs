@@ -150,7 +150,7 @@ fn a_typed_room_is_labeled_while_another_event_holds_it() {
     let mut offices = offices();
     offices.subscribe(2, "caldavs://calendar.example", "{}", Filter::default());
     offices.plan(0, "typed", "09T0930", 60, "LOCATION:Hall");
-    offices.plan(0, "series", "02T0900", 60, "LOCATION:Hall\nRRULE:FREQ=WEEKLY");
+    offices.plan(0, "series", "02T0830", 60, "LOCATION:Hall\nRRULE:FREQ=WEEKLY");
     offices.plan(1, "holder", "09T0900", 60, "");
     offices.world.settle();
     confirm_all(&mut offices.world, offices.all[2]);
