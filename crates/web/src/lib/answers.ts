@@ -266,6 +266,10 @@ export interface components {
             collisions?: string[];
             /** @description The current name of the office that created it, which can suspend it like an approver office. Absent in a list of policies. */
             created_by?: string;
+            /** @description Who retracted the request for a change that is still pending. Absent otherwise. */
+            retracted_by?: components["schemas"]["Signature"];
+            /** @description What the caller takes over by proposing with `If-Match`. Absent in a list of policies, and if there is nothing. */
+            take_over?: components["schemas"]["TakeOver"];
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -535,6 +539,8 @@ export interface components {
             may: boolean;
             /** @description The author of this version. Omitted if no one wrote it, as for a combination or a free time. */
             by?: components["schemas"]["Signature"];
+            /** @description The other users who have since added a sentence or an item that choosing another side would drop. */
+            continued_by?: components["schemas"]["Signature"][];
             /** @description Whether the working copy has this result now. Among a policy's versions, whether it is the adopted one. At most one choice is shown. */
             shown: boolean;
             /** @description Whether a policy's adopted version has this result. */
@@ -730,7 +736,7 @@ export interface components {
         /**
          * @description What an occurrence collides with.
          *
-         *     - `room`: Another booking holds a room that the event books or names as its location.
+         *     - `room`: Other events fill a room that the event books or names as its location.
          *     - `meeting`: A policy in force requires a meeting of the event's office.
          * @enum {string}
          */
@@ -3035,6 +3041,8 @@ export interface components {
             name: string;
             /** @description Whether it is an auditor, which does not sign off. */
             auditor: boolean;
+            /** @description Whether it joined the network after the report's day. Absent if it did not. */
+            joined_later?: boolean;
             /** @description Its standing on the report's day. */
             standing: components["schemas"]["Standing"];
             /** @description Its own periods, without `changes`, if they differ from the policy's. Empty in an overview. */
@@ -3322,8 +3330,10 @@ export interface components {
             until: string | null;
             /** @description What the log shows. */
             state: components["schemas"]["ConfirmationState"];
-            /** @description The office's receipt. Null without one. */
+            /** @description The office's first receipt for the period's terms, even under an earlier version. Null without one. */
             evidence: components["schemas"]["Evidence"] | null;
+            /** @description Whether that receipt is from a later day than the period's first, the adoption of its terms and the office's admission. */
+            late: boolean;
         };
         /**
          * @description What a policy's period means for an office's systems.
@@ -3577,6 +3587,10 @@ export interface components {
             collisions?: string[];
             /** @description The current name of the office that created it, which can suspend it like an approver office. Absent in a list of policies. */
             created_by?: string;
+            /** @description Who retracted the request for a change that is still pending. Absent otherwise. */
+            retracted_by?: components["schemas"]["Signature"];
+            /** @description What the caller takes over by proposing with `If-Match`. Absent in a list of policies, and if there is nothing. */
+            take_over?: components["schemas"]["TakeOver"];
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {
@@ -4150,6 +4164,8 @@ export interface components {
             time_zone?: string;
             /** @description Its free times, if a range was requested. */
             free?: components["schemas"]["Free"][];
+            /** @description After an edit: warnings about the events that no longer fit. Absent if there are none. */
+            warnings?: string[];
         };
         /**
          * @description The kind of a resource.
@@ -4464,6 +4480,13 @@ export interface components {
             office: components["schemas"]["Id"];
             /** @description The office's name. */
             name: string;
+            /** @description The office's IANA time zone. Null if none is set and the machine's has no name. */
+            time_zone: string | null;
+            /**
+             * @description Whether the office is on UTC only because no zone is set.
+             * @default false
+             */
+            time_zone_unset: boolean;
             /** @description The network's ID. */
             network: components["schemas"]["Id"];
             /** @description A digest that is equal on two nodes if and only if they hold the same entries. */
@@ -4790,6 +4813,15 @@ export interface components {
             /** @description The command to run at the system's office. */
             remedy: string;
         };
+        /** @description Other users' work on a rejected policy. The user who takes it over replaces them as its author, so they can approve it. */
+        TakeOver: {
+            /** @description Those users, each with their last edit or proposal, oldest first. */
+            authors: components["schemas"]["Signature"][];
+            /** @description Whether one of them created the policy, so that `changes` has all of its terms. */
+            whole: boolean;
+            /** @description The terms that have changed since just before their first edit. */
+            changes: components["schemas"]["ChangedTerm"][];
+        };
         /** @description The limits on a resource's bookings. */
         Terms: {
             /**
@@ -5061,6 +5093,8 @@ export interface components {
             ended: components["schemas"]["Ended"] | null;
             /** @description The user's values that lost a conflict, or that were replaced while they awaited approval. */
             overruled?: components["schemas"]["OverruledValue"][];
+            /** @description For `approve`: whether every approver is an author, so that the request must be rejected and proposed again. Absent if false. */
+            send_back?: boolean;
             /** @description The sign-off request: `original`, or the day of an amendment. */
             request: string | null;
             /** @description The last day for a sign-off. */
@@ -5501,6 +5535,7 @@ export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
 export type SystemToReplay = components['schemas']['SystemToReplay'];
+export type TakeOver = components['schemas']['TakeOver'];
 export type Terms = components['schemas']['Terms'];
 export type TestResult = components['schemas']['TestResult'];
 export type TicketList = components['schemas']['TicketList'];
