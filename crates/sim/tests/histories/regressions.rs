@@ -904,6 +904,23 @@ fn cut_and_paste_in_a_shared_calendar_survives_an_approval_that_one_office_lacks
     ]);
 }
 
+#[test]
+fn cut_and_paste_in_a_shared_calendar_is_submitted_by_the_office_whose_meeting_it_shows() {
+    let connect =
+        |office| Step::Connect(Connection { office, has_address: true, ..Connection::new(Core) });
+    let mondays = json!({ "time": "09:00", "timeZone": ZONE, "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO" });
+    let edit = Edit::CutAndPaste { nth: 2, uid: "pasted".into(), pause_seconds: 0 };
+    assert_passes(&[
+        connect(Core),
+        connect(Denver),
+        start(),
+        Step::Isolate(Denver),
+        update(&json!({ "fasti:meeting": mondays })),
+        approve(),
+        Step::EditCalendar { place: Place::Synced(Core), item: Item::MeetingOf("A"), edit },
+    ]);
+}
+
 fn hour(start: &str) -> serde_json::Value {
     json!({ "title": "Event", "start": start, "timeZone": ZONE, "duration": "PT1H" })
 }

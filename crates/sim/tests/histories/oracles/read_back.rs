@@ -258,6 +258,8 @@ pub(crate) struct CalendarEdit<'a> {
     pub(crate) is_repeat: bool,
     /// The working copy of the item's policy after the edit, or null.
     pub(crate) working_copy: &'a Value,
+    /// The same at the other offices that sync this calendar. During a partition, only one of them may have submitted the edit.
+    pub(crate) other_working_copies: &'a [Value],
     /// Whether it moves a policy, which then shows the title that applies on its new first day.
     pub(crate) moves_policy: bool,
 }
@@ -314,7 +316,10 @@ impl CalendarEdit<'_> {
         }
         let is_meeting =
             !self.working_copy.is_null() && self.original.is_some_and(Calendar::is_series);
-        let has = |text: String| self.working_copy.to_string().contains(&text);
+        let has = |text: String| {
+            let mut copies = self.other_working_copies.iter().chain([self.working_copy]);
+            copies.any(|copy| copy.to_string().contains(&text))
+        };
         let first = added.first().map(|(start, _)| *start).unwrap_or_default();
         // This reason holds for every edit, and a note stays until the event changes.
         if self.input == UNINVITED_COPY && note.contains("only the event's organizer") {

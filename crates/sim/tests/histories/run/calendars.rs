@@ -128,12 +128,15 @@ impl Run {
             let shown = views::occurrences(after.values());
             meetings::check_paste(original, &saved, &shown, &mut self.findings);
         }
-        let working_copy = &match item {
-            Item::Policy(policy) | Item::MeetingOf(policy) => self
-                .world
-                .find(place.office().operator(), &format!("/v1/events/{}", policy_uid(policy))),
+        let sharers = self.sharers(place);
+        let mut read = |office: Office| match item {
+            Item::Policy(policy) | Item::MeetingOf(policy) => {
+                self.world.find(office.operator(), &format!("/v1/events/{}", policy_uid(policy)))
+            }
             Item::Event(_) => Value::Null,
         };
+        let working_copy = &read(place.office());
+        let other_working_copies: Vec<Value> = sharers.into_iter().map(read).collect();
         CalendarEdit {
             input,
             original,
@@ -142,6 +145,7 @@ impl Run {
             edit,
             is_repeat,
             working_copy,
+            other_working_copies: &other_working_copies,
             moves_policy,
         }
         .check(&Vec::from_iter(after.values()), &mut self.findings);
@@ -209,10 +213,15 @@ impl Run {
     }
 
     fn is_shared(&self, place: Place) -> bool {
-        let Place::Synced(host) = place else { return false };
+        !self.sharers(place).is_empty()
+    }
+
+    /// The other offices that sync an office's calendar server.
+    fn sharers(&self, place: Place) -> Vec<Office> {
+        let Place::Synced(host) = place else { return Vec::new() };
         let systems = self.world.systems.borrow();
-        let mut all = systems.connections.values();
-        all.any(|other| other.host == host && other.office != host)
+        let offices = systems.connections.values().filter(|other| other.host == host);
+        offices.map(|other| other.office).filter(|office| *office != host).collect()
     }
 
     /// Whether a server's copy cannot hold its event's text.
