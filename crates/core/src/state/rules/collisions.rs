@@ -11,6 +11,7 @@
 //! A policy's meeting can be several recurring events, whose UIDs begin with one *base UID*. It does not collide with itself, nor
 //! with the meeting of a policy that it replaces or that replaces it.
 
+pub(crate) mod contests;
 pub(crate) mod meetings;
 pub(crate) mod occupancy;
 mod rooms;
@@ -159,7 +160,8 @@ fn of_candidate(
         let subject = Subject { uid, event: &event, offices: &offices, related: &related };
         for need in rooms::needs(calendars, &subject) {
             let name = &need.room.description().name;
-            let contests = need.contests(log, calendars, &subject, occurrences, now).into_iter();
+            let contests =
+                contests::of_need(&need, log, calendars, &subject, occurrences, now).into_iter();
             let taken = contests.filter(|contest| contest.is_taken);
             found.extend(taken.map(|one| (one.time.position, CollisionKind::Room, name.clone())));
         }

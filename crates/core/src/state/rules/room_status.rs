@@ -22,8 +22,8 @@ use jiff::civil::Date;
 
 use self::shortage::{Expected, Shortage};
 use super::bookings::local_time;
+use super::collisions::contests;
 use super::collisions::occupancy::is_taken;
-use super::collisions::unclaimed;
 use super::invitations::{self, Invited, claimed_occurrences};
 use super::meeting_rooms;
 use crate::model::Rsvp;
@@ -91,7 +91,7 @@ pub(crate) fn notes(
     let is_typed = shortages.is_empty();
     if !event.is_canceled() {
         let is_shown = |id| !is_room_implied || rooms.iter().any(|room| room.id == id);
-        let days = unclaimed::taken_days(log, calendars, uid, event, is_shown);
+        let days = contests::taken_days(log, calendars, uid, event, is_shown);
         shortages.extend(Shortage::of_unclaimed(event, days));
     }
 

@@ -17,7 +17,6 @@ use fasti_replication::bodies::resource::ResourceKind;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
-use super::occupancy::{self, Occupant};
 use super::{Subject, places};
 use crate::model::{BookingState, Candidate};
 use crate::state::CalendarState;
@@ -53,13 +52,6 @@ pub(super) struct NeededTime {
     pub(super) span: Span,
     /// Its event's claim for all of that time, which may be displaced.
     pub(super) claim: Option<Key>,
-}
-
-/// An occurrence in a room, with the other events that are there at that time.
-pub(super) struct Contest {
-    pub(super) time: NeededTime,
-    pub(super) rivals: Vec<Occupant>,
-    pub(super) is_taken: bool,
 }
 
 /// The rooms that an event books or names.
@@ -161,49 +153,6 @@ impl Need<'_> {
             None => (Basis::Named, placed_at(log, calendars, uid)),
         };
         Rank { basis, since, uid: uid.into() }
-    }
-
-    /// Those of an event's occurrences that are in the room after a Unix time in seconds, each with its rivals.
-    pub(super) fn contests(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        subject: &Subject<'_>,
-        occurrences: &[Candidate],
-        now: i64,
-    ) -> Vec<Contest> {
-        let room = self.room;
-        let mut times = self.times(subject.uid, occurrences);
-        times.retain(|time| time.span.end > now);
-        // Only the part that is still to come counts.
-        let spans: Vec<Span> = times
-            .iter()
-            .map(|time| Span { start: time.span.start.max(now), ..time.span })
-            .collect();
-        let occupants = occupancy::during(log, calendars, room, &spans);
-
-        // Few events have a rival, and a rank can need the event's history.
-        let mut unclaimed_rank = None;
-        let mut contests = Vec::new();
-        for ((time, span), mut rivals) in times.into_iter().zip(spans).zip(occupants) {
-            rivals.retain(|rival| !subject.includes(&rival.rank.uid));
-            let is_taken = match time.claim.and_then(|key| occupancy::claimant(room, key)) {
-                _ if rivals.is_empty() => false,
-                Some(Occupant { rank, claim: Some(key), .. }) if rank.basis == Basis::Held => {
-                    occupancy::is_taken(room, key)
-                }
-                Some(request) => {
-                    !occupancy::blocking(room, span, &request.rank, &rivals).is_empty()
-                }
-                None => {
-                    let rank =
-                        unclaimed_rank.get_or_insert_with(|| self.rank(log, calendars, subject));
-                    !occupancy::blocking(room, span, rank, &rivals).is_empty()
-                }
-            };
-            contests.push(Contest { time, rivals, is_taken });
-        }
-        contests
     }
 
     fn includes(&self, occurrence: &Candidate) -> bool {

@@ -1,4 +1,4 @@
-//! The times at which events use a room without a claim on it, and the days on which such a room is taken.
+//! The times at which events use a room without a claim on it.
 //!
 //! An event has such times if a user only typed "Board Room" as its location, or if it is a series that runs for longer than it
 //! is booked. A policy's meeting has them on the days on which the room's office does not attend.
@@ -9,16 +9,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use fasti_base::ids::ResourceId;
-use fasti_booking::Span;
 use fasti_events::parsed::Event;
 use fasti_policy::parts;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
-use jiff::civil::Date;
 
 use super::rooms::{self, edited_at, folded, is_room};
-use super::{ROOM_HORIZON, Subject, occupancy, occurrences, offices_of, related_meetings};
+use super::{ROOM_HORIZON, Subject, occurrences, offices_of};
 use crate::state::CalendarState;
 use crate::state::calendars::located::{RoomUse, UsedTime};
 use crate::state::rules::bookings::{self, timestamp};
@@ -35,39 +32,6 @@ pub(crate) fn of_event(
         let shown = effective::of(log, calendars, &copy).event.unwrap_or(copy);
         compute(log, calendars, uid, &shown.event)
     })
-}
-
-/// The days on which one of the selected rooms is taken for an occurrence that has no claim.
-///
-/// It omits the days before the event's last edit, and before the newest rival came, so that a label names no old days.
-pub(crate) fn taken_days(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-    selects: impl Fn(ResourceId) -> bool,
-) -> BTreeSet<Date> {
-    let Some(uses) = of_event(log, calendars, uid) else { return BTreeSet::new() };
-    let related = related_meetings(log, calendars, uid, event);
-    let subject = Subject { uid, event, offices: &[], related: &related };
-
-    let mut taken = Vec::new();
-    let mut newest_rival = 0;
-    for used in uses.iter().filter(|used| selects(used.room)) {
-        let Some(room) = calendars.bookings().register(&used.room) else { continue };
-        let spans: Vec<Span> = used.times.iter().map(|time| time.span).collect();
-        let occupants = occupancy::during(log, calendars, room, &spans);
-
-        for (time, occupants) in used.times.iter().zip(&occupants) {
-            let rivals = occupants.iter().filter(|other| !subject.includes(&other.rank.uid));
-            let blocking = occupancy::blocking(room, time.span, &used.rank, rivals);
-            if let Some(newest) = blocking.iter().map(|rival| rival.rank.since).max() {
-                newest_rival = newest_rival.max(newest.div_euclid(1000));
-                taken.push(time);
-            }
-        }
-    }
-    taken.into_iter().filter(|time| time.span.end > newest_rival).map(|time| time.day).collect()
 }
 
 /// The uses of the version of an event that calendars show, from its last edit or booking on.

@@ -14,10 +14,11 @@ use fasti_policy::fields::REPLACES;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
-use super::rooms::{Contest, Need};
+use super::contests::{self, Contest};
+use super::rooms::Need;
 use super::{
     Occurrences, ROOM_HORIZON, Subject, can_collide, meetings, occupancy, occurrences, office_of,
-    rooms, unclaimed,
+    rooms,
 };
 use crate::model::CollisionKind;
 use crate::state::CalendarState;
@@ -183,7 +184,7 @@ pub(crate) fn of_capacity(
             continue;
         }
         let Some(event) = effective::scheduled(log, calendars, uid) else { continue };
-        let days = unclaimed::taken_days(log, calendars, uid, &event, |id| id == room.id);
+        let days = contests::taken_days(log, calendars, uid, &event, |id| id == room.id);
         if days.last().is_some_and(|last| *last >= calendars.today()) {
             uids.insert(uid.clone());
         }
@@ -296,7 +297,7 @@ fn collect_for_room(
     found: &mut Found,
 ) {
     let description = need.room.description();
-    let contests = need.contests(log, calendars, subject, &upcoming.candidates, now);
+    let contests = contests::of_need(need, log, calendars, subject, &upcoming.candidates, now);
     let mut own_ends = Vec::new();
     for contest in &contests {
         let span = contest.time.span;
