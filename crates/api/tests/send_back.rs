@@ -132,6 +132,21 @@ fn a_change_to_the_other_approvers_published_policy_can_be_sent_back() {
 }
 
 #[test]
+fn a_new_account_with_an_authors_address_cannot_approve() {
+    let node = TestNode::start();
+    let [ana, ben] = approvers(&node);
+    let office = User::office(&node);
+    let address = json!({ "addresses": ["ana@example.org"] });
+    office.ok("PATCH /v1/users/ana", address.clone());
+    propose(&ana, json!({ "start_date": "2090-01-01" }));
+
+    office.ok("DELETE /v1/users/ana", Value::Null);
+    let ana_again = office.add("a.lopez", "approver");
+    office.ok("PATCH /v1/users/a.lopez", address);
+    assert_eq!([may_approve(&ana_again), may_approve(&ben)], [false, true]);
+}
+
+#[test]
 fn there_is_no_warning_while_another_approver_can_decide() {
     let node = TestNode::start();
     let [ana, ben] = approvers(&node);

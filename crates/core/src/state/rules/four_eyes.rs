@@ -94,16 +94,18 @@ fn authors(Scope { log, .. }: Scope<'_>, entries: BTreeSet<Index>) -> BTreeSet<(
     entries.into_iter().map(author).collect()
 }
 
-/// Whether the actor is an author, here or under the same address at another office.
+/// Whether the actor is an author: by name at this office, or by an address at any office.
 fn is_author(scope: Scope<'_>, actor: &Actor, office: &OfficeId, author: &str) -> bool {
     let Scope { log, calendars, .. } = scope;
-    if log.roster().keys(&log.origin()).contains(office) {
-        // A proxy can pass one person's name in several spellings, and each gets an account.
-        return actor.wrote(author)
-            || actor.account().is_some_and(|account| account.resembles(author));
+    let is_own_office = log.roster().keys(&log.origin()).contains(office);
+    // A proxy can pass one person's name in several spellings, and each gets an account.
+    let has_name =
+        actor.wrote(author) || actor.account().is_some_and(|account| account.resembles(author));
+    if is_own_office && has_name {
+        return true;
     }
 
-    // At another office, the same person is recognized by an address that both accounts have had.
+    // Under another name, the same person is recognized by an address that both accounts have had.
     let Some(account) = actor.account() else { return false };
     let own_office = log.address_name_of(&log.office());
     let mut own = BTreeSet::from_iter(address::user(account, &own_office).address_tags);
