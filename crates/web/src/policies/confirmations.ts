@@ -22,5 +22,6 @@ function subjectOf(compliance: Compliance, { subject, from, until }: PeriodConfi
   if (subject === 'cancellation' && compliance.revoked && until === null) return 'revocation';
   if (subject !== 'terms') return subject;
   if (from === null) return 'original';
-  return compliance.amendments.includes(from) ? 'amendment' : 'terms';
+  const isAmendment = compliance.timeline.some(({ amendments }) => amendments.includes(from));
+  return isAmendment ? 'amendment' : 'terms';
 }
