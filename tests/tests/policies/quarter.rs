@@ -57,19 +57,20 @@ fn a_past_quarter_names_late_offices_and_ignores_what_followed() {
 }
 
 fn set_clock(file: &Path, time: &str) {
-    let offset = time.parse::<Timestamp>().unwrap().as_second() - Timestamp::now().as_second();
-    fs::write(file, format!("{offset:+}")).unwrap();
+    let wanted = time.parse::<Timestamp>().expect("a time").as_second();
+    let offset = wanted - Timestamp::now().as_second();
+    fs::write(file, format!("{offset:+}")).expect("the clock file");
 }
 
 fn restart_at(cluster: &mut Cluster, clock: &Path, time: &str) {
     for node in &mut cluster.nodes {
-        node.stop().unwrap();
+        node.stop().expect("a stop");
     }
     set_clock(clock, time);
     for node in &mut cluster.nodes {
-        node.start().unwrap();
+        node.start().expect("a start");
     }
-    cluster.wait_until_linked().unwrap();
+    cluster.wait_until_linked().expect("links");
 }
 
 /// The text schedule, with single spaces.
