@@ -189,7 +189,9 @@ impl Oracles {
             };
             if known.filter.approved
                 && let Some(policy) = policy
-                && is_explained_by_successor(policies, policy, copy)
+                && is_explained_by_successor(policies, policy, copy, |uid| {
+                    is_revoked(world, at, uid)
+                })
             {
                 continue;
             }
@@ -278,23 +280,29 @@ fn booking_states(bookings: &[BookingView], uid: &str, room: ResourceId) -> BTre
 }
 
 /// Whether a successor explains why a system's copy differs from the policy's approved version.
-fn is_explained_by_successor(all: &[PolicyView], policy: &PolicyView, copy: &Delivery) -> bool {
-    runs_until_successor(all, policy, copy) || is_replaced_in_dispute(policy, copy)
+fn is_explained_by_successor(
+    all: &[PolicyView],
+    policy: &PolicyView,
+    copy: &Delivery,
+    is_revoked: impl Fn(&str) -> bool,
+) -> bool {
+    let successor = all.iter().find(|other| policy.superseded_by.as_ref() == Some(&other.policy));
+    let is_called_off = successor.is_some_and(|successor| {
+        let is_canceled = successor.approved.iter().any(|version| is_cancelled(&version.content));
+        is_canceled || is_revoked(&successor.uid)
+    });
+    runs_until_successor(policy, copy, is_called_off) || is_replaced_in_dispute(policy, copy)
 }
 
 /// Whether a system has a superseded policy with a last day, and was told that before its successor could have started.
-/// A successor that is canceled by then sets no last day.
-fn runs_until_successor(all: &[PolicyView], policy: &PolicyView, copy: &Delivery) -> bool {
+/// A successor that is called off by then, with a cancellation or a revocation, sets no last day.
+fn runs_until_successor(policy: &PolicyView, copy: &Delivery, is_called_off: bool) -> bool {
     /// Simulated policies start in April 2024 at the latest.
     const MAY_2024: i64 = 1_714_521_600_000;
-    let successor = all.iter().find(|other| policy.superseded_by.as_ref() == Some(&other.policy));
-    let is_canceled = successor.is_some_and(|successor| {
-        successor.approved.iter().any(|version| is_cancelled(&version.content))
-    });
     let has_end = json!(copy.payload)["end_date"].as_str().is_some_and(|last| last < "2024-05");
     policy.state == PolicyState::Superseded
         && json!(copy.approval)["state"] == "superseded"
-        && (has_end || is_canceled)
+        && (has_end || is_called_off)
         && copy.made < MAY_2024
 }
 
