@@ -55,12 +55,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.office }} has been unreachable for an hour"
+      - alert: FastiLinkStalls
+        expr: last_over_time(fasti_member_stalled[10m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link between {{ $labels.instance }} and {{ $labels.office }} keeps breaking"
+          description: "The path probably drops large packets (an MTU problem). Run `fasti doctor` there for the remedy."
+      - alert: FastiNodeBehind
+        expr: >-
+          last_over_time(fasti_member_ahead[10m]) > 0 and on (office, instance) (
+            max_over_time(fasti_member_connected[5m]) == 1
+            or ALERTS{alertname="FastiNodeBehind", alertstate="firing"}
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The node at {{ $labels.instance }} lacks entries that {{ $labels.office }} has"
+          description: "Run `fasti status` there. Unless it is catching up over a slow link, check its log and `fasti doctor`."
       - alert: FastiMemberBehind
         # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as offline.
-        # Once it fires, it continues if the office disconnects.
+        # A reconnection does not restart the ten minutes. Once it fires, it continues if the office disconnects.
         expr: >-
           last_over_time(fasti_member_behind_entries[10m]) > 0 and on (office, instance) (
-            fasti_member_connected == 1 and on (instance) count by (instance) (fasti_member_connected) < 30
+            max_over_time(fasti_member_connected[5m]) == 1 and on (instance) count by (instance) (fasti_member_connected) < 30
             or ALERTS{alertname="FastiMemberBehind", alertstate="firing"}
           )
         for: 10m

@@ -54,6 +54,9 @@ const DROP_DUTIES_EVERY: Duration = Duration::from_secs(5);
 /// The pause after a failure to accept a connection. The usual cause, too many open files, is temporary.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
+/// The minimum interval between warnings about such failures.
+const ACCEPT_WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
 /// The address that clients of the Unix socket count as having.
 const LOCAL_PEER: Peer = Peer(IpAddr::V4(Ipv4Addr::LOCALHOST));
 
@@ -141,6 +144,7 @@ impl Acceptor {
         let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));
         let mut connections = JoinSet::new();
         let mut shutdown = std::pin::pin!(shutdown);
+        let mut next_warning = Instant::now();
 
         loop {
             let accept_local = async {
@@ -157,7 +161,10 @@ impl Acceptor {
                         connections.spawn(self.clone().serve_until_evicted(stream, Peer(address.ip()), place));
                     }
                     Err(error) => {
-                        tracing::warn!(%error, "cannot accept HTTP connections; retrying");
+                        if next_warning <= Instant::now() {
+                            next_warning = Instant::now() + ACCEPT_WARNING_INTERVAL;
+                            tracing::warn!(%error, "cannot accept HTTP connections; retrying");
+                        }
                         tokio::time::sleep(ACCEPT_RETRY).await;
                     }
                 },

@@ -160,6 +160,8 @@ pub struct Core {
     has_urgent_input: bool,
     /// The value of `Gossip::news_version` at the last step. `None` before the first.
     last_news_version: Option<u64>,
+    /// See [`Config::name`].
+    configured_name: String,
     /// When to delete expired idempotency keys.
     key_expiry_due: Instant,
 }
@@ -344,6 +346,7 @@ impl Core {
             notes: &mut self.notes,
             rng: &mut self.rng,
             sponsor: self.topology.sponsor(),
+            configured_name: &self.configured_name,
             introductions: &mut self.topology.introductions,
             now,
         }

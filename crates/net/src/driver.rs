@@ -32,6 +32,9 @@ use crate::{addresses, expected_key, identity, resolve};
 /// The interval for checking timeouts. It is small compared with the 8 s after which a silent link is dead.
 const TICK: Duration = Duration::from_millis(250);
 
+/// The minimum interval between warnings about listeners. Without file descriptors, one fails ten times a second.
+const LISTENER_WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
 /// With this many events waiting for the consumer, nothing new is taken from the swarm.
 const UNSENT_MAX: usize = 1024;
 
@@ -64,6 +67,7 @@ pub(crate) struct Driver {
     /// The addresses of each peer, as they were last reported to the consumer.
     known_addresses: BTreeMap<PeerId, Vec<Multiaddr>>,
     listening: Vec<Multiaddr>,
+    next_listener_warning: Instant,
     /// Carries dials from the tasks that resolve their host names back to this one.
     resolved: mpsc::UnboundedSender<(PeerId, Resolved)>,
     to_dial: mpsc::UnboundedReceiver<(PeerId, Resolved)>,
@@ -112,6 +116,7 @@ impl Driver {
             unanswered_max: config.unanswered_max(),
             known_addresses: BTreeMap::new(),
             listening: Vec::new(),
+            next_listener_warning: Instant::now(),
             resolved,
             to_dial,
         }
@@ -350,7 +355,10 @@ impl Driver {
             SwarmEvent::NewListenAddr { .. } | SwarmEvent::ExpiredListenAddr { .. } => {
                 self.report_listening();
             }
-            SwarmEvent::ListenerError { error, .. } => {
+            SwarmEvent::ListenerError { error, .. }
+                if self.next_listener_warning <= Instant::now() =>
+            {
+                self.next_listener_warning = Instant::now() + LISTENER_WARNING_INTERVAL;
                 tracing::warn!(%error, "a peer listener reported an error");
             }
             SwarmEvent::ListenerClosed { addresses, reason, .. } => {

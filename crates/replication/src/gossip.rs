@@ -30,6 +30,8 @@ pub mod polls;
 mod present;
 mod push;
 mod rounds;
+mod routes;
+mod stalls;
 mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,8 +46,9 @@ use self::polls::Polls;
 use self::present::Preview;
 use self::push::Allowance;
 use self::rounds::Rounds;
+use self::stalls::Stalls;
 use crate::gossip::latest::LatestNotices;
-use crate::gossip::message::Message;
+use crate::gossip::message::{Message, Route};
 use crate::gossip::outgoing::Outgoing;
 use crate::gossip::overlay::Overlay;
 use crate::gossip::pending::Pending;
@@ -77,6 +80,10 @@ struct Peer {
     unlinked: Option<BTreeSet<OfficeId>>,
     /// The missing links that this node last reported to it.
     reported_unlinked: Option<BTreeSet<OfficeId>>,
+    /// The offices that it reaches through others, each with those others.
+    routes: BTreeMap<OfficeId, Vec<OfficeId>>,
+    /// The routes that this node last reported to it.
+    reported_routes: Vec<Route>,
     /// This node's entry count when it last sent its frontier to the peer.
     frontier_sent_at: Option<Index>,
     /// The lines of its frontier that this node lacked on receipt.
@@ -157,6 +164,7 @@ pub struct Gossip {
     last_seen: BTreeMap<OfficeId, i64>,
     /// The last contact with each office.
     pub contacts: Contacts,
+    stalls: Stalls,
     /// Each member's use of its rate limit: see `push`.
     pub(crate) allowances: BTreeMap<OfficeId, Allowance>,
     /// The bundles that arrived before their ancestors.
@@ -213,6 +221,7 @@ impl Gossip {
             clocks: Clocks::new(now),
             last_seen: BTreeMap::new(),
             contacts: Contacts::default(),
+            stalls: Stalls::default(),
             allowances: BTreeMap::new(),
             pending: Pending::default(),
             fetch: None,
@@ -274,6 +283,7 @@ impl Gossip {
 
     /// Advances the time. If the wall clock was set, greets all peers to compare clocks again.
     pub fn turn(&mut self, replica: &Replica, now: Now) {
+        self.stalls.turn(now.monotonic);
         if self.clocks.turn(now) && !self.peers.is_empty() {
             self.send_hello(replica, self.peers.keys().copied().collect());
         }
@@ -284,14 +294,20 @@ impl Gossip {
         self.peers.contains_key(office)
     }
 
-    /// Whether an office is linked directly or, in a mesh, with a peer that reports that link.
-    pub fn is_in_touch(&self, office: &OfficeId) -> bool {
-        if self.is_connected(office) {
-            return true;
-        }
-        let reports_link =
-            |peer: &Peer| peer.unlinked.as_ref().is_some_and(|unlinked| !unlinked.contains(office));
-        self.overlay.mesh && self.peers.values().any(reports_link)
+    /// Whether the direct link with an office keeps breaking. It may be up at the moment.
+    pub fn is_stalled(&self, office: &OfficeId) -> bool {
+        self.stalls.is_stalled(office)
+    }
+
+    /// The offices for which [`Self::is_stalled`] is true.
+    pub fn stalled_peers(&self) -> impl Iterator<Item = OfficeId> {
+        self.stalls.stalled()
+    }
+
+    /// Whether a linked office offers entries that this node lacks.
+    pub fn has_offer_from(&self, replica: &Replica, office: &OfficeId) -> bool {
+        let mut offers = self.peers.get(office).into_iter().flat_map(|peer| &peer.offers.list);
+        offers.any(|line| replica.graph().index(&line.hash).is_none())
     }
 
     /// In a large network, most offices have no link with each other and an idle one sends nothing. It counts as reachable
@@ -362,6 +378,7 @@ impl Gossip {
         let state = self.peers.entry(peer).or_default();
         state.last_seen = now.wall;
         self.contacts.note(peer, now.wall, now);
+        self.stalls.connected(peer, now.monotonic);
         // It may have bodies that no other peer had.
         replica.retry_missing_bodies();
         self.send_hello(replica, vec![peer]);
@@ -373,8 +390,10 @@ impl Gossip {
         self.clocks.forget(&peer);
         if let Some(state) = self.peers.remove(&peer) {
             self.last_seen.insert(peer, state.last_seen);
+            self.stalls.disconnected(&peer, now.monotonic);
             // Other peers must learn of the lost link, and entries that it should have forwarded may be missing.
             self.schedule_notices(replica, now);
+            self.report_routes();
             self.compare_with_next(replica);
         }
         if matches!(self.preview, Preview::Requested { source, .. } if source == peer) {
@@ -393,6 +412,7 @@ impl Gossip {
             self.latest.forget(office);
             self.polls.forget(office);
             self.contacts.forget(office);
+            self.stalls.forget(office);
             self.allowances.remove(office);
             self.peers.remove(office);
             self.clocks.forget(office);
@@ -407,6 +427,7 @@ impl Gossip {
         if let Some(state) = self.peers.get_mut(&peer) {
             state.frontier_sent_at = None;
             self.send_hello(replica, vec![peer]);
+            self.repeat_routes(peer);
         }
     }
 

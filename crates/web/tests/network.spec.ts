@@ -51,6 +51,17 @@ test('an office sees its links, a failing system, a policy’s progress and its 
   await Promise.all([core.cut(), denver.cut()]);
   await expect(card('Boston')).toContainText('Received', { timeout: 40_000 });
   await expect(boston.page.getByText(/^No contact with other offices/)).toBeHidden();
+
+  // A link that keeps breaking stays a problem while it is up.
+  const peerCount = async () => (await core.get('/v1/status')).peers.length;
+  for (let round = 0; round < 4; round++) {
+    await core.cut(denver);
+    await expect.poll(peerCount).toBe(1);
+    await core.cut();
+    await expect.poll(peerCount, { timeout: 40_000 }).toBe(2);
+  }
+  await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/Denver Connection keeps breaking.*large packets/s);
+  await expect(syncState).toHaveText('Connection keeps breaking');
   await Promise.all([core.close(), denver.close(), boston.close()]);
 });
 

@@ -1,7 +1,8 @@
 //! What people and programs get wrong: they are told what to do, and the node goes on.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use std::net::TcpListener;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -231,4 +232,24 @@ fn an_edit_of_what_has_changed_meanwhile_is_refused() {
     refused(dir, &["policy", "publish", "policy_end", "--policy", "A"], 1, "--end: missing");
     refused(dir, &["policy", "publish", "policy_update", "--policy", "none"], 1, "not found");
     assert_eq!(core.event("policy-A").unwrap().unwrap()["title"], "second");
+}
+
+#[test]
+fn a_declared_oversized_body_is_refused_before_it_is_sent() {
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let (origin, token) = cluster.nodes[0].api().address();
+    let host = origin.trim_start_matches("http://");
+    for request in ["POST /v1/publish", "PUT /v1/events/a", "POST /v1/documents?name=a.pdf"] {
+        for length in [30_000_000_u64, 10_000_000_000] {
+            let mut stream = TcpStream::connect(host).unwrap();
+            let head = format!(
+                "{request} HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\n\
+                 Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n"
+            );
+            stream.write_all(head.as_bytes()).unwrap();
+            let mut status = String::new();
+            BufReader::new(stream).read_line(&mut status).unwrap();
+            assert!(status.starts_with("HTTP/1.1 413 "), "{request}, {length}: {status}");
+        }
+    }
 }

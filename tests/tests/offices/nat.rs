@@ -5,6 +5,7 @@
 
 mod hub;
 mod moving;
+mod mtu;
 mod proxy;
 mod site;
 

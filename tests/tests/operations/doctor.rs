@@ -10,6 +10,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
+use super::health::metric;
+
 /// One check of `fasti doctor --json`. Also verifies the exit status and that every finding has a remedy.
 fn check(dir: &Path, id: &str) -> Value {
     let output = fasti().says(dir, &["doctor", "--json"]).unwrap();
@@ -123,6 +125,56 @@ fn findings_go_away_with_their_remedies() {
         cluster.nodes[0].api().without_token("/v1/doctor", Some(&login)).unwrap().status,
         403
     );
+}
+
+#[test]
+fn a_link_that_keeps_breaking_shows_in_every_monitor() {
+    let cluster = Cluster::of(&fasti_with_faults(), &["Core", "Denver", "Erie"]).unwrap();
+    let (core, erie) = (&cluster.nodes[0], &cluster.nodes[2]);
+    let cut = |offices: &[&str], peers: usize| {
+        core.api().send("PUT", "/v1/faults", &json!({ "cut": offices })).unwrap();
+        let count = || anyhow::Ok(core.api().get("/v1/status")?["peers"].as_array().unwrap().len());
+        wait_for("the link to change", || Ok(count()? == peers)).unwrap();
+    };
+    // The first link may have been a steady one.
+    for _ in 0..4 {
+        cut(&[&erie.office], 1);
+        cut(&[], 2);
+    }
+
+    assert_check(core.dir(), "peers", "warning", "Links keep stalling: Erie.");
+    assert_check(core.dir(), "peers", "warning", "MTU");
+    let status = says(core.dir(), &["status"]);
+    let row = status.lines().find(|line| line.starts_with("Erie")).unwrap();
+    assert!(row.contains("stalling"), "{status}");
+    assert_eq!(metric(core.api(), "fasti_member_stalled{office=\"Erie\"}"), 1);
+    assert_eq!(metric(core.api(), "fasti_member_stalled{office=\"Denver\"}"), 0);
+    assert_check(cluster.nodes[1].dir(), "peers", "ok", "");
+}
+
+#[test]
+fn branches_of_two_hubs_reach_each_other() {
+    let names = ["Core", "Denver", "Erie", "Waco"];
+    let mut cluster = Cluster::of(&fasti_with_faults(), &names).unwrap();
+    let [core, denver, erie, waco] = &cluster.nodes[..] else { unreachable!() };
+    for (branch, others) in [(erie, [denver, waco]), (waco, [core, erie])] {
+        let cut = json!({ "cut": others.map(|node| &node.office) });
+        branch.api().send("PUT", "/v1/faults", &cut).unwrap();
+        let peers = || anyhow::Ok(branch.api().get("/v1/status")?["peers"].clone());
+        wait_for("a single link", || Ok(peers()?.as_array().unwrap().len() == 1)).unwrap();
+    }
+    // Reports of missing links travel with the acknowledgments of this policy, or before them.
+    waco.api().publish("A", "2090-04-01", "From Waco").unwrap();
+    cluster.wait_until_equal().unwrap();
+    let is_current = |member: &Value| member["up_to_date"] == true;
+    wait_for("Erie to have every acknowledgment", || {
+        Ok(erie.api().get("/v1/status")?["members"].as_array().unwrap().iter().all(is_current))
+    })
+    .unwrap();
+    cluster.nodes.iter().for_each(|node| assert_check(node.dir(), "peers", "ok", "All other"));
+
+    cluster.nodes[3].stop().unwrap();
+    assert_check(cluster.nodes[2].dir(), "peers", "warning", "unreachable: Waco");
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Running and monitoring a node.
 
 mod daemon;
+#[cfg(target_os = "linux")]
+mod descriptors;
 pub(crate) mod doctor;
 mod entry_log;
 pub(crate) mod health;

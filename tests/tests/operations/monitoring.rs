@@ -128,11 +128,26 @@ fn a_failing_disk_alerts_and_no_alert_pauses_when_its_problem_gets_worse() {
         case(&[(behind, "5x40"), (connected, "0x40")], warning, 0..40, false),
         case(&[(behind, "5x15 0x10"), (connected, "1x25")], warning, 16..25, false),
     ];
+    // A link that keeps stalling is up in one minute of three.
+    let alternating = "1 0 0 ".repeat(14);
+    let (stalled, ahead) =
+        (r#"fasti_member_stalled{office="Erie"}"#, r#"fasti_member_ahead{office="Erie"}"#);
+    let alternating = (connected, alternating.trim_end());
+    tests.extend([
+        case(&[(stalled, "1x40"), alternating], r#"alertname="FastiLinkStalls""#, 5..40, true),
+        case(&[(stalled, "1x2 0x20"), (connected, "1x23")], warning, 0..23, false),
+        case(&[(behind, "5x40"), alternating], r#"alertname="FastiMemberBehind""#, 10..40, true),
+        case(&[(ahead, "1x40"), alternating], r#"alertname="FastiNodeBehind""#, 10..40, true),
+        case(&[(ahead, "1x40"), (connected, "1x15 0x25")], warning, 10..40, true),
+        case(&[(ahead, "1x40"), (connected, "1 0x40")], warning, 0..40, false),
+    ]);
     // The node goes down after five hours, and its series end before FastiNodeDown fires.
     tests.push(case(&[(r#"up{job="fasti"}"#, "1x300 0x10")], critical, 306..310, true));
     for (series, value, alert) in [
         (check, 2, "FastiCheckFails"),
         (behind, 5, "FastiMemberBehind"),
+        (stalled, 1, "FastiLinkStalls"),
+        (ahead, 1, "FastiNodeBehind"),
         ("fasti_member_connected", 0, "FastiMemberAway"),
         ("fasti_deliveries_oldest_seconds", 1000, "FastiSystemDoesNotConfirm"),
         ("fasti_deliveries_dead", 1, "FastiDeliveriesGivenUp"),

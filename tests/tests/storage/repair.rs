@@ -178,6 +178,23 @@ fn a_lost_log_returns_from_a_peer_and_local_data_stays() {
 }
 
 #[test]
+fn a_node_without_entries_keeps_its_name_and_cannot_skip_catching_up() {
+    let mut office = Office::new(&["Core", "Denver"]);
+    office.cluster.nodes.iter_mut().for_each(|node| node.stop().unwrap());
+    office.spoil("entries", b"");
+    says(office.dir(), &["repair"]);
+    office.node().start().unwrap();
+
+    let status = says(office.dir(), &["status"]);
+    assert!(status.starts_with("Core\n") && !status.contains("--skip-catch-up"), "{status}");
+    refuses(office.dir(), &["restore", "--skip-catch-up"], "nothing can resume");
+    assert_eq!(office.node().api().get("/v1/status").unwrap()["catching_up"], true);
+
+    office.cluster.nodes[1].start().unwrap();
+    office.cluster.wait_until_equal().unwrap();
+}
+
+#[test]
 fn a_single_office_rebuilds_from_its_own_log() {
     let mut office = Office::new(&["Core"]);
     // More than one block of the log, with an approval and an erasure.

@@ -41,6 +41,13 @@ pub(super) fn membership(status: &NodeSummary, facts: &Facts) -> Check {
             "After a key change, restore a newer backup. Otherwise run `fasti key replace`, and send its request to an admin. \
              If the admin has accepted it, check that this node can reach another office.",
         )
+    } else if facts.is_catching_up && !status.members.iter().any(|member| member.this) {
+        Check::warning(
+            ID,
+            "This node was restored or recovered, and has not caught up with its peers. Its log lacks this office's admission.",
+            "Check that another office's node is running and reachable, or restore a backup. If the office's key has changed, \
+             run `fasti key replace`.",
+        )
     } else if facts.is_catching_up {
         Check::warning(
             ID,
@@ -126,7 +133,7 @@ pub(super) fn admins(status: &NodeSummary) -> Check {
 }
 
 pub(super) fn peers(status: &NodeSummary, facts: &Facts) -> Check {
-    let check = reachability(status, facts);
+    let check = with_stalls(status, reachability(status, facts));
     if facts.address_errors.is_empty() {
         return check;
     }
@@ -134,6 +141,30 @@ pub(super) fn peers(status: &NodeSummary, facts: &Facts) -> Check {
     Check {
         summary: format!("{} Entered addresses that fail: {}.", check.summary, list(errors)),
         ..check
+    }
+}
+
+/// Puts the links that keep breaking before any other finding. Their offices are reachable half of the time.
+fn with_stalls(status: &NodeSummary, other: Check) -> Check {
+    const REMEDY: &str = "Connections open, and then break. The likely cause is a VPN, tunnel or firewall that drops large \
+                          packets (an MTU problem). On both machines, run `sysctl -w net.ipv4.tcp_mtu_probing=1`, or clamp \
+                          the TCP MSS on the router. Otherwise look for packet loss: the node's log has each \"link down\".";
+    if status.stalled_peers.is_empty() {
+        return other;
+    }
+
+    let summary = format!("Links keep stalling: {}.", list(status.stalled_names()));
+    let has_working_link = status.peers.iter().any(|peer| !status.stalled_peers.contains(peer));
+    if !has_working_link {
+        return Check::error(&other.id, format!("{summary} No other link works."), REMEDY);
+    }
+    match &other.remedy {
+        None => Check::warning(&other.id, summary, REMEDY),
+        Some(remedy) => Check {
+            summary: format!("{summary} {}", other.summary),
+            remedy: Some(format!("{REMEDY} For the other offices: {remedy}")),
+            ..other
+        },
     }
 }
 
@@ -146,7 +177,8 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
         !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
     };
     let others: Vec<_> = status.members.iter().filter(is_other_office).collect();
-    let away: Vec<_> = others.iter().filter(|member| !member.connected).collect();
+    let away: Vec<_> =
+        others.iter().filter(|member| !member.connected && !member.stalled).collect();
     let names = list(away.iter().map(|member| match facts.host.dial_errors.get(&member.office) {
         Some(error) => format!("{} (last dial: {error})", member.name),
         None => member.name.clone(),

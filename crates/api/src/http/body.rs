@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, BodyDataStream, Bytes};
+use axum::body::{Body, BodyDataStream, Bytes, HttpBody};
 use axum::http::{HeaderMap, StatusCode, header};
 use fasti_core::command::Object;
 use futures::StreamExt as _;
@@ -110,6 +110,10 @@ pub(crate) async fn asked<T: DeserializeOwned>(
 pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
     let doorkeeper = DOORKEEPER.try_with(Arc::clone).ok();
     let mut parts = body.into_data_stream();
+    if declared_length(&parts) > max as u64 {
+        discard_rest(parts);
+        return Err(too_large(max));
+    }
     let mut bytes = Vec::new();
 
     // Only a body that turns out to be large needs a slot.
@@ -122,8 +126,7 @@ pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
         is_whole = in_time(collect(&mut parts, &mut bytes, max)).await?;
     }
     if !is_whole {
-        drop(bytes);
-        in_time(throw_away(&mut parts, THROWN_AWAY_MAX)).await?;
+        discard_rest(parts);
         return Err(too_large(max));
     }
 
@@ -152,9 +155,16 @@ pub(crate) async fn read_piece(
     Ok((piece, is_last))
 }
 
-/// Lets a client that is still sending receive an error. See [`throw_away`].
-pub(crate) async fn discard_rest(parts: &mut BodyDataStream) {
-    let _ = in_time(throw_away(parts, THROWN_AWAY_MAX)).await;
+/// The `Content-Length` of an unread body, or 0 if it has none.
+pub(crate) fn declared_length(parts: &BodyDataStream) -> u64 {
+    HttpBody::size_hint(parts).lower()
+}
+
+/// Lets a client that is still sending receive an error: see [`throw_away`]. The error does not wait for the rest.
+pub(crate) fn discard_rest(mut parts: BodyDataStream) {
+    if declared_length(&parts) <= THROWN_AWAY_MAX as u64 {
+        tokio::spawn(async move { in_time(throw_away(&mut parts, THROWN_AWAY_MAX)).await });
+    }
 }
 
 async fn in_time<T>(arriving: impl Future<Output = Result<T, axum::Error>>) -> Result<T, Problem> {

@@ -38,12 +38,17 @@ pub(crate) struct CatchUpSkipped {
 }
 
 pub(crate) const SKIP_CATCH_UP: Doc = Doc::new("skipCatchUp", "Let a restored node deliver and grant bookings without catching up")
-    .details("Use this when no other office is reachable. The node may resend erased text or double-book a resource.");
+    .details("Use this when no other office is reachable. The node may resend erased text or double-book a resource. Fails while the log lacks this office's admission.");
 
 pub(crate) async fn skip_catch_up(
     app: AppState,
 ) -> Result<(Option<Extension<Did>>, Json<CatchUpSkipped>), Problem> {
     let skipped = is_catching_up(&app).await?;
+    if skipped && !app.handle.status().await?.members.iter().any(|member| member.this) {
+        return Err(Problem::unavailable(
+            "this node's log does not have its office yet, so nothing can resume; let it sync with another office, or restore a backup",
+        ));
+    }
     app.handle.ask(SkipCatchUp).await?;
     let done = skipped.then(|| audit::did("skipped catching up after a restore"));
     Ok((done, Json(CatchUpSkipped { skipped })))

@@ -78,9 +78,15 @@ pub(crate) async fn upload(
 ) -> Result<Created<Json<Document>>, Problem> {
     let result = receive(&app, name, &mut content).await;
     if result.as_ref().is_err_and(|problem| problem.status() != StatusCode::REQUEST_TIMEOUT) {
-        body::discard_rest(&mut content).await;
+        body::discard_rest(content);
     }
     Ok(Created(Json(result?)))
+}
+
+fn too_large(name: &str) -> Problem {
+    let limit = DOCUMENT_BYTES_MAX >> 20;
+    let detail = format!("a document can have at most {limit} MiB; compress or split {name:?}");
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
 }
 
 /// Writes an upload to the disk piece by piece, and stores it under its hash.
@@ -90,6 +96,9 @@ async fn receive(
     content: &mut BodyDataStream,
 ) -> Result<Document, Problem> {
     Document::check_name("name", &name)?;
+    if body::declared_length(content) > DOCUMENT_BYTES_MAX {
+        return Err(too_large(&name));
+    }
     let active = app.handle.ask(DescribeNode).await?.level.active;
     if active < FEATURE.level {
         app.handle.ask(CheckAdmission).await?;
@@ -105,11 +114,7 @@ async fn receive(
         let (piece, is_last) = body::read_piece(content, BUFFER_BYTES).await?;
         size += piece.len() as u64;
         if size > DOCUMENT_BYTES_MAX {
-            let detail = format!(
-                "a document can have at most {} MiB; compress or split {name:?}",
-                DOCUMENT_BYTES_MAX >> 20
-            );
-            return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail));
+            return Err(too_large(&name));
         }
 
         // The file moves to a blocking thread for the write, and comes back.

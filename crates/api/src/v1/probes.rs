@@ -158,11 +158,7 @@ fn of_network(status: &NodeSummary) -> Vec<Metric> {
 
 /// One series for each other office, even if it has two keys or a namesake.
 fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
-    const BEHIND: &str = "Local entries that a member has not acknowledged.";
-    const CONNECTED: &str = "Whether a member is reachable, directly or through a peer.";
-
-    let mut behind = Vec::new();
-    let mut connected = Vec::new();
+    let mut groups: [Vec<Metric>; MEMBER_METRICS] = Default::default();
     let mut names = Vec::new();
     for office in offices {
         let keys = members.iter().filter(|member| office.has_key(&member.office));
@@ -176,15 +172,38 @@ fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
         };
         names.push(&office.name);
 
-        let gauge = |name, help, value: f64| Metric {
-            labels: vec![("office", label.clone())],
-            ..Metric::gauge(name, help, value)
-        };
-        behind.push(gauge("fasti_member_behind_entries", BEHIND, member.behind as f64));
-        connected.push(gauge("fasti_member_connected", CONNECTED, f64::from(member.connected)));
+        for (group, metric) in groups.iter_mut().zip(of_member(member)) {
+            group.push(Metric { labels: vec![("office", label.clone())], ..metric });
+        }
     }
-    behind.extend(connected);
-    behind
+    groups.into_iter().flatten().collect()
+}
+
+const MEMBER_METRICS: usize = 4;
+
+fn of_member(member: &MemberStatus) -> [Metric; MEMBER_METRICS] {
+    [
+        Metric::gauge(
+            "fasti_member_behind_entries",
+            "Local entries that a member is known not to have acknowledged.",
+            member.behind as f64,
+        ),
+        Metric::gauge(
+            "fasti_member_ahead",
+            "Whether a member has entries that this node lacks.",
+            f64::from(member.ahead),
+        ),
+        Metric::gauge(
+            "fasti_member_connected",
+            "Whether a member is reachable, directly or through other offices.",
+            f64::from(member.connected),
+        ),
+        Metric::gauge(
+            "fasti_member_stalled",
+            "Whether the direct link with a member keeps breaking.",
+            f64::from(member.stalled),
+        ),
+    ]
 }
 
 /// The metrics of all subscriptions, grouped by metric, because the text format requires that.

@@ -78,7 +78,7 @@ pub mod log {
 /// The released items of [`fasti_replication::gossip::message`].
 pub mod message {
     pub use fasti_replication::gossip::message::{
-        FrameError, LINES_PER_FRAME, Line, Message, Part, WIRE, Witnesses,
+        FrameError, LINES_PER_FRAME, Line, Message, Part, Route, WIRE, Witnesses,
     };
 }
 

@@ -16,6 +16,8 @@ pub struct Config {
     pub network: NetworkId,
     /// The office's key.
     pub signer: Signer,
+    /// The office's name, which its status shows while the log does not name it.
+    pub name: String,
     /// Fresh random bytes at each start.
     pub seed: [u8; 32],
     /// The program's version, which other members see.
@@ -39,6 +41,7 @@ impl Config {
         Self {
             network,
             signer,
+            name: String::new(),
             seed,
             version: Presence::own_version(),
             bootstrap: BTreeMap::new(),

@@ -61,6 +61,8 @@ pub(crate) struct Dispatcher<'a> {
     pub(super) introductions: &'a mut Introductions,
     /// The member that a joining node awaits its admission from.
     pub(super) sponsor: Option<OfficeId>,
+    /// See [`Config::name`](super::Config::name).
+    pub(super) configured_name: &'a str,
     pub(super) now: Now,
 }
 

@@ -37,8 +37,18 @@ impl Core {
     /// # Errors
     /// [`OpenError`]
     pub fn open(config: Config, disk: Arc<dyn Disk>, now: Now) -> Result<Self, OpenError> {
-        let Config { network, signer, seed, version, bootstrap, verifier, room, rules, level } =
-            config;
+        let Config {
+            network,
+            signer,
+            name,
+            seed,
+            version,
+            bootstrap,
+            verifier,
+            room,
+            rules,
+            level,
+        } = config;
         let mut rng = Rng(fold_seed(&seed));
         // Separate streams, so that deliveries and receipts do not change the rest of a simulated run.
         let outbox_seed = !rng.0;
@@ -82,6 +92,7 @@ impl Core {
             notes: Notes::default(),
             has_urgent_input: true,
             last_news_version: None,
+            configured_name: name,
             key_expiry_due: now.monotonic.after(idempotency::EXPIRE_EVERY),
             rng,
         };

@@ -88,15 +88,22 @@ pub struct MemberStatus {
     /// Whether it is this node.
     #[serde(rename = "self")]
     pub this: bool,
-    /// Whether it is reachable, directly or through a peer. True for this node.
+    /// Whether it is reachable, directly or through other offices. True for this node.
     pub connected: bool,
+    /// Whether the direct link with it keeps breaking. This stays true while `connected` alternates.
+    #[serde(default)]
+    pub stalled: bool,
     /// Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
+    /// For this node: whether it has a working link, and no reachable office is `ahead`.
     #[serde(default)]
     pub up_to_date: bool,
     /// Whether it has acknowledged every entry that this node holds.
     pub acknowledged: bool,
-    /// The number of entries that it has not acknowledged.
+    /// The number of entries that it is known not to have acknowledged. It is 0 if this node must catch up to tell.
     pub behind: u64,
+    /// Whether it has entries that this node lacks.
+    #[serde(default)]
+    pub ahead: bool,
     /// The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
     /// it can be a minute too early.
     pub last_seen: Option<i64>,

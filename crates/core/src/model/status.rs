@@ -77,6 +77,9 @@ pub struct NodeSummary {
     pub clock: Option<ClockView>,
     /// The directly connected offices.
     pub peers: Vec<OfficeId>,
+    /// The offices whose direct links keep breaking. A new node has these before it has `members`.
+    #[serde(default)]
+    pub stalled_peers: Vec<OfficeId>,
     /// Whether the network has other offices and none is reachable. This node's data may then be outdated.
     #[serde(default)]
     pub isolated: bool,
@@ -108,6 +111,15 @@ pub struct NodeSummary {
 }
 
 impl NodeSummary {
+    /// The names of [`Self::stalled_peers`]. A new node knows only their keys.
+    pub fn stalled_names(&self) -> Vec<String> {
+        let name = |office: &OfficeId| {
+            let member = self.members.iter().find(|member| member.office == *office);
+            member.map_or_else(|| office.to_string(), |member| member.name.clone())
+        };
+        self.stalled_peers.iter().map(name).collect()
+    }
+
     /// Describes each peer whose clock differs from this node's.
     pub fn clock_differences(&self) -> Vec<String> {
         let describe =

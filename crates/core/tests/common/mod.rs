@@ -180,6 +180,7 @@ fn kind(message: &Message) -> &'static str {
         Message::Notices { .. } => "notices",
         Message::Poll(_) => "poll",
         Message::Clocks(_) => "clocks",
+        Message::Routes(_) => "routes",
         Message::Reply { .. } => "reply",
         Message::AskPresent { .. } | Message::Present { .. } => "present",
     }

@@ -131,7 +131,10 @@ fn the_released_requests_give_the_same_answers_without_the_later_fields() {
         value
     };
     let members = world.ask(hub, DescribeMembers).unwrap().into_iter().map(|member| {
-        without(json!(member), &["up_to_date", "duplicate", "unused_key", "clock_ahead"])
+        without(
+            json!(member),
+            &["up_to_date", "duplicate", "unused_key", "clock_ahead", "stalled", "ahead"],
+        )
     });
     let members = Value::from_iter(members);
     assert_eq!(json!(world.ask(hub, Members).unwrap()), members);
@@ -140,6 +143,6 @@ fn the_released_requests_give_the_same_answers_without_the_later_fields() {
     status["members"] = members;
     assert_eq!(
         json!(world.status(hub)),
-        without(status, &["isolated", "last_contact", "disputes"])
+        without(status, &["isolated", "last_contact", "disputes", "stalled_peers"])
     );
 }

@@ -6,5 +6,6 @@ mod garbage;
 mod hostile;
 mod hub;
 mod large_network;
+mod monitors;
 mod scenarios;
 mod vectors;

@@ -109,14 +109,13 @@ impl Contacts {
 }
 
 impl Gossip {
-    /// In a mesh, a peer's message also counts for the offices to which that peer has links, because it forwards their changes.
+    /// In a mesh, a peer's message also counts for the offices that the peer reaches, because it forwards their changes.
     /// A peer that lacks an office's admission cannot report that it has no link to it.
     pub(super) fn note_contacts_through(&mut self, replica: &Replica, peer: &OfficeId, now: Now) {
         if !self.overlay.mesh {
             return;
         }
-        let unlinked = self.peers.get(peer).and_then(|peer| peer.unlinked.as_ref());
-        let Some(unlinked) = unlinked else { return };
+        let Some(state) = self.peers.get(peer) else { return };
 
         let graph = replica.graph();
         let known = OnceCell::new();
@@ -125,10 +124,12 @@ impl Gossip {
             let member = replica.roster().member(office);
             member.is_some_and(|member| member.admissions().all(|at| graph.is_in(at, known)))
         };
-        let linked = self.overlay.neighbours.iter().filter(|office| {
-            !unlinked.contains(office) && !self.peers.contains_key(office) && has_admission(office)
+        let reached = self.overlay.neighbours.iter().filter(|office| {
+            state.path_to(office).is_some()
+                && !self.peers.contains_key(office)
+                && has_admission(office)
         });
-        for office in Vec::from_iter(linked.copied()) {
+        for office in Vec::from_iter(reached.copied()) {
             self.contacts.note(office, now.wall, now);
         }
     }

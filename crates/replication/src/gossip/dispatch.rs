@@ -43,7 +43,9 @@ impl Gossip {
                 self.note_boot(from, boot);
                 self.contacts.note_boot(from, boot, now.wall);
                 self.note_contacts_through(replica, &from, now);
-                if replica.roster().member(&from).is_some() && self.clocks.heard(from, time) {
+                // A new node is greeted before it has the member list, and its next greeting can be minutes away.
+                let is_witness = replica.is_newcomer() || replica.roster().member(&from).is_some();
+                if is_witness && self.clocks.heard(from, time) {
                     // Its clock was set, so it has discarded this node's offset.
                     self.send_hello(replica, vec![from]);
                 }
@@ -81,6 +83,12 @@ impl Gossip {
                 peer.unlinked = Some(unlinked.into_iter().take(MESH_MAX).collect());
                 self.handle_notices(replica, now, from, notices);
                 self.note_contacts_through(replica, &from, now);
+                self.report_routes();
+            }
+            Message::Routes(routes) => {
+                self.handle_routes(from, routes);
+                self.note_contacts_through(replica, &from, now);
+                self.report_routes();
             }
             Message::Poll(notice) => self.handle_poll(replica, now, from, notice),
             Message::Reply { author, notice, .. } if author == self.office => {
@@ -98,6 +106,7 @@ impl Gossip {
 
     /// Forgets what a peer was known to hold if it has restarted, because it may have lost state. Its penalties stay.
     fn note_boot(&mut self, from: OfficeId, boot: u64) {
+        self.stalls.note_boot(&from, boot);
         if let Some(peer) = self.peers.get_mut(&from)
             && peer.boot != Some(boot)
         {

@@ -142,8 +142,7 @@ impl Gossip {
             return false;
         }
 
-        let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
-        offers.all(|line| replica.graph().index(&line.hash).is_some())
+        !self.peers.keys().any(|peer| self.has_offer_from(replica, peer))
     }
 
     /// The offices for which an erasure still waits.

@@ -135,6 +135,18 @@ pub enum Message {
     },
     /// The recipient's clock differs from the sender's. Only for peers that advertise support.
     Clocks(Witnesses),
+    /// The offices that the sender reaches through others, and the recipient may not. It replaces the previous list. Only for
+    /// peers that advertise support.
+    Routes(Vec<Route>),
+}
+
+/// A chain of links from a node to an office with which it has none.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Route {
+    /// The office at the far end.
+    pub to: OfficeId,
+    /// The offices in between, starting with the node's peer.
+    pub via: Vec<OfficeId>,
 }
 
 /// Why a frame could not be read.

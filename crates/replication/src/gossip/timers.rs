@@ -78,6 +78,8 @@ impl Gossip {
         let jitter = self.rng.below(HEARTBEAT / 5);
         self.heartbeat_due = now.monotonic.after(HEARTBEAT - HEARTBEAT / 10 + jitter);
         self.seek_links(replica);
+        // The members may have changed.
+        self.report_routes();
         self.polls.expire(replica.roster().members().len(), now.monotonic);
         self.compare_with_next(replica);
         self.ask_for_bodies(replica);

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `+zone.America/Denver` | The office's time zone |
 //! | `+unset` | That zone is UTC only because the office has set none. |
+//! | `+routes` | The node reads its peers' routes. |
 //! | `+clocks` | The node reads reports on its clock. |
 //! | `+selections` | See [`Presence::supports_selections`]. |
 //! | `+tzdb.2025b` | The version of its time zone database |
@@ -33,11 +34,11 @@ impl Presence {
         format!("{version}{TZDB_TAG}{tzdb}")
     }
 
-    /// This release's version, with the tags `+clocks` and [`SELECTIONS_TAG`].
+    /// This release's version, with the tags `+routes`, `+clocks` and [`SELECTIONS_TAG`].
     ///
     /// Internal: outside the compatibility promise.
     pub fn own_version() -> String {
-        format!("{}{CLOCKS_TAG}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
+        format!("{}{ROUTES_TAG}{CLOCKS_TAG}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
     }
 
     /// Adds the office's IANA time zone to a program version, before its other tags.
@@ -77,6 +78,11 @@ impl Presence {
         self.version.split('+').any(|tag| tag == &CLOCKS_TAG[1..])
     }
 
+    /// Whether the node reads its peers' routes.
+    pub(crate) fn supports_routes(&self) -> bool {
+        self.version.split('+').any(|tag| tag == &ROUTES_TAG[1..])
+    }
+
     /// Whether the node knows that a decision can leave earlier edits unreviewed.
     ///
     /// Internal: outside the compatibility promise.
@@ -89,7 +95,10 @@ impl Presence {
         let version = Level::untag(&self.version).0;
         let version = version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version);
         let version = version.split_once(ZONE_TAG).map_or(version, |(version, _)| version);
-        version.trim_end_matches(SELECTIONS_TAG).trim_end_matches(CLOCKS_TAG)
+        version
+            .trim_end_matches(SELECTIONS_TAG)
+            .trim_end_matches(CLOCKS_TAG)
+            .trim_end_matches(ROUTES_TAG)
     }
 
     /// The version of the time zone database, such as `2025b`. Fasti 0.1 does not report it.
@@ -101,6 +110,7 @@ impl Presence {
 const TZDB_TAG: &str = "+tzdb.";
 const ZONE_TAG: &str = "+zone.";
 const UNSET_TAG: &str = "+unset";
+const ROUTES_TAG: &str = "+routes";
 const CLOCKS_TAG: &str = "+clocks";
 
 /// The tag of [`Presence::supports_selections`].

@@ -5,7 +5,7 @@
   type State = keyof typeof t.states;
   let { state }: { state: State } = $props();
   const GOOD: State[] = ['active', 'linked', 'holds'];
-  const BAD: State[] = ['failing', 'testFailed', 'gone', 'dead', 'away'];
+  const BAD: State[] = ['failing', 'testFailed', 'gone', 'dead', 'away', 'stalled'];
 </script>
 
 <span class="badge" class:good={GOOD.includes(state)} class:bad={BAD.includes(state)}>{t.states[state]}</span>

@@ -13,8 +13,10 @@
     if (live.state === 'lost') return ['warning', t.states.away];
     // A cached status says nothing about the present.
     if (!status || askedAt === 0 || problem) return ['', t.sync.unknown];
+    if (status.stalled_peers.length > 0) return ['warning', t.states.stalled];
     if (status.isolated) return ['warning', t.sync.isolated];
-    if (status.awaited + status.unverified + status.merging > 0) return ['', t.sync.syncing];
+    const isLagging = status.members.some((member) => member.connected && member.ahead);
+    if (isLagging || status.awaited + status.unverified + status.merging > 0) return ['', t.sync.syncing];
     const others = status.members.filter((member) => !member.self && !member.unused_key);
     const online = others.filter((member) => member.connected).length;
     if (others.length === 0) return ['', t.sync.alone];

@@ -52,7 +52,7 @@ export function officesOf(status: Status, subscriptions: Subscription[]): Office
       id: member.office,
       name: member.name,
       isSelf: member.self,
-      isOnline: member.connected,
+      isOnline: member.connected && !member.stalled,
       ...presenceOf(member, status, holds),
       reasons: reasonsOf(member, status),
       holds,
@@ -63,11 +63,14 @@ export function officesOf(status: Status, subscriptions: Subscription[]): Office
 }
 
 function presenceOf(member: Member, { isolated }: Status, holds: boolean | undefined): { tone: Tone; state: string } {
+  // This comes first, because a stalling link is down half of the time.
+  if (member.stalled) return { tone: 'bad', state: t.states.stalled };
   // An isolated office cannot tell whether the others are running.
   if (isolated) return member.self ? { tone: 'bad', state: words.cutOff } : { tone: 'unknown', state: t.sync.unknown };
   if (!member.connected) return { tone: 'bad', state: t.states.away };
   if (member.duplicate) return { tone: 'bad', state: words.duplicate };
   if (holds !== undefined) return holds ? { tone: 'good', state: words.received } : { tone: 'waiting', state: words.noReceipt };
+  if (member.ahead) return { tone: 'plain', state: t.states.ahead };
   return member.up_to_date ? { tone: 'plain', state: t.states.holds } : { tone: 'waiting', state: t.sync.syncing };
 }
 
@@ -75,6 +78,7 @@ function reasonsOf(member: Member, status: Status): string[] {
   const contact = (time: number | null) => (time === null ? words.neverSeen : words.lastSeen(atMoment(time)));
   if (member.self) return status.isolated ? [contact(status.last_contact)] : [];
   const behind = member.behind > 0 ? [t.network.behind(member.behind)] : [];
+  if (member.stalled) return [...behind, words.stallHint];
   if (member.connected) return [...behind, ...(status.peers.includes(member.office) ? [] : [words.relayed])];
   const error = status.topology?.dial_errors[member.office];
   return [contact(member.last_seen), ...behind, ...(error ? [words.dialError(error)] : [])];

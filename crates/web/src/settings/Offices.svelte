@@ -38,7 +38,12 @@
     await confirmRemoval(name, path, `${t.network.sure(name)} ${affected} ${connected ? '' : t.network.losesChanges}`);
   }
 
-  const stateOf = (member: Member) => (member.self ? 'self' : member.connected ? 'linked' : 'away');
+  function stateOf(member: Member) {
+    if (member.self) return 'self';
+    if (member.stalled) return 'stalled';
+    return member.connected ? 'linked' : 'away';
+  }
+
   const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
   const mayEdit = $derived(login.isOperator && isAdmin && (status.value?.level.active ?? 0) >= 2);
   const mayRemove = (member: Member) => !member.self && (member.may?.includes('remove') ?? false);
@@ -80,7 +85,7 @@
               {#if !member.self && !member.connected && member.last_seen !== null}
                 <time class="quiet" datetime={new Date(member.last_seen).toISOString()} title={atMoment(member.last_seen)}>{ago(member.last_seen)}</time>
               {/if}
-              {#if member.behind > 0}{t.network.behind(member.behind)}{:else if member.up_to_date && !member.self}<State state="holds" />{:else if !member.connected}<span class="badge">{t.sync.unknown}</span>{/if}
+              {#if member.behind > 0}{t.network.behind(member.behind)}{:else if member.ahead}<State state="ahead" />{:else if member.up_to_date && !member.self}<State state="holds" />{:else if !member.connected}<span class="badge">{t.sync.unknown}</span>{/if}
             </td>
             {#if mayEdit || now.members.some(mayRemove)}
               <td>

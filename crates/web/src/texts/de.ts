@@ -451,6 +451,8 @@ const de: Texts = {
     self: 'Dieses Amt',
     linked: 'Online',
     away: 'Offline',
+    stalled: 'Verbindung bricht ständig ab',
+    ahead: 'Hat neuere Änderungen',
     holds: 'Aktuell',
   },
   systems: {

@@ -418,6 +418,8 @@ const en = {
     self: 'This office',
     linked: 'Online',
     away: 'Offline',
+    stalled: 'Connection keeps breaking',
+    ahead: 'Has newer changes',
     holds: 'Up to date',
   },
   systems: {

@@ -451,6 +451,8 @@ const es: Texts = {
     self: 'Esta oficina',
     linked: 'En línea',
     away: 'Sin conexión',
+    stalled: 'La conexión se corta a menudo',
+    ahead: 'Tiene cambios más recientes',
     holds: 'Al día',
   },
   systems: {

@@ -451,6 +451,8 @@ const fr: Texts = {
     self: 'Ce bureau',
     linked: 'En ligne',
     away: 'Hors ligne',
+    stalled: 'Connexion instable',
+    ahead: 'A des modifications plus récentes',
     holds: 'À jour',
   },
   systems: {

@@ -136,10 +136,13 @@ impl Handler<DescribeNode> for Dispatcher<'_> {
         let deliveries = self.outbox.count();
         let retention = self.upkeep.retention_status(self.log, self.calendars);
         let local = (deliveries, retention);
-        Ok(NodeSummary {
-            disputes: self.introductions.disputes.view(self.log, self.gossip, self.now.wall),
-            ..views::status(self.log, self.calendars, self.gossip, actor, self.now.wall, local)
-        })
+        let mut status =
+            views::status(self.log, self.calendars, self.gossip, actor, self.now.wall, local);
+        status.disputes = self.introductions.disputes.view(self.log, self.gossip, self.now.wall);
+        if status.name.is_empty() {
+            status.name = self.configured_name.to_owned();
+        }
+        Ok(status)
     }
 }
 

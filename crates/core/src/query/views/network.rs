@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::actor::Actor;
-use fasti_base::ids::OfficeId;
+use fasti_base::ids::{Digest, EntryHash, OfficeId};
 use fasti_base::person::UserRole;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::{Graph, Index};
@@ -89,22 +89,21 @@ pub(crate) fn members(
     actor: &Actor,
     wall: i64,
 ) -> Vec<MemberStatus> {
-    let digest = log.graph().digest();
-    let heads: BTreeSet<_> = log.graph().heads().into_iter().collect();
-    let has_all = |ack: &Acknowledgement| {
-        ack.digest == digest || heads.iter().all(|head| ack.heads.contains(head))
-    };
+    let is_fetching = gossip.peers().any(|peer| gossip.has_offer_from(log, &peer));
+    let frontier = Frontier::of(log.graph());
 
     let mut members = Vec::new();
     for (office, member) in log.roster().members() {
         let is_this = *office == log.office();
         let ack = gossip.acknowledgment(office);
-        let behind = match &ack {
-            _ if is_this => 0,
-            Some(ack) if has_all(ack) => 0,
-            Some(ack) => count_missing(log.graph(), ack),
-            None => u64::from(log.graph().len()),
-        };
+        let coverage = if is_this { Coverage::default() } else { frontier.coverage(ack.as_ref()) };
+        let ahead = coverage.has_unknown_heads || gossip.has_offer_from(log, office);
+        // Unknown is not missing. Entries that this node lacks may descend from all of its own, and a new node gets the
+        // log before the acknowledgments.
+        let awaits_ack = ack.is_none() && is_fetching;
+        let behind = if ahead || awaits_ack { 0 } else { coverage.uncovered };
+        let acknowledged = coverage.uncovered == 0;
+
         let connected = is_this
             || gossip.is_in_touch(office)
             || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall));
@@ -123,9 +122,11 @@ pub(crate) fn members(
             roles: member.roles.clone(),
             this: is_this,
             connected,
-            up_to_date: connected && behind == 0,
-            acknowledged: behind == 0,
+            stalled: gossip.is_stalled(office),
+            up_to_date: connected && acknowledged,
+            acknowledged,
             behind,
+            ahead,
             last_seen: if is_this { Some(wall) } else { gossip.contacts.last(office) },
             duplicate: gossip.contacts.is_duplicate(office, wall) || writes_elsewhere,
             unused_key: log.is_unused_key(office),
@@ -136,7 +137,24 @@ pub(crate) fn members(
             shared_ticket: member.shared_ticket,
         });
     }
+
+    let is_current = is_up_to_date(log, gossip, &members);
+    if let Some(own) = members.iter_mut().find(|member| member.this) {
+        own.up_to_date = is_current;
+    }
     members
+}
+
+/// Whether this node would hear of new entries, and knows of none that it has yet to fetch.
+fn is_up_to_date(log: &Replica, gossip: &Gossip, members: &[MemberStatus]) -> bool {
+    let is_alone = members.iter().all(|member| member.this || log.is_own_key(&member.office));
+    if is_alone {
+        return true;
+    }
+
+    let has_working_link = gossip.peers().any(|peer| !gossip.is_stalled(&peer));
+    let is_lagging = members.iter().any(|member| member.connected && member.ahead);
+    has_working_link && !is_lagging
 }
 
 fn member_actions(log: &Replica, actor: &Actor, is_this_office: bool) -> Option<Vec<Act>> {
@@ -151,11 +169,45 @@ fn member_actions(log: &Replica, actor: &Actor, is_this_office: bool) -> Option<
     )
 }
 
-/// The number of this node's entries that an acknowledgment does not cover.
-fn count_missing(graph: &Graph, ack: &Acknowledgement) -> u64 {
-    let heads: BTreeSet<Index> = ack.heads.iter().filter_map(|head| graph.index(head)).collect();
-    let held: u32 = graph.clock(heads).into_values().sum();
-    u64::from(graph.len() - held)
+/// This node's latest entries, for comparison with acknowledgments.
+struct Frontier<'a> {
+    graph: &'a Graph,
+    digest: Digest,
+    heads: Vec<EntryHash>,
+}
+
+/// How an acknowledgment compares with this node's entries.
+#[derive(Default)]
+struct Coverage {
+    /// The number of entries that are not ancestors of its known heads.
+    uncovered: u64,
+    /// Whether it names entries that this node lacks.
+    has_unknown_heads: bool,
+}
+
+impl<'a> Frontier<'a> {
+    fn of(graph: &'a Graph) -> Self {
+        Self { graph, digest: graph.digest(), heads: graph.heads() }
+    }
+
+    fn coverage(&self, ack: Option<&Acknowledgement>) -> Coverage {
+        let graph = self.graph;
+        let Some(ack) = ack else {
+            return Coverage { uncovered: u64::from(graph.len()), has_unknown_heads: false };
+        };
+        if ack.digest == self.digest {
+            return Coverage::default();
+        }
+
+        let known: Vec<Index> = ack.heads.iter().filter_map(|head| graph.index(head)).collect();
+        let has_unknown_heads = known.len() < ack.heads.len();
+        if self.heads.iter().all(|head| ack.heads.contains(head)) {
+            return Coverage { uncovered: 0, has_unknown_heads };
+        }
+
+        let covered: u32 = graph.clock(known).into_values().sum();
+        Coverage { uncovered: u64::from(graph.len() - covered), has_unknown_heads }
+    }
 }
 
 /// The age in milliseconds of the oldest entry that an acknowledgment lacks.
@@ -221,6 +273,7 @@ pub(crate) fn status(
         level: levels::view(log, gossip),
         clock: gossip.clocks.view(),
         peers: gossip.peers().collect(),
+        stalled_peers: gossip.stalled_peers().collect(),
         members,
         conflicts: 0,
         to_decide: 0,

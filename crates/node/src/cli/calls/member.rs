@@ -153,7 +153,9 @@ pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
 pub(crate) fn roster(members: &[MemberStatus]) -> String {
     let now = Timestamp::now();
     let names = ["NAME", "ROLES", "CONNECTION", "SYNC", "LAST SEEN", "VERSION", "OFFICE"];
-    let mut text = table(names, members.iter().map(|member| row(member, now)).collect());
+    let is_lagging = members.iter().any(|member| member.connected && member.ahead);
+    let rows = members.iter().map(|member| row(member, is_lagging, now));
+    let mut text = table(names, rows.collect());
     for name in duplicate_names_in_use(members) {
         text += &format!(
             "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME\n"
@@ -172,18 +174,26 @@ pub(super) fn roles(roles: &[Role]) -> String {
     roles.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
-fn row(member: &MemberStatus, now: Timestamp) -> [Cell; 7] {
+/// How a member's entries compare with this node's. `is_lagging` means that this node has entries to fetch.
+fn sync_state(member: &MemberStatus, is_lagging: bool) -> Cell {
+    match member {
+        MemberStatus { this: true, .. } if is_lagging => styled("catching up", YELLOW),
+        MemberStatus { this: true, up_to_date: false, .. } => styled("unknown", YELLOW),
+        MemberStatus { ahead: true, .. } => cell("ahead of this node"),
+        MemberStatus { connected: true, acknowledged: true, .. } => styled("up to date", GREEN),
+        MemberStatus { unused_key: true, .. } => cell(""),
+        MemberStatus { behind: 0, .. } => styled("unknown", YELLOW),
+        MemberStatus { behind, .. } => styled(format!("{behind} behind"), YELLOW),
+    }
+}
+
+fn row(member: &MemberStatus, is_lagging: bool, now: Timestamp) -> [Cell; 7] {
     let connection = match (member.this, member.connected) {
         (true, _) => cell("this node"),
+        (false, _) if member.stalled => styled("stalling", RED),
         (false, true) => styled("connected", GREEN),
         (false, false) if member.unused_key => cell("new key, awaits a restart"),
         (false, false) => styled("offline", YELLOW),
-    };
-    let sync = match (member.behind, member.connected) {
-        (0, true) => styled("up to date", GREEN),
-        _ if member.unused_key => cell(""),
-        (0, false) => styled("unknown", YELLOW),
-        (behind, _) => styled(format!("{behind} behind"), YELLOW),
     };
     let seen = match member.last_seen {
         _ if member.this => "now".into(),
@@ -198,7 +208,7 @@ fn row(member: &MemberStatus, now: Timestamp) -> [Cell; 7] {
         name,
         cell(roles(&member.roles)),
         connection,
-        sync,
+        sync_state(member, is_lagging),
         cell(seen),
         cell(member.version.as_deref().unwrap_or("?")),
         cell(member.office.to_string()),

@@ -81,6 +81,13 @@ fn network(node: &NodeSummary) -> Vec<Fact> {
     if let Some(warning) = isolation(node) {
         facts.push(("contact", styled(warning + ": fasti doctor", RED)));
     }
+    if !node.stalled_peers.is_empty() {
+        let names = node.stalled_names().join(", ");
+        facts.push((
+            "stalling",
+            styled(format!("links keep breaking with {names}: fasti doctor"), RED),
+        ));
+    }
     for dispute in &node.disputes {
         let text = format!(
             "{} follows a revoked key of {}: fasti doctor",
@@ -134,8 +141,12 @@ fn privacy(node: &NodeSummary) -> Option<Fact> {
 fn catching_up(node: &NodeSummary, services: &Services) -> Vec<Fact> {
     let mut facts = Vec::new();
     if services.catching_up {
-        let text = "deliveries and booking grants wait for a sync with another office; if none is reachable: \
-                    fasti restore --skip-catch-up";
+        let has_admission = node.members.iter().any(|member| member.this);
+        let remedy =
+            if has_admission { "fasti restore --skip-catch-up" } else { "restore a backup" };
+        let text = format!(
+            "deliveries and booking grants wait for a sync with another office; if none is reachable: {remedy}"
+        );
         facts.push(("restored", styled(text, YELLOW)));
     }
     if node.awaited > 0 {
