@@ -1469,10 +1469,16 @@ export interface components {
             roles: components["schemas"]["Role"][];
             /** @description Whether it is this node. */
             self: boolean;
-            /** @description Whether it is reachable, directly or through a peer. True for this node. */
+            /** @description Whether it is reachable, directly or through other offices. True for this node. */
             connected: boolean;
             /**
+             * @description Whether the direct link with it keeps breaking. This stays true while `connected` alternates.
+             * @default false
+             */
+            stalled: boolean;
+            /**
              * @description Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
+             *     For this node: whether it has a working link, and no reachable office is `ahead`.
              * @default false
              */
             up_to_date: boolean;
@@ -1480,9 +1486,14 @@ export interface components {
             acknowledged: boolean;
             /**
              * Format: int64
-             * @description The number of entries that it has not acknowledged.
+             * @description The number of entries that it is known not to have acknowledged. It is 0 if this node must catch up to tell.
              */
             behind: number;
+            /**
+             * @description Whether it has entries that this node lacks.
+             * @default false
+             */
+            ahead: boolean;
             /**
              * Format: int64
              * @description The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
@@ -2823,10 +2834,16 @@ export interface components {
             roles: components["schemas"]["Role"][];
             /** @description Whether it is this node. */
             self: boolean;
-            /** @description Whether it is reachable, directly or through a peer. True for this node. */
+            /** @description Whether it is reachable, directly or through other offices. True for this node. */
             connected: boolean;
             /**
+             * @description Whether the direct link with it keeps breaking. This stays true while `connected` alternates.
+             * @default false
+             */
+            stalled: boolean;
+            /**
              * @description Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
+             *     For this node: whether it has a working link, and no reachable office is `ahead`.
              * @default false
              */
             up_to_date: boolean;
@@ -2834,9 +2851,14 @@ export interface components {
             acknowledged: boolean;
             /**
              * Format: int64
-             * @description The number of entries that it has not acknowledged.
+             * @description The number of entries that it is known not to have acknowledged. It is 0 if this node must catch up to tell.
              */
             behind: number;
+            /**
+             * @description Whether it has entries that this node lacks.
+             * @default false
+             */
+            ahead: boolean;
             /**
              * Format: int64
              * @description The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
@@ -4536,6 +4558,8 @@ export interface components {
             clock: components["schemas"]["Clock"] | null;
             /** @description The directly connected offices. */
             peers: components["schemas"]["Id"][];
+            /** @description The offices whose direct links keep breaking. A new node has these before it has `members`. */
+            stalled_peers: components["schemas"]["Id"][];
             /**
              * @description Whether the network has other offices and none is reachable. This node's data may then be outdated.
              * @default false

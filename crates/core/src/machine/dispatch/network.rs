@@ -9,7 +9,7 @@ use crate::model::all_into;
 use crate::model::command::{
     AcceptIntroduction, ActivateLevel, AddressNames, CheckAdmission, DescribeMembers, DescribeNode,
     EditMember, FormerAddresses, FormerMembers, Handled, Handler, Introduce, Links, Members,
-    NodeSummary, Offices, OwnKeys, ReplaceKey, SkipCatchUp, UnusedTickets,
+    Offices, OwnKeys, ReplaceKey, SkipCatchUp, UnusedTickets,
 };
 use crate::query::views;
 use crate::write::handlers::network::{levels, members};
