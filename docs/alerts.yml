@@ -36,6 +36,13 @@ groups:
         annotations:
           summary: "Database writes are failing at {{ $labels.instance }}"
           description: "The node's log has the errors. Check the disk and its free space."
+      - alert: FastiDocumentDamaged
+        # The node rebuilds the file within minutes, so no check fails.
+        expr: increase(fasti_automerge_network_rebuilds_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The node at {{ $labels.instance }} has rebuilt a damaged Automerge document"
+          description: "No data is lost. Check the disk and the memory, because the next damage may be in the database."
       - alert: FastiSystemDoesNotConfirm
         expr: last_over_time(fasti_deliveries_oldest_seconds[10m]) > 900
         for: 5m

@@ -104,6 +104,6 @@ pub use v1::report::{dated_text as dated_report_text, text as report_text};
 pub mod internal {
     pub use crate::handle::EngineEnd;
     pub use crate::handle::queue::QueuedCall;
-    pub use crate::network_document::{MemoryNetworkStore, NetworkStore};
+    pub use crate::network_document::{HeadsReport, MemoryNetworkStore, NetworkStore};
     pub use crate::network_keeper::NetworkKeeper;
 }

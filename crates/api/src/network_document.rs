@@ -2,16 +2,25 @@
 //!
 //! One thread derives it from the log (see `network_keeper`). A [`NetworkDocument`] sends jobs to that thread.
 
+mod comparison;
+mod condition;
+mod cost;
+pub(crate) mod memory;
 mod status;
 mod store;
 
-use std::sync::{Arc, mpsc};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Instant;
 
 use automerge::Automerge;
-use fasti_core::CommandError;
+use fasti_core::{CommandError, OfficeId};
 use tokio::sync::{oneshot, watch};
 
+use self::comparison::Comparison;
+pub use self::comparison::HeadsReport;
+pub(crate) use self::condition::{Condition, Refusal, SIZE_MAX, STEP_TIME_MAX};
+pub(crate) use self::cost::Amount;
 pub use self::status::{NetworkState, NetworkStatus};
 pub use self::store::{MemoryNetworkStore, NetworkStore};
 use crate::document::{SavedDocument, unavailable};
@@ -19,10 +28,13 @@ use crate::document::{SavedDocument, unavailable};
 /// A handle to the network's Automerge document. Cheap to clone.
 #[derive(Clone)]
 pub struct NetworkDocument {
-    pub(crate) jobs: mpsc::SyncSender<Job>,
+    jobs: mpsc::SyncSender<Job>,
     /// Sent when the document has new heads or a new ID. Each receiver counts as a connected client.
-    pub(crate) updates: Arc<watch::Sender<()>>,
-    pub(crate) status: watch::Receiver<NetworkStatus>,
+    updates: Arc<watch::Sender<()>>,
+    status: watch::Receiver<NetworkStatus>,
+    condition: watch::Sender<Condition>,
+    is_stuck: watch::Receiver<bool>,
+    comparison: Arc<Mutex<Comparison>>,
 }
 
 /// Why the node cannot provide the document now.
@@ -53,6 +65,18 @@ pub enum Unserved {
         /// The maximum number of operations.
         limit: u64,
     },
+    /// The process may not take the memory that the read needs.
+    #[error(
+        "this read needs about {} MiB of memory, and the node can spare {} MiB; give it more memory, or use another office",
+        needed.div_ceil(1 << 20),
+        available >> 20
+    )]
+    OutOfMemory {
+        /// An estimate, in bytes.
+        needed: u64,
+        /// In bytes.
+        available: u64,
+    },
     /// The log or the document's storage cannot be read, or the node has stopped.
     #[error(transparent)]
     Unavailable(CommandError),
@@ -63,6 +87,7 @@ pub(crate) struct Served<'a> {
     /// Without `automerge:`.
     pub(crate) id: &'a str,
     pub(crate) automerge: &'a mut Automerge,
+    pub(crate) amount: Amount,
 }
 
 /// A request to the document's thread.
@@ -93,8 +118,21 @@ pub(crate) enum Work {
 type Task = dyn FnOnce(Result<Served<'_>, Unserved>) + Send;
 
 impl NetworkDocument {
+    pub(crate) fn new(
+        jobs: mpsc::SyncSender<Job>,
+        updates: Arc<watch::Sender<()>>,
+        status: watch::Receiver<NetworkStatus>,
+        condition: watch::Sender<Condition>,
+        is_stuck: watch::Receiver<bool>,
+    ) -> Self {
+        Self { jobs, updates, status, condition, is_stuck, comparison: Arc::default() }
+    }
+
     /// The document's ID and heads after its last update, or why it has none. It never waits.
     pub fn status(&self) -> NetworkStatus {
+        if self.is_stuck() {
+            return NetworkStatus::new(NetworkState::Unavailable, Some(stuck().to_string()));
+        }
         self.status.borrow().clone()
     }
 
@@ -104,13 +142,49 @@ impl NetworkDocument {
     /// [`Unserved`]
     pub async fn save(&self) -> Result<SavedDocument, Unserved> {
         let (reply, result) = oneshot::channel();
-        self.send(Work::Save(reply), true);
-        result.await.map_err(|_| busy())?
+        self.ask(Work::Save(reply), true, result).await
     }
 
     /// Ends the document's thread. May block.
     pub fn stop(&self) {
         let _ = self.jobs.send(Job::Stop);
+    }
+
+    /// Internal: records the document that this office has derived, for the comparison with its peers.
+    #[doc(hidden)]
+    pub fn note_own_heads(&self, report: HeadsReport) {
+        self.comparison().note_own(report);
+    }
+
+    /// Internal: records the document that a peer has derived.
+    #[doc(hidden)]
+    pub fn note_peer_heads(&self, peer: OfficeId, report: HeadsReport) {
+        self.comparison().note_peer(peer, report, Instant::now());
+    }
+
+    /// The peers that have derived another document from the same entries.
+    pub(crate) fn differing_peers(&self) -> BTreeSet<OfficeId> {
+        self.comparison().differing(Instant::now())
+    }
+
+    pub(crate) fn condition(&self) -> Condition {
+        self.condition.borrow().clone()
+    }
+
+    /// Whether the document's thread has stopped making progress.
+    pub(crate) fn is_stuck(&self) -> bool {
+        *self.is_stuck.borrow()
+    }
+
+    /// Tells the operator of a read that was refused for lack of memory. Other reasons are ignored.
+    pub(crate) fn note_refusal(&self, reason: &Unserved) {
+        if let Unserved::OutOfMemory { .. } = reason {
+            self.condition.send_modify(|condition| {
+                condition.refused_reads += 1;
+                condition.last_refusal =
+                    Some(Refusal { at: Instant::now(), reason: reason.to_string() });
+            });
+        }
     }
 
     /// Like [`Self::status`], for a log with this many entries. If the document is behind, it catches up soon.
@@ -128,8 +202,7 @@ impl NetworkDocument {
     /// The current ID, without `automerge:`. It is known before the document is built.
     pub(crate) async fn id(&self) -> Result<String, Unserved> {
         let (reply, result) = oneshot::channel();
-        self.send(Work::Id(reply), true);
-        result.await.map_err(|_| busy())?
+        self.ask(Work::Id(reply), true, result).await
     }
 
     /// Runs work on the document's thread, after the document has caught up with the log.
@@ -160,14 +233,31 @@ impl NetworkDocument {
     ) -> Result<T, Unserved> {
         let (reply, result) = oneshot::channel();
         let task: Box<Task> = Box::new(move |served| drop(reply.send(served.map(work))));
-        self.send(Work::Run(task), needs_update);
-        result.await.map_err(|_| busy())?
+        self.ask(Work::Run(task), needs_update, result).await
     }
 
-    /// Queues a read. A full or closed queue drops it with its reply channel, so the receiver reports that error too.
-    fn send(&self, work: Work, needs_update: bool) {
+    /// Queues a read, and waits for its result for as long as the document's thread makes progress.
+    async fn ask<T>(
+        &self,
+        work: Work,
+        needs_update: bool,
+        result: oneshot::Receiver<Result<T, Unserved>>,
+    ) -> Result<T, Unserved> {
+        // A full or closed queue drops the read with its reply channel, so the receiver reports that error too.
         let read = Read { work, needs_update, queued: Instant::now() };
         let _ = self.jobs.try_send(Job::Read(read));
+
+        let mut is_stuck = self.is_stuck.clone();
+        let result = tokio::select! {
+            biased;
+            result = result => result.unwrap_or_else(|_| Err(busy())),
+            Ok(_) = is_stuck.wait_for(|is_stuck| *is_stuck) => Err(stuck()),
+        };
+        result.inspect_err(|reason| self.note_refusal(reason))
+    }
+
+    fn comparison(&self) -> MutexGuard<'_, Comparison> {
+        self.comparison.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -197,6 +287,10 @@ impl From<Unserved> for CommandError {
             _ => unavailable(reason),
         }
     }
+}
+
+fn stuck() -> Unserved {
+    Unserved::Unavailable(unavailable("its thread does not respond; run `fasti doctor`"))
 }
 
 fn busy() -> Unserved {

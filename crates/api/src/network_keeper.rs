@@ -13,6 +13,7 @@
 //! | `derivation`, `round` | From the log to stored changes |
 //! | `loaded`, `slabs` | From stored changes to an Automerge document |
 //! | `log` | The adapters for `fasti_document::network` |
+//! | `watchdog` | Notices when this thread is stuck |
 
 mod derivation;
 mod loaded;
@@ -20,22 +21,25 @@ mod log;
 mod round;
 mod slabs;
 mod timing;
+mod watchdog;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use fasti_document::network::Position;
+use fasti_document::network::{Position, Release};
 use tokio::sync::watch;
 
 use self::derivation::{Derivation, Step};
-use self::loaded::Loaded;
+use self::loaded::{LoadError, Loaded};
 use self::timing::{Due, Timing, Update};
-use crate::document::{self, SavedDocument, unavailable};
+use self::watchdog::Heartbeat;
+use crate::document::{self, SavedDocument};
 use crate::handle::Handle;
 use crate::network_document::{
-    Job, NetworkDocument, NetworkState, NetworkStatus, NetworkStore, Read, Served, Unserved, Work,
+    Amount, Condition, Job, NetworkDocument, NetworkState, NetworkStatus, NetworkStore, Read,
+    Served, Unserved, Work, memory,
 };
 
 /// More than the server has connections.
@@ -53,6 +57,8 @@ pub struct NetworkKeeper {
     jobs: mpsc::Receiver<Job>,
     updates: Arc<watch::Sender<()>>,
     status: watch::Sender<NetworkStatus>,
+    condition: watch::Sender<Condition>,
+    heartbeat: Heartbeat,
     /// Whether it also updates the document while no client needs it.
     is_continuous: bool,
     timing: Timing,
@@ -92,11 +98,14 @@ impl NetworkKeeper {
     pub fn new(node: &Handle, store: impl NetworkStore) -> (Self, NetworkDocument) {
         let (sender, jobs) = mpsc::sync_channel(JOBS_MAX);
         let reason = "the node has just started".to_owned();
+        let (stuck_sender, is_stuck) = watch::channel(false);
         let keeper = Self {
             derivation: Derivation::new(node.clone(), Box::new(store)),
             jobs,
             updates: Arc::new(watch::Sender::new(())),
             status: watch::Sender::new(NetworkStatus::new(NetworkState::Building, Some(reason))),
+            condition: watch::Sender::default(),
+            heartbeat: Heartbeat::start(stuck_sender),
             is_continuous: true,
             timing: Timing::new(),
             state: State::Building,
@@ -105,11 +114,13 @@ impl NetworkKeeper {
             loaded: None,
             last_use: Instant::now(),
         };
-        let document = NetworkDocument {
-            jobs: sender,
-            updates: Arc::clone(&keeper.updates),
-            status: keeper.status.subscribe(),
-        };
+        let document = NetworkDocument::new(
+            sender,
+            Arc::clone(&keeper.updates),
+            keeper.status.subscribe(),
+            keeper.condition.clone(),
+            is_stuck,
+        );
         (keeper, document)
     }
 
@@ -123,6 +134,7 @@ impl NetworkKeeper {
     /// Blocks until [`NetworkDocument::stop`], or until the last [`NetworkDocument`] is dropped.
     pub fn run(mut self) {
         while self.receive_jobs() {
+            self.heartbeat.beat();
             if self.running.is_none() && self.is_update_due() {
                 self.begin_update();
             }
@@ -258,19 +270,28 @@ impl NetworkKeeper {
     }
 
     fn answer(&mut self, work: Work) {
+        self.heartbeat.beat();
         if let State::Failed(reason) = &self.state {
             return work.refuse(reason.clone());
         }
-        let Some((id, _)) = self.derivation.document() else { return work.refuse(self.building()) };
+        let Some((id, release)) = self.derivation.document() else {
+            return work.refuse(self.building());
+        };
         let id = id.to_owned();
+        let release = release.clone();
 
         // The ID alone is not worth loading the document.
         let work = match work {
             Work::Id(reply) => return drop(reply.send(Ok(id))),
             other => other,
         };
-        let mut loaded = match self.take_loaded() {
+        if let Err(reason) = memory::require(self.cost(&work, &release)) {
+            return work.refuse(reason);
+        }
+        let mut loaded = match self.take_loaded(&release) {
             Ok(loaded) => loaded,
+            // Smaller reads, and the derivation, still work.
+            Err(reason @ Unserved::OutOfMemory { .. }) => return work.refuse(reason),
             Err(reason) => {
                 self.set_state(State::Failed(reason.clone()));
                 // Forgetting the last update makes the next one due at once.
@@ -285,7 +306,13 @@ impl NetworkKeeper {
                 let saved = SavedDocument { url: document::url(&id), bytes: loaded.save() };
                 let _ = reply.send(Ok(saved));
             }
-            Work::Run(task) => task(Ok(Served { id: &id, automerge: &mut loaded.automerge })),
+            Work::Run(task) => {
+                task(Ok(Served {
+                    id: &id,
+                    automerge: &mut loaded.automerge,
+                    amount: loaded.amount,
+                }));
+            }
         };
         // A panic may have left the document inconsistent, so the next job loads it again.
         if catch_unwind(AssertUnwindSafe(run)).is_ok() {
@@ -294,22 +321,39 @@ impl NetworkKeeper {
         self.last_use = Instant::now();
     }
 
-    /// Takes the document from `self.loaded`, or loads it, with all released changes. A failure destroys the stored ones.
-    fn take_loaded(&mut self) -> Result<Loaded, Unserved> {
-        let release = self.derivation.document().map(|(_, release)| release.clone());
-        let release = release.ok_or_else(|| unavailable("it is not built yet"))?;
+    /// The further memory that the document takes for this work. A task checks the cost of its own steps.
+    fn cost(&self, work: &Work, release: &Release) -> u64 {
+        let amount = Amount::of(release);
+        let held = self.loaded.as_ref().map_or(0, |loaded| loaded.amount.cost_to_hold());
+        let growth = amount.cost_to_hold().saturating_sub(held);
 
+        let is_saved = self.loaded.as_ref().is_some_and(|loaded| loaded.has_saved(release));
+        match work {
+            Work::Save(_) if !is_saved => growth + amount.cost_to_save(),
+            _ => growth,
+        }
+    }
+
+    /// Takes the document from `self.loaded`, or loads it, with all released changes. Damage destroys the stored ones.
+    fn take_loaded(&mut self, release: &Release) -> Result<Loaded, Unserved> {
         let earlier = self.loaded.take();
         let rows = &mut self.derivation.rows;
+        let heartbeat = &self.heartbeat;
         let load = || match earlier {
-            Some(mut loaded) => loaded.advance(rows, &release).map(|_| loaded),
-            None => Loaded::new(rows, &release),
+            Some(mut loaded) => loaded.advance(rows, release, heartbeat).map(|_| (loaded, None)),
+            None => Loaded::new(rows, release, heartbeat),
         };
-        match catch_unwind(AssertUnwindSafe(load)) {
-            Ok(Ok(loaded)) => Ok(loaded),
-            Ok(Err(error)) => Err(self.derivation.discard(error)),
-            Err(_) => Err(self.derivation.discard("internal error")),
+
+        let (loaded, cache) = match catch_unwind(AssertUnwindSafe(load)) {
+            Ok(Ok(result)) => result,
+            Ok(Err(LoadError::Refused(reason))) => return Err(reason),
+            Ok(Err(LoadError::Rows(error))) => return Err(self.derivation.recover(error)),
+            Err(_) => return Err(self.derivation.discard("internal error")),
+        };
+        if let Some(rows) = cache {
+            self.derivation.store_cache(rows);
         }
+        Ok(loaded)
     }
 
     fn unload_if_unused(&mut self) {
@@ -328,6 +372,7 @@ impl NetworkKeeper {
             self.loaded = None;
         }
 
+        self.publish_condition();
         let new = self.describe();
         let old = self.status.send_replace(new.clone());
         if old.document != new.document || old.heads != new.heads {
@@ -341,6 +386,21 @@ impl NetworkKeeper {
         {
             tracing::warn!(%error, "cannot update the network's Automerge document; retrying");
         }
+    }
+
+    fn publish_condition(&self) {
+        self.condition.send_modify(|condition| {
+            condition.rebuilds = self.derivation.rebuilds;
+            condition.size = self.derivation.size().unwrap_or(condition.size);
+            match &self.state {
+                State::Failed(Unserved::Unavailable(error)) => {
+                    condition.failure = Some(error.to_string());
+                }
+                // A retry has yet to show that the failure is over.
+                State::Building => {}
+                State::Ready { .. } | State::Failed(_) => condition.failure = None,
+            }
+        });
     }
 
     fn describe(&self) -> NetworkStatus {

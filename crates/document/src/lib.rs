@@ -84,7 +84,7 @@ pub use library::Library;
 pub use outcomes::{Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
 pub use pending::WorkingCopy;
 pub use read_only::with_read_only_notice;
-pub use shared::{Shared, exchange_read_only};
+pub use shared::{Shared, exchange_read_only, receive_read_only};
 pub use sync::Connection;
 pub use update::Strings;
 pub use versions::Edit;

@@ -137,18 +137,30 @@ pub fn exchange_read_only(
     state: &mut State,
     message: Option<Message>,
 ) -> Result<Option<Message>, Error> {
-    if let Some(mut message) = message {
-        message.changes = ChunkList::empty();
-        // Automerge would send a change once for each time that it is named.
-        message.need.sort_unstable();
-        message.need.dedup();
-        // A client can take a read-only notice or another office's change for a shared one. Automerge would restart the sync.
-        for have in &mut message.have {
-            have.last_sync.retain(|hash| document.get_change_meta_by_hash(hash).is_some());
-        }
-        document.receive_sync_message(state, message)?;
+    if let Some(message) = message {
+        receive_read_only(document, state, message)?;
     }
     Ok(document.generate_sync_message(state))
+}
+
+/// Takes a message from a client of a document that it cannot change, without generating the response.
+///
+/// # Errors
+/// If the message is invalid.
+pub fn receive_read_only(
+    document: &mut Automerge,
+    state: &mut State,
+    mut message: Message,
+) -> Result<(), Error> {
+    message.changes = ChunkList::empty();
+    // Automerge would send a change once for each time that it is named.
+    message.need.sort_unstable();
+    message.need.dedup();
+    // A client can take a read-only notice or another office's change for a shared one. Automerge would restart the sync.
+    for have in &mut message.have {
+        have.last_sync.retain(|hash| document.get_change_meta_by_hash(hash).is_some());
+    }
+    Ok(document.receive_sync_message(state, message)?)
 }
 
 pub(crate) fn policy_ids(document: &Automerge) -> Vec<String> {

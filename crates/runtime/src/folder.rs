@@ -31,7 +31,7 @@ use node_file::create_private;
 use crate::logging;
 
 /// The database file, whose presence marks a node.
-const STORE: &str = "fasti.redb";
+pub(crate) const STORE: &str = "fasti.redb";
 pub const JOURNAL: &str = "fasti.journal";
 
 /// The subdirectory in which `fasti restore` builds the files.

@@ -144,19 +144,36 @@ fn a_check_accepts_only_the_running_nodes_own_ports() {
     assert!(says(node.dir(), &["status"]).contains("Core"));
 }
 
+/// A file system that is mounted only for one process, and disappears with it. It needs root.
+pub(super) struct SmallDisk {
+    pub(super) path: PathBuf,
+    _holder: Process,
+    _mount_point: tempfile::TempDir,
+}
+
+impl SmallDisk {
+    pub(super) fn mount(megabytes: u32) -> Self {
+        let mount_point = tempfile::tempdir().unwrap();
+        let script = format!(
+            r#"mount -t tmpfs -o size={megabytes}m tmpfs "$0" && echo mounted && exec cat"#
+        );
+        let mut holder = Command::new("unshare");
+        holder.args(["--mount", "sh", "-c", &script]).arg(mount_point.path());
+        let mut holder =
+            Process(holder.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
+        let mounted = BufReader::new(holder.0.stdout.take().unwrap()).lines().next();
+        assert!(mounted.is_some(), "cannot mount a tmpfs, which needs root");
+
+        let path = format!("/proc/{}/root{}", holder.0.id(), mount_point.path().display());
+        Self { path: path.into(), _holder: holder, _mount_point: mount_point }
+    }
+}
+
 #[test]
 #[ignore = "needs root, unshare and mount"]
 fn a_node_starts_on_a_full_disk_and_resumes_when_there_is_room() {
-    // The small file system is mounted only for this process, and disappears with it.
-    let home = tempfile::tempdir().unwrap();
-    let script = r#"mount -t tmpfs -o size=16m tmpfs "$0" && echo mounted && exec cat"#;
-    let mut holder = Command::new("unshare");
-    holder.args(["--mount", "sh", "-c", script]).arg(home.path());
-    let mut holder = Process(holder.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
-    let mounted = BufReader::new(holder.0.stdout.take().unwrap()).lines().next();
-    assert!(mounted.is_some(), "cannot mount a tmpfs, which needs root");
-    let disk = PathBuf::from(format!("/proc/{}/root{}", holder.0.id(), home.path().display()));
-    let (dir, filler) = (&disk.join("core"), disk.join("filler"));
+    let disk = SmallDisk::mount(16);
+    let (dir, filler) = (&disk.path.join("core"), disk.path.join("filler"));
     says(dir, &["init", "--office", "Core"]);
     for (policy, is_crash) in [("STOPPED", false), ("KILLED", true)] {
         let mut node = Node::new(&fasti(), "Core", dir);

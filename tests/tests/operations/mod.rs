@@ -9,4 +9,6 @@ pub(crate) mod health;
 mod memory;
 mod monitoring;
 #[cfg(target_os = "linux")]
+mod network_document;
+#[cfg(target_os = "linux")]
 mod ports;

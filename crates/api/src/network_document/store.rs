@@ -7,6 +7,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// Durable storage for the network's Automerge document, as opaque rows. All methods block.
 ///
 /// The rows follow from the log, so they belong in no backup.
+///
+/// A store never returns a row other than the one that was put. It reports damage as [`io::ErrorKind::InvalidData`], and is then
+/// destroyed. After any other error it is kept, and tried again.
 pub trait NetworkStore: Send + 'static {
     /// The row under a key.
     ///
@@ -17,7 +20,7 @@ pub trait NetworkStore: Send + 'static {
     /// Adds or replaces rows, atomically.
     ///
     /// # Errors
-    /// If the storage cannot be written.
+    /// If the storage is damaged or cannot be written, or the rows would take space that the log needs.
     fn put(&mut self, rows: BTreeMap<Vec<u8>, Vec<u8>>) -> io::Result<()>;
 
     /// Removes everything, including free space that may hold earlier content.

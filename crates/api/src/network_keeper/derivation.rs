@@ -11,18 +11,20 @@
 //! concurrent edits in the document.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::sync::Arc;
 
 use fasti_core::internal::{JoinEntries, NetworkPlan, PlanNetworkDocument};
 use fasti_core::query::Reader;
 use fasti_core::{CommandError, Disk};
+use fasti_document::Error;
 use fasti_document::network::{FORMAT, MissingMerges, Position, Release, RowBatch};
 
 use super::log::{SnapshotLog, StoredRows};
-use super::round::{Checkpoint, Next, Outcome, Round, SIZE_MAX};
+use super::round::{Checkpoint, Next, Outcome, Round};
 use crate::document::unavailable;
 use crate::handle::Handle;
-use crate::network_document::{NetworkStore, Unserved};
+use crate::network_document::{NetworkStore, SIZE_MAX, Unserved};
 
 /// A position without new rows is stored after this many entries, which a restart reads again.
 const UNSTORED_ENTRIES_MAX: Position = 10_000;
@@ -41,6 +43,10 @@ pub(super) struct Derivation {
     target: Option<Position>,
     /// The log's number of erasures in the last round.
     erasures: u64,
+    /// Whether the store has failed since its checkpoint was last read. It may then have lost rows.
+    doubts_store: bool,
+    /// The number of times that damaged rows were destroyed.
+    pub(super) rebuilds: u64,
 }
 
 /// The result of a round.
@@ -68,6 +74,8 @@ impl Derivation {
             next_policies: BTreeSet::new(),
             target: None,
             erasures: 0,
+            doubts_store: false,
+            rebuilds: 0,
         }
     }
 
@@ -75,6 +83,11 @@ impl Derivation {
     pub(super) fn document(&self) -> Option<(&str, &Release)> {
         let checkpoint = self.checkpoint.as_ref()?;
         Some((&checkpoint.id, checkpoint.progress.as_ref()?.released()))
+    }
+
+    /// The size of the document, including changes that are held back. `None` while there is no document.
+    pub(super) fn size(&self) -> Option<u64> {
+        Some(self.checkpoint.as_ref()?.progress.as_ref()?.derived().size)
     }
 
     /// The number of entries that were read.
@@ -108,9 +121,8 @@ impl Derivation {
     }
 
     pub(super) fn run_round(&mut self) -> Result<Step, Unserved> {
-        if self.checkpoint.is_none() {
-            self.checkpoint = self.load();
-            self.stored_position = self.position();
+        if self.checkpoint.is_none() || self.doubts_store {
+            self.load_checkpoint()?;
         }
 
         let planned = std::mem::take(&mut self.next_policies);
@@ -126,7 +138,7 @@ impl Derivation {
             round.run(self.checkpoint.as_ref(), &mut self.rows)
         })?;
         let Outcome { checkpoint, rows, replaces_rows, next } =
-            result.map_err(|error| self.discard(error))?;
+            result.map_err(|error| self.recover(error))?;
         self.store(checkpoint, rows, replaces_rows)?;
 
         match next {
@@ -142,13 +154,33 @@ impl Derivation {
         }
     }
 
+    /// Handles an error of the rows. Damaged ones are destroyed. Others are kept, and the next round continues from their checkpoint.
+    pub(super) fn recover(&mut self, error: Error) -> Unserved {
+        match &error {
+            Error::Host(cause) if !cause.downcast_ref().is_some_and(is_damage) => {
+                self.checkpoint = None;
+                unavailable(error).into()
+            }
+            _ => self.discard(error),
+        }
+    }
+
     /// Destroys rows that cannot be used. The next update derives them again, with the same result.
     pub(super) fn discard(&mut self, cause: impl std::fmt::Display) -> Unserved {
-        self.checkpoint = None;
-        match self.rows.0.destroy() {
+        match self.destroy_damaged(&cause) {
             Ok(()) => unavailable(cause).into(),
-            Err(error) => unavailable(error).into(),
+            Err(error) => error.into(),
         }
+    }
+
+    /// Stores rows that only save time later, and returns whether that worked. A failure is no damage, and fails no request.
+    pub(super) fn store_cache(&mut self, rows: RowBatch) -> bool {
+        let result = self.rows.0.put(rows);
+        if let Err(error) = &result {
+            tracing::debug!(%error, "cannot store a cache of the network's Automerge document");
+            self.doubts_store = true;
+        }
+        result.is_ok()
     }
 
     /// Returns why clients do not get the newest changes yet, if that is so. If concurrent edits are the cause, it asks the
@@ -174,13 +206,32 @@ impl Derivation {
         Ok(Some(format!("{policies} concurrent edits, whose merge comes with the next receipt")))
     }
 
-    /// `None` if nothing usable is stored. The first round then destroys what is left.
-    fn load(&mut self) -> Option<Checkpoint> {
-        let row = self.rows.0.get(&checkpoint_key()).unwrap_or_else(|error| {
-            tracing::warn!(%error, "cannot load the network's Automerge document; rebuilding it");
-            None
-        });
-        postcard::from_bytes(&row?).ok()
+    fn destroy_damaged(&mut self, cause: &dyn std::fmt::Display) -> Result<(), CommandError> {
+        self.checkpoint = None;
+        self.rows.0.destroy().map_err(unavailable)?;
+
+        self.rebuilds += 1;
+        tracing::warn!(error = %cause, "the network's Automerge document is damaged; rebuilding it");
+        Ok(())
+    }
+
+    /// Reads the stored checkpoint. Without a usable one, the next round destroys what is left, and starts a new document.
+    fn load_checkpoint(&mut self) -> Result<(), CommandError> {
+        let in_memory = self.checkpoint.take();
+        let row = match self.rows.0.get(&checkpoint_key()) {
+            Ok(row) => row,
+            Err(error) if is_damage(&error) => self.destroy_damaged(&error).map(|()| None)?,
+            Err(error) => return Err(unavailable(error)),
+        };
+        let stored: Option<Checkpoint> = row.and_then(|row| postcard::from_bytes(&row).ok());
+
+        // The checkpoint in memory can be ahead, which is right only if the store has lost nothing.
+        let stored_position = stored.as_ref().map(|checkpoint| checkpoint.position);
+        let is_intact = stored_position == Some(self.stored_position);
+        self.checkpoint = if is_intact { in_memory.or(stored) } else { stored };
+        self.stored_position = stored_position.unwrap_or_default();
+        self.doubts_store = false;
+        Ok(())
     }
 
     /// Adopts a round's checkpoint, and stores it with the new rows unless only its position has moved a little.
@@ -189,7 +240,7 @@ impl Derivation {
         checkpoint: Checkpoint,
         mut rows: RowBatch,
         replaces_rows: bool,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), Unserved> {
         // After an error, the next round continues from the stored checkpoint.
         self.checkpoint = None;
 
@@ -197,10 +248,16 @@ impl Derivation {
             self.rows.0.destroy().map_err(unavailable)?;
         }
 
+        let is_needed = replaces_rows || !rows.is_empty();
         let is_far_ahead = checkpoint.position >= self.stored_position + UNSTORED_ENTRIES_MAX;
-        if replaces_rows || is_far_ahead || !rows.is_empty() {
+        if is_needed || is_far_ahead {
             rows.insert(checkpoint_key(), postcard::to_stdvec(&checkpoint).map_err(unavailable)?);
-            self.rows.0.put(rows).map_err(unavailable)?;
+        }
+
+        if is_needed {
+            self.rows.0.put(rows).map_err(|error| self.recover(Error::Host(error.into())))?;
+            self.stored_position = checkpoint.position;
+        } else if is_far_ahead && self.store_cache(rows) {
             self.stored_position = checkpoint.position;
         }
 
@@ -215,6 +272,10 @@ impl Derivation {
     fn snapshot(&self) -> Result<Arc<dyn Disk>, CommandError> {
         crate::client::snapshot(&*self.node.services().storage)
     }
+}
+
+fn is_damage(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::InvalidData
 }
 
 /// The rows of another format have no checkpoint under this key, so they are rebuilt.

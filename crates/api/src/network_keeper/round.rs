@@ -22,9 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::log::{SnapshotLog, StoredRows};
 use crate::document;
-
-/// The limit on the document's [size](fasti_document::network::Release::size). A JavaScript client has at most 4 GiB for it.
-pub(super) const SIZE_MAX: u64 = 20_000_000;
+use crate::network_document::SIZE_MAX;
 
 /// These three limits keep a round short, and bound the rows that it holds in memory.
 const ROUND_ENTRIES_MAX: Position = 8192;

@@ -21,6 +21,11 @@ pub trait Health: Send + Sync + 'static {
         HostFacts::default()
     }
 
+    /// The bytes that each database file takes on its disk, by its name. Blocks.
+    fn file_sizes(&self) -> BTreeMap<String, u64> {
+        BTreeMap::new()
+    }
+
     /// The last dial error of each office that has not connected since. Never waits for the disk.
     fn dial_errors(&self) -> BTreeMap<OfficeId, String> {
         BTreeMap::new()

@@ -13,6 +13,7 @@
 pub(crate) mod editors;
 pub(crate) mod health;
 pub(crate) mod messages;
+pub(crate) mod network_health;
 pub(crate) mod network_peer;
 pub(crate) mod peer;
 mod session;

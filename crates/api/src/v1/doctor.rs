@@ -83,6 +83,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
     checks.extend(super::documents::status::check(app).await);
     checks.extend(super::automerge::health::check(app));
     checks.extend(super::automerge::health::check_stray_edits(app));
+    checks.extend(super::automerge::network_health::checks(app).await);
     checks.push(doctor::audit_log(&app.handle.services().audit.failures()));
     checks.extend(super::revocations::check(app).await);
     checks.extend(super::users::check_ambiguous(app).await);

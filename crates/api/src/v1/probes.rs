@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
@@ -89,6 +90,8 @@ async fn of_core(app: &AppState) -> Vec<Metric> {
         metrics.extend(of_systems(&all, &*app.handle.services().targets));
     }
     metrics.extend(super::automerge::health::metric(app));
+    metrics.extend(super::automerge::network_health::metrics(app).await);
+    metrics.extend(of_files(app).await);
     metrics.extend(super::documents::status::metrics(app).await);
     if let Ok(offices) = app.handle.ask(ErasureBacklog).await {
         let most = offices.iter().map(|office| office.erasures).max().unwrap_or_default();
@@ -96,6 +99,16 @@ async fn of_core(app: &AppState) -> Vec<Metric> {
         metrics.push(Metric::gauge("fasti_erasures_waiting", help, most as f64));
     }
     metrics
+}
+
+async fn of_files(app: &AppState) -> Vec<Metric> {
+    let health = Arc::clone(&app.handle.services().health);
+    let sizes = tokio::task::spawn_blocking(move || health.file_sizes()).await.unwrap_or_default();
+    let gauge = |(file, bytes): (String, u64)| Metric {
+        labels: vec![("file", file)],
+        ..Metric::gauge("fasti_file_bytes", "Disk space that a database file takes.", bytes as f64)
+    };
+    sizes.into_iter().map(gauge).collect()
 }
 
 fn of_background(facts: &BackgroundFacts) -> [Metric; 6] {

@@ -14,6 +14,9 @@ use super::{STORE, write_private};
 /// The file that records the last backup on the data's file system, and the last one elsewhere.
 const LAST_BACKUP: &str = "last-backup.json";
 
+/// The least free space that derived data leaves.
+const RESERVED_BYTES_MIN: u64 = 64 << 20;
+
 #[derive(Serialize, Deserialize)]
 struct LastBackup {
     /// The key in the backup. After a rotation, peers refuse it.
@@ -29,9 +32,29 @@ pub fn facts(dir: &Path, office: Option<OfficeId>) -> HostFacts {
         |last: LastBackup| BackupRecord { time: last.time, is_on_data_disk: last.is_on_data_disk };
     HostFacts {
         free_bytes: free_bytes(dir),
-        database_bytes: fs::metadata(dir.join(STORE)).map_or(0, |file| file.blocks() * 512),
+        database_bytes: used_bytes(&dir.join(STORE)),
         backups: backups.map(record).collect(),
         ..HostFacts::default()
+    }
+}
+
+/// The disk space that a file takes, or 0 if it is missing.
+pub(crate) fn used_bytes(path: &Path) -> u64 {
+    fs::metadata(path).map_or(0, |file| file.blocks() * 512)
+}
+
+/// Fails unless derived data can take this many bytes, and leave the database room for its writes and for a compaction's copy.
+pub(crate) fn require_spare_space(dir: &Path, bytes: u64) -> io::Result<()> {
+    let reserved = RESERVED_BYTES_MIN.max(used_bytes(&dir.join(STORE)));
+    match free_bytes(dir) {
+        Some(free) if free < reserved + bytes => {
+            let message = format!(
+                "the disk is too full; its last {} MiB are kept for the calendar's own writes",
+                reserved.div_ceil(1 << 20)
+            );
+            Err(io::Error::new(io::ErrorKind::StorageFull, message))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -19,7 +19,7 @@ use fasti_api::DocumentStore;
 use redb::backends::FileBackend;
 use redb::{Database, ReadableDatabase as _, TableDefinition};
 
-const FILE_NAME: &str = "automerge.redb";
+pub(super) const FILE_NAME: &str = "automerge.redb";
 const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("document");
 const CHECKPOINT: &[u8] = b"checkpoint";
 const FILE: &[u8] = b"file";

@@ -5,16 +5,19 @@
 //!
 //! A *document* is a file that a policy refers to by its hash. The *sync lane* is a link's queue for bulk data. The engine passes
 //! each transfer frame to [`Transfers`], which routes requests to `serve`, and replies to `fetch`.
+//!
+//! The same frames carry the `heads` of the network's Automerge document, which offices only compare.
 
 mod download;
 mod fetch;
+mod heads;
 mod message;
 mod serve;
 mod window;
 
 use std::sync::Arc;
 
-use fasti_api::{Client, DocumentInventory};
+use fasti_api::{Client, DocumentInventory, NetworkDocument};
 use fasti_core::OfficeId;
 use fasti_net::{self as net, Key};
 use tokio::sync::{mpsc, watch};
@@ -37,6 +40,8 @@ pub(crate) struct Transfers {
     events: mpsc::Sender<(Key, PeerEvent)>,
     /// Tells the fetcher that a peer may now have a document that none had before.
     news: watch::Sender<()>,
+    /// `None` if it is disabled.
+    network_document: Option<NetworkDocument>,
 }
 
 impl Transfers {
@@ -53,7 +58,12 @@ impl Transfers {
         let fetcher =
             Fetcher::new(Arc::clone(&inventory), client.clone(), net.clone(), received, watched);
         tokio::spawn(fetcher.run());
-        Self { inventory, server, events, news }
+
+        let network_document = client.network_document().ok().cloned();
+        if let Some(document) = network_document.clone() {
+            tokio::spawn(heads::report(document, client.clone(), net.clone()));
+        }
+        Self { inventory, server, events, news, network_document }
     }
 
     /// Never blocks. A frame that is dropped is requested again after a timeout.
@@ -67,6 +77,11 @@ impl Transfers {
             Some((Message::Missing(missing), _)) => {
                 if self.inventory.set_missing_at(OfficeId(peer.0), &missing) {
                     self.news.send_replace(());
+                }
+            }
+            Some((Message::Heads(report), _)) => {
+                if let Some(document) = &self.network_document {
+                    document.note_peer_heads(OfficeId(peer.0), report);
                 }
             }
             None => logging::debug!(%peer, "ignored an unreadable document frame"),

@@ -3,14 +3,14 @@
 //! It gets no notice of that, because a change that this office lacks can also be another office's. The document lives on its own
 //! thread, so the client's sync state moves into each step and comes back with its result.
 
-use automerge::sync::{Message, State};
+use automerge::sync::{Message, State, SyncDoc as _};
 use fasti_core::OfficeId;
 use fasti_core::command::DescribeNode;
-use fasti_document::exchange_read_only;
+use fasti_document::receive_read_only;
 
 use super::peer::SyncError;
 use crate::document;
-use crate::network_document::{NetworkDocument, Served};
+use crate::network_document::{NetworkDocument, Served, Unserved, memory};
 use crate::state::{AppState, ServerState};
 
 pub(crate) struct NetworkPeer {
@@ -25,7 +25,7 @@ pub(crate) struct NetworkPeer {
 impl NetworkPeer {
     pub(crate) async fn join(app: &ServerState) -> Result<Self, SyncError> {
         let document = app.node.network_document()?.clone();
-        let id = document.id().await.map_err(|_| SyncError::Unserved)?;
+        let id = document.id().await?;
         let office = AppState::of_node(app.clone()).handle.ask(DescribeNode).await?.office;
         Ok(Self { document, id, office, state: None })
     }
@@ -46,17 +46,34 @@ impl NetworkPeer {
         }
 
         let id = self.id.clone();
+        let document = self.document.clone();
         let step = self.document.immediate(move |served: Served<'_>| {
             if served.id != id {
                 return Err(SyncError::Replaced);
             }
             let Some(mut state) = state else { return Ok((None, None)) };
-            let response = exchange_read_only(served.automerge, &mut state, message);
-            Ok((response.map_err(|_| SyncError::Malformed)?, Some(state)))
+            if let Some(message) = message {
+                receive_read_only(served.automerge, &mut state, message)
+                    .map_err(|_| SyncError::Malformed)?;
+            }
+
+            let cost = served.amount.cost_to_sync(served.automerge, &state);
+            memory::require(cost).inspect_err(|reason| document.note_refusal(reason))?;
+            Ok((served.automerge.generate_sync_message(&mut state), Some(state)))
         });
-        let (response, state) = step.await.unwrap_or(Err(SyncError::Unserved))?;
+        let result = step.await?;
+        let (response, state) = result?;
 
         self.state = state;
         Ok(response.map(Message::encode))
+    }
+}
+
+impl From<Unserved> for SyncError {
+    fn from(reason: Unserved) -> Self {
+        match reason {
+            Unserved::OutOfMemory { .. } => Self::OutOfMemory,
+            _ => Self::Unserved,
+        }
     }
 }

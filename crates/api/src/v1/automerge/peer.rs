@@ -28,6 +28,8 @@ pub(crate) enum SyncError {
     Unavailable,
     /// The network's document is unavailable.
     Unserved,
+    /// The node lacks the memory to send the network's document.
+    OutOfMemory,
     /// The client's sync message is invalid.
     Malformed,
     /// The client has sent more changes than can wait.

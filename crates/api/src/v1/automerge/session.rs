@@ -54,6 +54,8 @@ const UNAVAILABLE: End =
     End(CloseCode::Again, "the document is unavailable; GET /v1/automerge has the reason");
 const UNSERVED: End =
     End(CloseCode::Again, "the document is unavailable; GET /v1/automerge/network has the reason");
+const OUT_OF_MEMORY: End =
+    End(CloseCode::Again, "the node lacks the memory to send this document; use another office");
 const BACKLOG: End = End(CloseCode::Again, "too many changes are waiting; connect again");
 const MEMORY: End = End(
     CloseCode::Again,
@@ -66,6 +68,7 @@ impl From<SyncError> for End {
             SyncError::Replaced => REPLACED,
             SyncError::Unavailable => UNAVAILABLE,
             SyncError::Unserved => UNSERVED,
+            SyncError::OutOfMemory => OUT_OF_MEMORY,
             SyncError::Malformed => MALFORMED,
             SyncError::Backlog => BACKLOG,
             SyncError::Memory => MEMORY,

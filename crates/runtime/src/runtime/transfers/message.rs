@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use fasti_api::MissingDocuments;
+use fasti_api::internal::HeadsReport;
 use fasti_core::policy::documents::DocumentHash;
 use fasti_net::{self as net, Key};
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,8 @@ pub(super) enum Message {
     /// Shorter than requested at the document's end, and `None` if the sender lacks the document.
     Chunk(Range, #[serde(with = "serde_bytes")] Option<Vec<u8>>),
     Missing(MissingDocuments),
+    /// Release 0.7 and earlier ignore it.
+    Heads(HeadsReport),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
