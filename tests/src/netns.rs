@@ -1,10 +1,12 @@
 //! Networks of their own on one machine: namespaces of Linux with an internet between them, and NAT. Needs
 //! root, `ip` and `nft`.
 
+use std::fs::File;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use anyhow::{Context as _, bail};
+use nix::sched::{CloneFlags, setns};
 
 /// What every namespace's name begins with; the process that made it comes next.
 const PREFIX: &str = "fasti";
@@ -53,7 +55,7 @@ impl Internet {
     /// # Errors
     /// Whatever the system says.
     pub fn private(&mut self, name: &str) -> anyhow::Result<String> {
-        let router = self.namespace(&format!("{name}-r"))?;
+        let router = self.namespace(&router_of(name))?;
         self.plug_in(&router)?;
         let host = self.isolated(name, &router)?;
         ip(&host, "route add default via 192.168.1.1")?;
@@ -117,6 +119,20 @@ pub fn inside(namespace: &str, program: impl AsRef<std::ffi::OsStr>) -> Command 
     command
 }
 
+/// Moves the calling thread to a namespace, where its new sockets then are.
+///
+/// # Errors
+/// If the namespace does not exist.
+pub fn enter(namespace: &str) -> anyhow::Result<()> {
+    let file = File::open(format!("/run/netns/{namespace}"))?;
+    Ok(setns(file, CloneFlags::CLONE_NEWNET)?)
+}
+
+/// The namespace of the router in front of a [private](Internet::private) host. Its public interface is `wan`.
+pub fn router_of(host: &str) -> String {
+    format!("{host}-r")
+}
+
 /// What a home's router does: lets out what comes from inside, and in what answers it.
 fn masquerade(router: &str) -> anyhow::Result<()> {
     const RULES: &str = "table ip home {
@@ -139,7 +155,11 @@ fn masquerade(router: &str) -> anyhow::Result<()> {
     run(inside(router, "nft").arg(RULES))
 }
 
-fn ip(namespace: &str, args: &str) -> anyhow::Result<()> {
+/// Runs `ip` in a namespace, with arguments that spaces separate.
+///
+/// # Errors
+/// If it fails.
+pub fn ip(namespace: &str, args: &str) -> anyhow::Result<()> {
     run(Command::new("ip").args(["-n", namespace]).args(args.split(' ')))
 }
 
@@ -160,7 +180,11 @@ fn sweep() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn run(command: &mut Command) -> anyhow::Result<()> {
+/// Runs a command to its end.
+///
+/// # Errors
+/// If it fails. The error has its message.
+pub fn run(command: &mut Command) -> anyhow::Result<()> {
     let output = command.output().with_context(|| format!("{command:?}"))?;
     if !output.status.success() {
         bail!("{command:?}: {}", String::from_utf8_lossy(&output.stderr).trim());

@@ -8,6 +8,7 @@ mod moving;
 mod mtu;
 mod proxy;
 mod site;
+mod soak;
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -40,7 +41,8 @@ impl Office {
     }
 
     fn command(&self, args: &[&str]) -> Command {
-        let program = env!("CARGO_BIN_EXE_fasti");
+        let installed = std::env::var("FASTI_INSTALLED");
+        let program = installed.as_deref().unwrap_or(env!("CARGO_BIN_EXE_fasti"));
         let mut command = match &self.hosts {
             Some(hosts) => site::with_hosts(&self.namespace, hosts, program),
             None => inside(&self.namespace, program),
