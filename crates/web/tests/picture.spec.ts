@@ -41,7 +41,7 @@ test('the demo’s week', async ({ browser }) => {
   // Every office signed off on this one, and all but the core platform have a working integration.
   await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off, Confirmed by integrations' })).toHaveCount(4);
   await expect(core.page.getByRole('rowheader')).toHaveCount(8);
-  if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
+  if (folder) await core.page.screenshot({ path: `${folder}/policies.png`, fullPage: true });
   await core.review('PARK');
   await expect(core.page.locator('.of-text').locator('del, ins')).toHaveText(['9', '11']);
   await expect(core.button('Approve')).toBeEnabled();
@@ -57,7 +57,7 @@ test('the demo’s week', async ({ browser }) => {
 });
 
 test('a visitor publishes, disconnects an office, moves a date on both sides, reconnects and breaks a system', async ({ browser }) => {
-  const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 758 } });
+  const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 830 } });
   const seattle = await Office.open(browser, nodeIn('seattle'));
   const { page } = core;
   const policyAt = (office: Office) => office.get('/v1/events/policy-YSP');
@@ -85,7 +85,12 @@ test('a visitor publishes, disconnects an office, moves a date on both sides, re
   await page.getByLabel('First day at Seattle').fill(later(30));
   await expect.poll(async () => [(await policyAt(core)).start, (await policyAt(seattle)).start]).toEqual([`${later(7)}T00:00:00`, `${later(30)}T00:00:00`]);
   await expect(page.getByRole('definition')).toHaveText(['4 of 5 offices', '3 of 4 integrations']);
-  if (folder) await page.screenshot({ path: `${folder}/network.png`, animations: 'disabled' });
+  if (folder) {
+    // Typing the date has focused its field, and the header checks its state only every ten seconds.
+    await page.getByLabel('First day at Seattle').blur();
+    await expect(page.getByRole('banner')).toContainText('3 of 4');
+    await page.screenshot({ path: `${folder}/network.png`, animations: 'disabled' });
+  }
   await look(page, 'network-demo', true);
 
   await core.button('Reconnect').click();
