@@ -28,7 +28,7 @@ jobs:
       # The NAT tests create network namespaces. --init reaps the daemons that tests stop.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # .ci/compat builds earlier releases from the history.
           fetch-depth: 0
@@ -41,7 +41,7 @@ jobs:
       - run: ${{ matrix.command }}
       - name: Keep test results and screenshots
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-results-${{ strategy.job-index }}
           path: |

@@ -17,7 +17,7 @@ jobs:
       # Buildah mounts file systems.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Prepare the container
@@ -32,7 +32,7 @@ jobs:
           mkdir target/unpacked
           tar -xzf target/packages/fasti-*-linux-*.tar.gz --strip-components 1 -C target/unpacked
           target/unpacked/fasti demo
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: target/packages
@@ -46,7 +46,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
           path: packages
