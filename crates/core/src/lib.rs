@@ -79,7 +79,7 @@ pub mod internal {
         DraftEdit, DraftEntries, DraftSearch, DraftVersion, FindDraftEntries, KeptValue,
         WrittenField,
     };
-    pub use crate::model::{MeetingTime, MeetingTimes};
+    pub use crate::model::{MeetingTime, OfficeSchedule, OfficeSchedules};
     pub use crate::query::reader::plain;
     pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
     pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};

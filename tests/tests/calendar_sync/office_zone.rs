@@ -88,6 +88,63 @@ fn a_users_floating_appointment_is_busy_in_the_offices_hours() {
     assert_eq!(busy.count(&format!("{date}T190000Z/{date}T200000Z")), 1, "{busy:?}");
 }
 
+#[test]
+fn a_day_off_is_the_day_of_the_users_office_whoever_asks() {
+    let mut cluster = honolulu();
+    cluster.join("Tokyo").unwrap();
+    restart_in(&mut cluster.nodes[1], "Asia/Tokyo");
+    let sue = Dav::of(&cluster.nodes[1], "sue").unwrap();
+    let date = day(1).strftime("%Y%m%d");
+    let event = format!(
+        "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:a\nDTSTART;VALUE=DATE:{date}\nEND:VEVENT\nEND:VCALENDAR\n"
+    );
+    sue.write("a.ics", &event).unwrap();
+
+    // Tokyo is nine hours ahead of UTC all year. The range ends before that day begins in Honolulu.
+    let range = format!("from={}&to={}", hour(0, 0), hour(1, 9));
+    let path = format!("/v1/people/busy?addresses=sue@tokyo.fasti.invalid&{range}");
+    let expected = json!([{ "start": hour(0, 15).to_string(), "end": hour(1, 9).to_string(), "tentative": false }]);
+    for node in &cluster.nodes {
+        becomes(
+            node,
+            || node.api().get(&path).unwrap()["people"][0]["busy"].take(),
+            expected.clone(),
+        );
+    }
+}
+
+#[test]
+fn an_invitation_names_the_booked_room_and_the_link() {
+    let sink = SmtpSink::start().unwrap();
+    let cluster = honolulu();
+    let node = &cluster.nodes[0];
+    let from = "--option=from=calendar@example.org";
+    node.call(&["subscription", "add", "Mail", &sink.url(), from]).unwrap();
+    let event = json!({
+        "title": "Review", "start": at_nine(), "timeZone": HONOLULU, "duration": "PT1H",
+        "virtualLocations": { "1": { "@type": "VirtualLocation", "uri": "https://meet.example/7" } },
+        "participants": {
+            "ann": { "@type": "Participant", "roles": { "owner": true }, "sendTo": { "imip": "mailto:ann@example.org" } },
+            "gus": { "@type": "Participant", "roles": { "attendee": true }, "sendTo": { "imip": "mailto:gus@outside.example" } },
+        },
+    });
+    node.api()
+        .send("POST", "/v1/bookings", &json!({ "resource": "Hall", "event": event }))
+        .unwrap();
+
+    let messages = || sink.messages_to("gus@outside.example");
+    wait_for("the invitation", || Ok(!messages().is_empty())).unwrap();
+    let raw = messages().remove(0);
+    let message = MessageParser::default().parse(&raw).unwrap();
+    let body = message.body_text(0).unwrap();
+    let places: Vec<&str> = body.lines().skip(2).take(2).collect();
+    assert_eq!(places, ["Hall", "https://meet.example/7"], "{body}");
+    let has_location = |part: &mail_parser::MessagePart<'_>| {
+        part.text_contents().is_some_and(|text| text.contains("LOCATION:Hall"))
+    };
+    assert!(message.parts.iter().any(has_location));
+}
+
 for_both_services!(a_floating_event_arrives_at_the_offices_time);
 
 fn a_floating_event_arrives_at_the_offices_time(service: Service) {

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use super::event::Event;
 use super::filter::{BadFilter, TimeRange, time_range};
 use super::path::Target;
-use super::reports::{is_inside, zone_of_calendar};
+use super::reports::{is_inside, zone_named_by_calendar};
 use super::request::{Context, Refusal};
 use super::view::View;
 use super::xml::{CALDAV, Element};
@@ -41,7 +41,7 @@ pub(crate) async fn query(
     context
         .read(move |view| {
             let uids = view.reader.near(&range)?;
-            let busy = periods(view, &target, uids, &range, |_| true)?;
+            let busy = periods(view, &target, uids, &range, &view.context.zone, |_| true)?;
             let content_type = [(header::CONTENT_TYPE, "text/calendar; charset=utf-8")];
             Ok((content_type, to_icalendar(&range, busy, None)).into_response())
         })
@@ -49,11 +49,14 @@ pub(crate) async fn query(
 }
 
 /// The busy periods within `range` of those events in `uids` that are in `target`. `counts` selects the occurrences.
+///
+/// An event without a time zone is in that of its booking, or else of its calendar, or else in `office_zone`.
 pub(crate) fn periods(
     view: &View<'_>,
     target: &Target,
     uids: Vec<String>,
     range: &TimeRange,
+    office_zone: &Zone,
     counts: impl Fn(&Object) -> bool,
 ) -> Result<Vec<Busy>, Refusal> {
     let mut busy = Vec::new();
@@ -67,13 +70,12 @@ pub(crate) fn periods(
 
         let calendar_zone = match calendar_zones.entry(event.place.calendar.clone()) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(zone_of_calendar(view, &event.place.calendar)?),
+            Entry::Vacant(new) => new.insert(zone_named_by_calendar(view, &event.place.calendar)?),
         };
-        // An event without a time zone is busy in the zone of its booking, if it has one.
         let booking_zone = Schedule::of(&event.object).booking_zone().and_then(Zone::iana);
-        let zone = booking_zone.unwrap_or_else(|| calendar_zone.clone());
+        let zone = booking_zone.as_ref().or(calendar_zone.as_ref()).unwrap_or(office_zone);
 
-        let found = series.occurrences(range.clone(), &zone, BUSY_MAX - busy.len());
+        let found = series.occurrences(range.clone(), zone, BUSY_MAX - busy.len());
         if found.is_partial {
             let detail = "too many results; request a shorter range";
             return Err(Refusal::forbidden("d:number-of-matches-within-limits", detail));

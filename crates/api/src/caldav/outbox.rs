@@ -14,7 +14,7 @@ use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
 use fasti_core::command::{Free, FreeView, Person, PersonRole, UserAddresses};
 use fasti_core::domain::{self, Participant};
-use fasti_core::internal::{MeetingTime, MeetingTimes};
+use fasti_core::internal::{MeetingTime, OfficeSchedule, OfficeSchedules};
 use fasti_core::query::{Snapshot, Viewer};
 use fasti_core::reader::Commitments;
 use fasti_core::resource::SPAN_MAX;
@@ -36,8 +36,8 @@ pub(super) const ATTENDEES_MAX: usize = 100;
 pub(super) struct Attendee {
     /// All of their addresses. Empty if there is no such user.
     addresses: Vec<String>,
-    /// For a user at another office, the policies' meetings that their office attends.
-    remote_meetings: Vec<MeetingTime>,
+    /// Empty for a user at this office.
+    remote_office: OfficeSchedule,
 }
 
 /// Answers a free/busy request for users and bookable resources.
@@ -121,15 +121,15 @@ pub(super) async fn attendees(
     range: &TimeRange,
 ) -> Result<Vec<Attendee>, CommandError> {
     let users = context.handle.ask(UserAddresses { addresses: addresses.to_vec() }).await?;
-    let request = MeetingTimes {
+    let request = OfficeSchedules {
         addresses: addresses.to_vec(),
         from: range.start.as_second(),
         to: range.end.as_second(),
     };
-    let meetings = context.handle.ask(request).await?;
+    let offices = context.handle.ask(request).await?;
 
-    let pairs = users.into_iter().zip(meetings);
-    Ok(pairs.map(|(addresses, remote_meetings)| Attendee { addresses, remote_meetings }).collect())
+    let pairs = users.into_iter().zip(offices);
+    Ok(pairs.map(|(addresses, remote_office)| Attendee { addresses, remote_office }).collect())
 }
 
 /// The busy periods of each address that belongs to a user. A user is busy with their own appointments, their office's
@@ -181,11 +181,23 @@ pub(super) fn of_people(
         let snapshot = Snapshot::new(view.reader.disk(), &viewer)?;
         let their_view = View::new(snapshot.reader(), view.context)?;
 
-        let attends = |event: &Object| takes_part(event, own_addresses);
-        let mut busy = busy::periods(&their_view, &Target::Home, own.meetings, range, attends)?;
-        busy.extend(busy::periods(&their_view, &Target::Home, own.appointments, range, |_| true)?);
+        // A day off in Sydney is Sydney's day, also to a colleague in New York.
+        let remote_zone = user.remote_office.zone.as_deref().and_then(Zone::iana);
+        let zone = remote_zone.as_ref().unwrap_or(&view.context.zone);
 
-        let meetings = user.remote_meetings.iter().filter(|time| Some(&*time.uid) != except);
+        let attends = |event: &Object| takes_part(event, own_addresses);
+        let mut busy =
+            busy::periods(&their_view, &Target::Home, own.meetings, range, zone, attends)?;
+        busy.extend(busy::periods(
+            &their_view,
+            &Target::Home,
+            own.appointments,
+            range,
+            zone,
+            |_| true,
+        )?);
+
+        let meetings = user.remote_office.meetings.iter().filter(|time| Some(&*time.uid) != except);
         busy.extend(meetings.filter_map(|time| busy_during(time, range)));
         found.push((address.clone(), busy));
     }

@@ -55,9 +55,13 @@ pub(crate) async fn zone_of(
 
 /// The zone that a calendar names, or else that of the request.
 pub(crate) fn zone_of_calendar(view: &View<'_>, id: &str) -> Result<Zone, DiskError> {
-    let group = view.reader.calendar(id)?;
-    let named = group.and_then(|group| zone_in(listing::text(&group, TIME_ZONE)?));
+    let named = zone_named_by_calendar(view, id)?;
     Ok(named.unwrap_or_else(|| view.context.zone.clone()))
+}
+
+pub(crate) fn zone_named_by_calendar(view: &View<'_>, id: &str) -> Result<Option<Zone>, DiskError> {
+    let group = view.reader.calendar(id)?;
+    Ok(group.and_then(|group| zone_in(listing::text(&group, TIME_ZONE)?)))
 }
 
 /// The time zone that the first VTIMEZONE in an iCalendar text defines.

@@ -17,8 +17,8 @@ requests! {
         /// The policy ID, or an event's UID.
         policy: String,
     } for Anyone, query = true;
-    /// The policies' meetings that users at other offices attend.
-    MeetingTimes {
+    /// The time zones of users at other offices, and the policies' meetings that they attend.
+    OfficeSchedules {
         /// One address of each user.
         addresses: Vec<String>,
         /// The start of the range, as a Unix time in seconds.
@@ -26,6 +26,15 @@ requests! {
         /// Its end.
         to: i64,
     } for Anyone, query = true;
+}
+
+/// What a user's office adds to their busy times.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct OfficeSchedule {
+    /// The office's IANA time zone, if it has announced one.
+    pub zone: Option<String>,
+    /// Sorted by start.
+    pub meetings: Vec<MeetingTime>,
 }
 
 /// One occurrence of a policy's meeting.

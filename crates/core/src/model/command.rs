@@ -40,7 +40,7 @@ use self::call::{Call, Response};
 pub(crate) use self::slices::Contents;
 use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
 use crate::model::bookings::{ResourceZones, ShiftedBookings};
-use crate::model::collisions::{MeetingTime, MeetingTimes};
+use crate::model::collisions::{OfficeSchedule, OfficeSchedules};
 use crate::model::deliveries::{
     CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
     PolicyReadiness, WebPageReplies, WebPageReply,
@@ -313,8 +313,8 @@ commands! {
     Collisions(Vec<Collision>) for Collisions(CollisionQuery);
     /// One for each room and policy.
     PendingCollisions(Vec<String>) for PendingCollisions;
-    /// For each address, sorted by start. Empty unless it belongs to a user at another office.
-    MeetingTimes(Vec<Vec<MeetingTime>>) for MeetingTimes;
+    /// One for each address. Empty unless it belongs to a user at another office.
+    OfficeSchedules(Vec<OfficeSchedule>) for OfficeSchedules;
 
     // Members and the node's status, and all requests that return no data.
 

@@ -198,10 +198,10 @@ pub(super) fn room_notes(current: &Current<'_>, interest: Interest<'_>) -> RoomN
     notes
 }
 
-/// Calendars get the booked room, unless they would announce it to guests as a change of location.
+/// Invitations and calendars get the booked room, unless a calendar would announce it to guests as a change of location.
 fn gets_booked_room(current: &Current<'_>, subscription: &Subscription, event: &Object) -> bool {
     match subscription.target.kind() {
-        Some(TargetKind::Directory) => true,
+        Some(TargetKind::Directory | TargetKind::Mail) => true,
         Some(TargetKind::CalDav) => {
             !is_invited_elsewhere(event) || Meeting::of(event).attendees().next().is_none()
         }

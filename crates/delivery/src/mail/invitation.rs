@@ -217,13 +217,19 @@ impl Invitation<'_> {
     fn text(&self, event: &Object) -> String {
         let member = |name: &str| event.get(name).and_then(Value::as_str).map(str::trim);
         let lists_dates = self.message.method == Method::Request && !outlook::supports_rules(event);
-        let places = event.get("locations").and_then(Value::as_object);
-        let places = places.into_iter().flat_map(Object::values);
+        let parts_of = |name: &str| {
+            let parts = event.get(name).and_then(Value::as_object);
+            parts.into_iter().flat_map(Object::values)
+        };
 
         let mut lines = Vec::new();
         lines.extend(member("title").map(one_line));
         lines.extend(describe_times(event, self.plan.now, lists_dates));
-        lines.extend(places.filter_map(|place| place.get("name")?.as_str().map(one_line)));
+        lines
+            .extend(parts_of("locations").filter_map(|place| place["name"].as_str().map(one_line)));
+        lines.extend(
+            parts_of("virtualLocations").filter_map(|link| link["uri"].as_str().map(one_line)),
+        );
         if self.plan.delivery.state == DeliveryState::Displaced {
             lines.push("Its room is no longer available.".to_owned());
         }

@@ -9,7 +9,7 @@ use crate::model::command::{
     PendingCollisions, Resources, RoomClashes,
 };
 use crate::model::lists::ListBookings;
-use crate::model::{BookingState, MeetingTimes};
+use crate::model::{BookingState, OfficeSchedules};
 use crate::query::views;
 use crate::state::rules::collisions;
 use crate::write::handlers::bookings::{self, Canceled};
@@ -94,9 +94,9 @@ impl Handler<CollisionQuery> for Dispatcher<'_> {
     }
 }
 
-impl Handler<MeetingTimes> for Dispatcher<'_> {
-    fn handle(&mut self, _: &Actor, query: MeetingTimes) -> Handled<MeetingTimes> {
-        Ok(collisions::meetings::times(self.log, self.calendars, &query))
+impl Handler<OfficeSchedules> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: OfficeSchedules) -> Handled<OfficeSchedules> {
+        Ok(collisions::meetings::schedules(self.log, self.calendars, &query))
     }
 }
 

@@ -13,7 +13,7 @@ use fasti_policy::fields::MEETING;
 use fasti_policy::{self as policy, amendments, parts};
 use fasti_replication::replica::Replica;
 
-use crate::model::{Candidate, MeetingTime, MeetingTimes};
+use crate::model::{Candidate, MeetingTime, OfficeSchedule, OfficeSchedules};
 use crate::state::CalendarState;
 use crate::state::calendars::required::MeetingSeries;
 use crate::state::present::Audience;
@@ -31,15 +31,17 @@ pub(super) struct AttendedSeries {
     pub(super) offices: Vec<OfficeIdentity>,
 }
 
-/// The meetings that each of some users at other offices has in their own calendar.
-pub(crate) fn times(
+/// The time zone and the meetings that each of some users at other offices has in their own calendar.
+pub(crate) fn schedules(
     log: &Replica,
     calendars: &CalendarState,
-    query: &MeetingTimes,
-) -> Vec<Vec<MeetingTime>> {
+    query: &OfficeSchedules,
+) -> Vec<OfficeSchedule> {
     let range = Span { start: query.from, end: query.to };
     let of_user = |address: &String| {
-        let Some(office) = calendars.directory().office_of(address) else { return Vec::new() };
+        let Some(office) = calendars.directory().office_of(address) else {
+            return OfficeSchedule::default();
+        };
         refresh(log, calendars);
 
         let mut times = BTreeSet::new();
@@ -50,7 +52,8 @@ pub(crate) fn times(
             }
             true
         });
-        times.into_iter().collect()
+        let zone = calendars.directory().zone_of(&office.first_key());
+        OfficeSchedule { zone: zone.map(str::to_owned), meetings: times.into_iter().collect() }
     };
     query.addresses.iter().map(of_user).collect()
 }
