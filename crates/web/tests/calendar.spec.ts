@@ -64,6 +64,16 @@ test('quick add reads American phrases', async () => {
     ['Gym on Mondays and Thursdays 7am', 'Gym', 'Mon, Mar 10, 7:00 AM – 8:00 AM', 'Weekly', 'Mon, Thu'],
     ['Payroll biweekly Fri 9am', 'Payroll', 'Fri, Mar 7, 9:00 AM – 10:00 AM', 'Every 2 weeks'],
     ['Webinar Monday 2pm ET', 'Webinar', 'Mon, Mar 10, 2:00 PM – 3:00 PM Eastern Time'],
+    ['Call Monday 9am CET', 'Call', 'Mon, Mar 10, 9:00 AM – 10:00 AM Central European Time'],
+    ['Call Monday 14:00 UTC', 'Call', 'Mon, Mar 10, 2:00 PM – 3:00 PM UTC'],
+    ['Call Monday 9am Europe/Berlin', 'Call', 'Mon, Mar 10, 9:00 AM – 10:00 AM Central European Time'],
+    ['Call Monday 9am New York time', 'Call', 'Mon, Mar 10, 9:00 AM – 10:00 AM Eastern Time'],
+    ['Monday 9am Story time', 'Story time', 'Mon, Mar 10, 9:00 AM – 10:00 AM'],
+    ['Call Monday 9am IST', 'Cannot read “IST”. Correct it, or use the form.'],
+    ['Call Monday 9am UTC+2', 'Cannot read “UTC+2”. Correct it, or use the form.'],
+    ['Audit Feb 30 10am', 'Cannot read “Feb 30”. Correct it, or use the form.'],
+    ['Audit weekly Mon 10am until April 31', 'Cannot read “April 31”. Correct it, or use the form.'],
+    ['Board monthly 2pm 6 times', 'Cannot read “6 times”. Correct it, or use the form.'],
     ['PT appointment Monday 2pm', 'PT appointment', 'Mon, Mar 10, 2:00 PM – 3:00 PM'],
     ['Social last Friday of the month 4pm', 'Social', 'Fri, Mar 28, 4:00 PM – 5:00 PM', 'Monthly', 'the last Friday'],
     ['Labor Day first Monday in September', 'Labor Day', 'Mon, Sep 1'],
@@ -77,6 +87,18 @@ test('quick add reads American phrases', async () => {
   await core.button('Save').click();
   await core.calendar('Day', '2031-05-05');
   await expect(core.event('Board')).toBeVisible();
+});
+
+test('quick add saves no line with a date that does not exist', async () => {
+  const line = core.page.getByLabel('Add an event');
+  await core.calendar('Week', '2031-03-07');
+  await line.fill('Stocktaking Feb 30, 2031 10am');
+  await line.press('Enter');
+  await expect(line).toHaveValue('Stocktaking Feb 30, 2031 10am');
+
+  await core.add('Stocktaking Feb 28, 2031 10am');
+  const starts = async () => (await core.get('/v1/search?words=stocktaking')).events.map(({ event }: { event: { start: string } }) => event.start);
+  await expect.poll(starts).toEqual(['2031-02-28T10:00:00']);
 });
 
 test('a printed week or month has every event, and no controls', async () => {

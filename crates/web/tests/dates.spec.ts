@@ -188,6 +188,7 @@ test('a sign-off names its hour where its day ends early', async () => {
     await expect(user.page.getByRole('heading', { name: 'Sign off by' })).toHaveText(`Sign off by ${moment}`);
     await user.go('policies/AID');
     await expect(user.page.locator('.callout')).toContainText(`by ${moment}.`);
+    await expect(user.page.locator('.days')).toContainText('Policy days begin at midnight (Japan Standard Time)');
     await user.close();
   }
   await setZone('UTC');

@@ -101,6 +101,7 @@ test('both searches show the passage, and open the policy there', async () => {
   await core.go('policies');
   await page.getByLabel('Search policies').fill('within laptop');
   await expect(page.locator('.found')).toHaveText([passage]);
+  await expect(page.getByText(/^Only the texts in effect on .* were searched/)).toBeVisible();
   await look(page, 'reading-list-search', true);
   await page.setViewportSize(PHONE);
   await page.getByRole('link', { name: passage }).click();

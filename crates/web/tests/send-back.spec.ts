@@ -111,6 +111,17 @@ test('an approver who can approve one of two changes is not told to wait', async
   await expect(decision(ben)).not.toContainText('Waiting');
 });
 
+test('withdrawing a request names the colleagues whose changes go with it', async () => {
+  await adopt('JOINT');
+  await propose(ben, 'JOINT', { title: 'Fees' });
+  await propose(ana, 'JOINT', { fee: 2 });
+  await ana.review('JOINT');
+  await ana.button('Withdraw').click();
+  await expect(ana.page.getByRole('dialog')).toContainText(/This discards the pending changes of .*Ben \(Core\)/);
+  await ana.choose('Withdraw');
+  await expect.poll(() => core.get('/v1/policies/JOINT')).toMatchObject({ changed: false });
+});
+
 test('a withdrawn change is on nobody’s list, and a change that was only retracted says so', async () => {
   await adopt('GONE');
   await propose(ana, 'GONE', { fee: 2 });

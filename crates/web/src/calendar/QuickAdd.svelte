@@ -53,6 +53,7 @@
 
   const chips = $derived.by(() => {
     if (!form || !said) return [];
+    if (said.unreadable) return [t.add.unreadable(said.unreadable)];
     const { repeat } = form;
     const often =
       repeat.frequency === 'never' || repeat.frequency === 'other' ? ''
@@ -66,6 +67,7 @@
 
   async function add(event: SubmitEvent) {
     event.preventDefault();
+    if (said?.unreadable) return;
     if (said?.anyRoom) {
       await tick();
       await rooms.fresh();
@@ -89,7 +91,7 @@
   <!-- svelte-ignore a11y_autofocus -->
   <input autofocus={isAlone} aria-label={t.add.label} aria-keyshortcuts="n" bind:value={line.now} placeholder={t.add.example} autocomplete="off" aria-describedby={id}
     onkeydown={(event) => { if (event.key === 'Escape' && !isAlone) { event.preventDefault(); event.currentTarget.blur(); } }} />
-  <button class="primary">{form ? t.event.add : isAlone ? t.add.details : t.event.new}</button>
+  <button class="primary" aria-disabled={said?.unreadable !== undefined}>{form ? t.event.add : isAlone ? t.add.details : t.event.new}</button>
   <p {id} class="chips" role="status">
     {#each form ? [...chips, t.add.details] : [] as chip, place (place)}<button type="button" onclick={more}>{chip}</button>{/each}
   </p>

@@ -6,6 +6,7 @@ import { DAY, dayAfter, isDay, readersZone, unwall, wall } from '../lib/time';
 import type { CalendarInfo, Resource } from '../lib/types';
 import { inZone, type Form } from './form';
 import { DAYS, NTHS, nthsOf, type Frequency } from './recurrence';
+import { typedZone } from './typedZone';
 
 const words = t.add.words;
 const escaped = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
@@ -40,9 +41,6 @@ const hasTwelveHours = lazily(() => new Intl.DateTimeFormat(readersLocale, { hou
 const MERIDIEM = String.raw`[ap]m|[ap]\.m\.?`;
 const SUFFIX = String.raw`(${MERIDIEM}|(?<=\d)[ap]|h|uhr)?`;
 const TIME = String.raw`(\d{1,2})(?:[:.](\d\d))?\s*${SUFFIX}`;
-const ZONES: Record<string, string> = { E: 'America/New_York', C: 'America/Chicago', M: 'America/Denver', P: 'America/Los_Angeles' };
-/** Only right after a time, because "PT" and "CT" mean other things too. */
-const ZONE = /(?<=(?:\d\s?(?:[aApP]\.?[mM]?\.?)?)\s)([ECMP])[SD]?T(?=\s)/;
 const FREQUENCIES: Frequency[] = ['daily', 'weekly', 'monthly', 'yearly'];
 
 export interface Understood {
@@ -59,6 +57,8 @@ export interface Understood {
   /** Whichever of this office's rooms is free. */
   anyRoom?: boolean;
   calendar?: string;
+  /** A part that looks like a date, a time zone or a count, but cannot be read. Saving without it would give the wrong times. */
+  unreadable?: string;
 }
 
 export function understand(text: string, today: string, rooms: Resource[], calendars: Pick<CalendarInfo, 'id' | 'title'>[]): Understood {
@@ -69,6 +69,11 @@ export function understand(text: string, today: string, rooms: Resource[], calen
     return found;
   };
   const said: Understood = { title: '' };
+  const readDay = (words: string, from: string): string | undefined => {
+    const day = dayOf(words, from);
+    if (day === undefined) said.unreadable = words;
+    return day;
+  };
 
   const calendar = take(/(?<=\s)#(\S+)/u)?.[1]?.toLowerCase();
   if (calendar !== undefined) {
@@ -82,8 +87,13 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   if (said.room === undefined && take(whole(in_ + oneOf(words.freeRoom)))) said.anyRoom = true;
   rest = rest.replace(whole(oneOf(words.noon)), '12:00');
 
-  const zone = rest.match(ZONE);
-  if (zone && /\d:\d\d|\d\s?[ap]|[-–]\d|\bat \d/i.test(rest.slice(0, zone.index))) said.zone = ZONES[take(ZONE)![1]!]!;
+  const typed = typedZone(rest);
+  if (typed?.zone) {
+    said.zone = typed.zone;
+    rest = rest.slice(0, typed.index) + rest.slice(typed.index + typed.text.length);
+  } else if (typed) {
+    said.unreadable = typed.text;
+  }
   rest = withoutPlurals(rest);
 
   const at = `(?:${oneOf(words.at)}\\s+){0,2}`;
@@ -97,22 +107,25 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   if (following) rest = `${rest.slice(0, following.index)} ${following[1] ?? following[2]} ${rest.slice(following.index)}`;
   const to = `\\s*(?:[-–—]|${oneOf(words.to)})\\s*`;
   if (repeat) {
+    // The form can end a series only on a day.
+    const count = rest.match(whole(`\\d+\\s*${oneOf(words.times)}`));
+    if (count) said.unreadable = count[0];
     const until = take(whole(`${oneOf(words.to)}\\s+${at}(${anyDate()})`));
     const on = repeat.frequency === 'weekly' ? take(whole(`(?:${oneOf(words.every)}\\s+)?${at}(${weekdayList()})`)) : null;
     if (on) repeat.days = [...on[1]!.matchAll(new RegExp(whole(weekday()), 'giu'))].map(([name]) => DAYS[numberOf(weekdays(), name)!]!);
     // Beside weekdays a date is the first one only if a word says so.
     const first = take(whole(`${repeat.days ? `(?=${oneOf(words.at)}\\s)` : ''}${at}(${anyDay()})`));
-    const from = first ? dayOf(first[1]!, today) : undefined;
+    const from = first ? readDay(first[1]!, today) : undefined;
     said.day = repeat.days?.map((it) => next(DAYS.indexOf(it), from ?? today)).sort()[0] ?? from;
-    said.repeat = { ...repeat, days: repeat.days && repeat.days.length > 1 ? repeat.days : [], until: (until && dayOf(until[1]!, said.day ?? today)) || '' };
+    said.repeat = { ...repeat, days: repeat.days && repeat.days.length > 1 ? repeat.days : [], until: (until && readDay(until[1]!, said.day ?? today)) || '' };
     if (nth) [said.day, said.repeat.days] = [nthDay(nth, from ?? today), [DAYS[nth.weekday]!]];
   } else {
     // "Jan 26–28" and "26–28 Jan" name their month once.
     rest = rest.replace(whole(`(${month()})\\s+(\\d{1,2})${to}(\\d{1,2})(?![:.]\\d|\\s*[ap]m)`), (all, name, first, last, place) => (/\d\.?\s+$/.test(rest.slice(0, place)) ? all : `${name} ${first} - ${name} ${last}`));
     rest = rest.replace(whole(`(\\d{1,2})\\.?${to}(\\d{1,2})\\.?\\s+(?:de\\s+)?(${month()})(?!\\s+\\d)`), '$1 $3 - $2 $3');
     const days = take(whole(`${at}(${anyDay()})(?:${to}(${anyDay()}))?`));
-    said.day = days ? dayOf(days[1]!, /\d/.test(days[1]!) ? today : earliest) : undefined;
-    if (said.day && days?.[2]) said.lastDay = dayOf(days[2], said.day);
+    said.day = days ? readDay(days[1]!, /\d/.test(days[1]!) ? today : earliest) : undefined;
+    if (said.day && days?.[2]) said.lastDay = readDay(days[2], said.day);
   }
 
   const range = take(whole(`${at}${TIME}${to}${TIME}`));
@@ -216,7 +229,7 @@ function dayOf(text: string, from: string): string | undefined {
     second === undefined ? [numberOf(months(), text)! + 1, first]
     : numbers[0] === year || (isMonthFirst() && first <= 12) || second > 12 ? [first, second] : [second, first];
   const found = coming(month, day, year ? `${year}-01-01` : from);
-  return isDay(found) ? dayAfter(found, 0) : undefined;
+  return isDay(found) ? found : undefined;
 }
 
 /** The next such weekday; today is one. */

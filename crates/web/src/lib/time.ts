@@ -18,7 +18,12 @@ export function wall(local: string): number {
 }
 
 /** Whether a text is a day that there is. A date field passes through the year 20 on its way to 2026. */
-export const isDay = (text: string | undefined): text is string => /^[1-8]\d{3}-\d\d-\d\d$/.test(text ?? '') && !Number.isNaN(wall(text!));
+export function isDay(text: string | undefined): text is string {
+  if (text === undefined || !/^[1-8]\d{3}-\d\d-\d\d$/.test(text)) return false;
+
+  // Browsers read February 30 as a day in March.
+  return new Date(wall(text)).getUTCDate() === Number(text.slice(8));
+}
 
 /** The way back. */
 export const unwall = (milliseconds: number): string => new Date(milliseconds).toISOString().slice(0, 19);

@@ -1,4 +1,4 @@
-<!-- Beside a form's dates, names the time zone in which a policy's days begin, unless it is the reader's. -->
+<!-- Beside a policy's dates, names the time zone in which a policy's days begin, unless it is the reader's. -->
 <script lang="ts">
   import type { PolicySettings } from '../lib/answers';
   import { reading } from '../lib/read.svelte';

@@ -14,6 +14,7 @@
   import Approvals from './Approvals.svelte';
   import Conflicts from './Conflicts.svelte';
   import { datesOf } from './dates';
+  import DayZone from './DayZone.svelte';
   import Details from './Details.svelte';
   import EndedWork from './EndedWork.svelte';
   import { forms } from './forms.svelte';
@@ -109,6 +110,7 @@
             {@const moment = midnightOf(from)}
             {#if moment}<span>{standingWord(standing, policy.stage)}: {t.timeline.from(moment)}</span>{/if}
           {/each}
+          {#if terms?.timeline.some(({ from }) => from > today)}<DayZone />{/if}
           {#if current && !isPast}<a href={link(`v${current.number}`)}>{versionName(current)}</a>{/if}
           <a class="screen" href={link('history')}>{t.policies.history}</a>
         </p>

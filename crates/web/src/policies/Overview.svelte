@@ -108,6 +108,7 @@
   </section>
 {/if}
 <p class="quiet caption" role="status" hidden={isEmpty}>{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
+{#if searched && !picked}<p class="quiet">{t.overview.searchedDay(atWall(day, true))}</p>{/if}
 {#if rows.length > 0}
   {#key `${searched} ${chosen.filter} ${chosen.office} ${picked}`}
     {#if listed}<PolicyList {listed} {viewpoint} {reader} offices={columns} words={searched} />

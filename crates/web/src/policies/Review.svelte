@@ -14,6 +14,7 @@
   import { adoptedOf, contentOn } from './amendments';
   import Changes from './Changes.svelte';
   import { datesOf } from './dates';
+  import DayZone from './DayZone.svelte';
   import Details from './Details.svelte';
   import { differencesOf, differencesOfTerms, requestName } from './differences';
   import Differences from './Differences.svelte';
@@ -124,6 +125,7 @@
         {#if policy.terms}<Periods periods={policy.terms.timeline} content={policy.content} day={policy.terms.on} />{/if}
       </section>
     {/if}
+    {#if hasEffects}<DayZone />{/if}
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     {#if review.value?.version === policy.version && sideEffects.length + collisions.length + groups.length > 0}
       <section class="review" aria-labelledby="{id}-effects">

@@ -15,7 +15,7 @@ import type { Conflict, JsonObject, Policy } from '../lib/types';
 import { signer } from '../views/said';
 import { adoptedOf, contentOn } from './amendments';
 import { differencesOfTerms } from './differences';
-import type { Proposal } from './pending';
+import { isOwn, type Proposal } from './pending';
 import { attempt, ifMatch, isStale, pathOf, send } from './requests';
 import { listOf } from './schedule';
 import { textOf } from './text';
@@ -83,7 +83,9 @@ export async function withdraw(policy: Policy, kind: Withdrawal): Promise<boolea
 export async function discardChange(policy: Policy, action: string): Promise<boolean> {
   const { uid, etag, content, title } = policy;
   const patch = replacing(content, adoptedOf(policy)!.content) as JsonObject;
-  const answer = await confirm({ title, text: t.authoring.drops, action, isDanger: true, hasReason: true });
+  const authors = policy.changed_by ?? [];
+  const text = authors.every(isOwn) ? t.authoring.drops : t.authoring.dropsOthers(listOf([...new Set(authors.map(signer))]));
+  const answer = await confirm({ title, text, action, isDanger: true, hasReason: true });
   if (!answer) return false;
   const discard = async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch, answer.reason)).undo);
   return inTurn(discard).then(() => true, (error: unknown) => (notices.fail(error), false));

@@ -222,6 +222,7 @@ const de: Texts = {
     added: (title) => `„${title}“ ist eingetragen.`,
     addedBut: (title, room) => `„${title}“ ist eingetragen, aber ${room} ist belegt: siehe Heute.`,
     thrownAway: (title) => `Der Entwurf von „${title}“ ist verworfen.`,
+    unreadable: (text) => `„${text}“ ist nicht lesbar. Korrigieren Sie es, oder nutzen Sie das Formular.`,
     words: {
       today: ['heute'],
       tomorrow: ['morgen'],
@@ -246,6 +247,7 @@ const de: Texts = {
       biweekly: ['zweiwöchentlich'],
       ofMonth: ['im Monat', 'des Monats'],
       the: ['am'],
+      times: ['mal'],
     },
   },
   event: {
@@ -669,7 +671,8 @@ const de: Texts = {
     notCarried: (day, passages) => `Ein Teil lässt sich nicht in die Änderung vom ${day} übernehmen, die ihre eigene Fassung behält${passages && `: ${passages}`}. Korrigieren Sie jene Änderung, wenn er auch danach gelten soll.`,
     otherTerms: 'An diesem Tag gilt eine andere Fassung als die, mit der das Formular begann. Nur Ihre Bearbeitungen werden darauf angewendet.',
     unsaved: (button) => `Sie haben ungespeicherte Eingaben. Wählen Sie „${button}“, um fortzufahren.`,
-    drops: 'Alle ausstehenden Änderungen werden verworfen, auch die anderer Personen.',
+    drops: 'Ihre ausstehenden Änderungen an der Regelung werden verworfen.',
+    dropsOthers: (names) => `Dabei werden die ausstehenden Änderungen von ${names} verworfen.`,
     undatedDocument: (name: string) => `„${name}“ gehört zu allen Zeiträumen und lässt sich nicht ab einem Tag entfernen. Berichtigen Sie zuerst die ursprüngliche Fassung: Entfernen Sie die Datei und hängen Sie sie neu an.`,
     cannotMove: 'Eine Änderung kann nicht auf oder über den Tag einer anderen verschoben werden. Nehmen Sie sie zurück und legen Sie sie neu an.',
     revise: 'Überarbeiten',
@@ -983,6 +986,7 @@ const de: Texts = {
   overview: {
     leastProgress: 'Geringster Fortschritt',
     moreFilters: 'Filter',
+    searchedDay: (day) => `Durchsucht wurden nur die am ${day} geltenden Texte. Die Suche oben findet auch spätere Änderungen.`,
     byOffice: 'Nach Amt',
     filters: {
       all: 'Alle Regelungen',

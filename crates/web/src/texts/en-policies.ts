@@ -65,6 +65,7 @@ export default {
   overview: {
     leastProgress: 'Least progress',
     moreFilters: 'Filters',
+    searchedDay: (day: string) => `Only the texts in effect on ${day} were searched. To include later amendments, use Search at the top.`,
     byOffice: 'By office',
     filters: {
       all: 'All policies',

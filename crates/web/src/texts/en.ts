@@ -229,6 +229,7 @@ const en = {
     added: (title: string) => `“${title}” was added.`,
     addedBut: (title: string, room: string) => `“${title}” was added, but ${room} is unavailable. See Today for other times.`,
     thrownAway: (title: string) => `The draft of “${title}” was discarded.`,
+    unreadable: (text: string) => `Cannot read “${text}”. Correct it, or use the form.`,
     words: {
       today: ['today'],
       tomorrow: ['tomorrow'],
@@ -253,6 +254,7 @@ const en = {
       biweekly: ['biweekly', 'bi-weekly'],
       ofMonth: ['of the month', 'of every month', 'of each month'],
       the: ['the'],
+      times: ['times'],
     },
   },
   event: {
@@ -623,7 +625,8 @@ const en = {
     notCarried: (day: string, passages: string) => `Part of this change cannot be carried into the amendment of ${day}, which keeps its own version${passages && `: ${passages}`}. Correct that amendment if the change should still apply from then on.`,
     otherTerms: 'The terms on this day differ from those that the form started with. Only your edits are applied to them.',
     unsaved: (button: string) => `You have an unsaved policy. Choose “${button}” to continue.`,
-    drops: 'This discards all pending changes to the policy, including those of other authors.',
+    drops: 'This discards your pending changes to the policy.',
+    dropsOthers: (names: string) => `This discards the pending changes of ${names}.`,
     undatedDocument: (name: string) => `“${name}” belongs to all periods, so an amendment cannot remove it. First remove it and attach it again, as a correction of the first period.`,
     cannotMove: 'An amendment cannot move to or past the day of another. Discard the change and amend again.',
     revise: 'Revise',

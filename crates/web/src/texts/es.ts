@@ -222,6 +222,7 @@ const es: Texts = {
     added: (title) => `«${title}» se ha añadido.`,
     addedBut: (title, room) => `«${title}» se ha añadido, pero ${room} está ocupada: vea Hoy.`,
     thrownAway: (title) => `Se ha descartado el borrador de «${title}».`,
+    unreadable: (text) => `No se entiende «${text}». Corríjalo o use el formulario.`,
     words: {
       today: ['hoy'],
       tomorrow: ['mañana'],
@@ -246,6 +247,7 @@ const es: Texts = {
       biweekly: ['quincenal'],
       ofMonth: ['del mes', 'de cada mes'],
       the: ['el'],
+      times: ['veces'],
     },
   },
   event: {
@@ -669,7 +671,8 @@ const es: Texts = {
     notCarried: (day, passages) => `Parte de este cambio no se puede trasladar a la enmienda del ${day}, que conserva su versión${passages && `: ${passages}`}. Corrija esa enmienda si el cambio debe seguir vigente.`,
     otherTerms: 'Los términos de ese día difieren de los iniciales del formulario. Solo se les aplican sus modificaciones.',
     unsaved: (button) => `Tiene datos sin guardar. Elija «${button}» para continuar.`,
-    drops: 'Se descartan todos los cambios pendientes, incluidos los de otros autores.',
+    drops: 'Se descartan sus cambios pendientes en la norma.',
+    dropsOthers: (names) => `Se descartan los cambios pendientes de ${names}.`,
     undatedDocument: (name: string) => `«${name}» pertenece a todos los periodos, por lo que una enmienda no puede quitarlo. Corrija primero las condiciones originales: quítelo y adjúntelo de nuevo.`,
     cannotMove: 'Una enmienda no puede alcanzar ni pasar la fecha de otra. Deshaga el cambio y créela de nuevo.',
     revise: 'Reformular',
@@ -983,6 +986,7 @@ const es: Texts = {
   overview: {
     leastProgress: 'Menor avance',
     moreFilters: 'Filtros',
+    searchedDay: (day) => `Solo se ha buscado en los textos vigentes el ${day}. La búsqueda de arriba incluye las enmiendas posteriores.`,
     byOffice: 'Por oficina',
     filters: {
       all: 'Todas las normas',

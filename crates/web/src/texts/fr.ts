@@ -222,6 +222,7 @@ const fr: Texts = {
     added: (title) => `« ${title} » est ajouté.`,
     addedBut: (title, room) => `« ${title} » est ajouté, mais ${room} est prise : voir Aujourd’hui.`,
     thrownAway: (title) => `Le brouillon de « ${title} » est abandonné.`,
+    unreadable: (text) => `Impossible de lire « ${text} ». Corrigez-le ou utilisez le formulaire.`,
     words: {
       today: ['aujourd’hui', 'aujourd\'hui'],
       tomorrow: ['demain'],
@@ -246,6 +247,7 @@ const fr: Texts = {
       biweekly: ['une semaine sur deux'],
       ofMonth: ['du mois', 'de chaque mois'],
       the: ['le'],
+      times: ['fois'],
     },
   },
   event: {
@@ -669,7 +671,8 @@ const fr: Texts = {
     notCarried: (day, passages) => `Une partie de cette modification ne peut pas être reportée dans l’amendement du ${day}, qui garde sa version${passages && ` : ${passages}`}. Corrigez cet amendement si elle doit continuer à s’appliquer.`,
     otherTerms: 'Les dispositions de ce jour diffèrent de celles du formulaire initial. Seules vos modifications leur sont appliquées.',
     unsaved: (button) => `Votre saisie n’est pas enregistrée. Choisissez « ${button} » pour continuer.`,
-    drops: 'Tous les changements en attente sont abandonnés, y compris ceux des autres auteurs.',
+    drops: 'Vos changements en attente sur la règle sont abandonnés.',
+    dropsOthers: (names) => `Les changements en attente de ${names} sont abandonnés.`,
     undatedDocument: (name: string) => `« ${name} » appartient à toutes les périodes : un amendement ne peut pas le retirer. Corrigez d’abord les dispositions initiales en le retirant, puis en le joignant de nouveau.`,
     cannotMove: 'Un amendement ne peut ni atteindre ni dépasser la date d’un autre. Annulez le changement et recréez-le.',
     revise: 'Réviser',
@@ -983,6 +986,7 @@ const fr: Texts = {
   overview: {
     leastProgress: 'Le moins avancé',
     moreFilters: 'Filtres',
+    searchedDay: (day) => `Seuls les textes en vigueur le ${day} ont été parcourus. La recherche en haut de page inclut les amendements ultérieurs.`,
     byOffice: 'Par bureau',
     filters: {
       all: 'Toutes les règles',
