@@ -10,8 +10,10 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The node at {{ $labels.instance }} is not responding"
-          description: "Check `journalctl -u fasti`. This office's users cannot use the calendar; other offices are not affected."
+          summary: "Prometheus cannot read the node at {{ $labels.instance }}"
+          description: >-
+            Run `fasti doctor` there. If the node is down, check `journalctl -u fasti`; only this office's users are affected.
+            If it runs, Prometheus's target page has the error: 401 or 429 means that its token was removed or has expired.
       - alert: FastiCheckFails
         # Every check of `fasti doctor`. To accept a warning, exclude it, as in fasti_check_status{check!="single_admin"}.
         # It keeps firing beside the critical alert.
@@ -83,10 +85,14 @@ groups:
       - alert: FastiMemberBehind
         # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as offline.
         # A reconnection does not restart the ten minutes. Once it fires, it continues if the office disconnects.
+        # Under steady writes, some acknowledgments are always on their way, so the last two minutes' entries do not count.
         expr: >-
           last_over_time(fasti_member_behind_entries[10m]) > 0 and on (office, instance) (
             max_over_time(fasti_member_connected[5m]) == 1 and on (instance) count by (instance) (fasti_member_connected) < 30
             or ALERTS{alertname="FastiMemberBehind", alertstate="firing"}
+          ) unless on (office, instance) (
+            fasti_member_behind_entries <= on (instance) group_left ()
+              max_over_time(fasti_entries[2m]) - min_over_time(fasti_entries[2m])
           )
         for: 10m
         labels: {severity: warning}

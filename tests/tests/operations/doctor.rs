@@ -350,7 +350,7 @@ fn a_wrong_clock_fails_readiness_until_it_is_set() {
         .with_env("FAKETIME_TIMESTAMP_FILE", offset.to_str().unwrap())
         .with_env("FAKETIME_CACHE_DURATION", "1")
         .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-    let reno = &mut cluster.nodes[3];
+    let [.., boston, reno] = &mut cluster.nodes[..] else { unreachable!() };
     reno.stop().unwrap();
     reno.upgrade_to(&skewed);
     reno.start().unwrap();
@@ -358,6 +358,12 @@ fn a_wrong_clock_fails_readiness_until_it_is_set() {
     wait_for("an unready node", || Ok(ready()?.status == 503)).unwrap();
     assert!(ready().unwrap().body.to_string().contains("clock"));
     assert!(reno.api().publish("A", "2090-04-01", "Refused").is_err());
+    assert_check(reno.dir(), "clock", "error", "NTP");
+
+    // Two peers are too few to refuse writes, but enough for a suspicion.
+    boston.stop().unwrap();
+    assert_check(reno.dir(), "clock", "warning", "This machine's clock is probably wrong");
+    boston.start().unwrap();
     assert_check(reno.dir(), "clock", "error", "NTP");
 
     fs::write(offset.with_extension("new"), "+0").unwrap();

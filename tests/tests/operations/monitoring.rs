@@ -141,6 +141,12 @@ fn a_failing_disk_alerts_and_no_alert_pauses_when_its_problem_gets_worse() {
         case(&[(ahead, "1x40"), (connected, "1x15 0x25")], warning, 10..40, true),
         case(&[(ahead, "1x40"), (connected, "1 0x40")], warning, 0..40, false),
     ]);
+    // Ten entries are written each minute. One office keeps up with them, and another has stopped.
+    let writes = ("fasti_entries", "100+10x40");
+    tests.extend([
+        case(&[(behind, "3x40"), (connected, "1x40"), writes], warning, 0..40, false),
+        case(&[(behind, "0+10x40"), (connected, "1x40"), writes], warning, 14..40, true),
+    ]);
     // The node goes down after five hours, and its series end before FastiNodeDown fires.
     tests.push(case(&[(r#"up{job="fasti"}"#, "1x300 0x10")], critical, 306..310, true));
     for (series, value, alert) in [

@@ -150,7 +150,7 @@ pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check
 /// Each subscription comes with the error of its last read, if any. A *dead* delivery is one that is no longer retried.
 pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
     const ID: &str = "integrations";
-    const REMEDY: &str = "Run `fasti subscription show NAME` for the error. After fixing it, run `fasti subscription resume NAME`, \
+    const REMEDY: &str = "Run `fasti subscription show NAME` for details. After fixing the system, run `fasti subscription resume NAME`, \
                           `fasti subscription test NAME`, and `fasti subscription replay NAME` for dead deliveries.";
     let mut problems = Vec::new();
     let mut is_error = false;
@@ -165,7 +165,9 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
             SystemState::Active => continue,
         };
         is_error |= is_failure;
-        problems.push(format!("{} ({problem})", system.name));
+        let cause = read_error.as_ref().or(system.problem.as_ref());
+        let cause = cause.map(|cause| format!(" with the error {cause:?}")).unwrap_or_default();
+        problems.push(format!("{} ({problem}){cause}", system.name));
     }
 
     if problems.is_empty() {

@@ -198,7 +198,7 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
     } else if facts.host.write_error.is_some() {
         Check::error(ID, "Replication is suspended because the disk fails.", "See the disk check.")
     } else if away.is_empty() {
-        Check::ok(ID, "All other offices are reachable.")
+        Check::ok(ID, format!("All other offices are reachable.{}", detours(status, facts)))
     } else if facts.not_admitted.is_some() {
         Check::error(
             ID,
@@ -218,6 +218,20 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
     }
 }
 
+/// A note on the offices that this node fails to dial, and reaches through others. Entries still move, and a firewall between
+/// regions may be intended, so it is no warning.
+fn detours(status: &NodeSummary, facts: &Facts) -> String {
+    let unlinked = status.members.iter().filter(|member| !status.peers.contains(&member.office));
+    let names = list(unlinked.filter_map(|member| {
+        let error = facts.host.dial_errors.get(&member.office)?;
+        Some(format!("{} (last dial: {error})", member.name))
+    }));
+    if names.is_empty() {
+        return String::new();
+    }
+    format!(" Note: these have no direct link with this node, so changes take a detour: {names}.")
+}
+
 pub(super) fn clock(status: &NodeSummary) -> Check {
     const ID: &str = "clock";
     let differences = status.clock_differences();
@@ -227,6 +241,11 @@ pub(super) fn clock(status: &NodeSummary) -> Check {
             ID,
             format!("Writes are refused: this clock is {} those of its peers.", clock.words()),
             "Synchronize this machine's clock with NTP. The node needs no restart.",
+        ),
+        Some(clock) if clock.off && differences.len() > 1 => Check::warning(
+            ID,
+            format!("This machine's clock is probably wrong: {}.", list(differences)),
+            "Synchronize this machine's clock with NTP. If it is right, check those offices' clocks.",
         ),
         Some(clock) if clock.off => Check::warning(
             ID,

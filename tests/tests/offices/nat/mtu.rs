@@ -1,4 +1,4 @@
-//! A path that silently drops large packets, as a misconfigured VPN does.
+//! A path that silently drops packets: large ones, as a misconfigured VPN does, or all from one office.
 
 use fasti_tests::netns::inside;
 use fasti_tests::wait_for;
@@ -53,7 +53,11 @@ fn a_black_hole_stays_reported_until_the_doctors_remedy_cures_it() {
     let text = data_encoding::HEXLOWER.encode(&text);
     let publish =
         ["policy", "publish", "policy_start", "--policy", "LONG", "--start", "2024-04-01"];
-    hub.call(&[&publish[..], &["--text", &text]].concat()).unwrap();
+    hub.call(
+        &[&publish[..], &["--data", &serde_json::json!({ "description": text }).to_string()]]
+            .concat(),
+    )
+    .unwrap();
     for (office, other) in [(&erie, "Hub"), (&hub, "Erie")] {
         wait_for("the stall to show", || Ok(office.member(other)?["stalled"] == true)).unwrap();
     }
@@ -79,4 +83,34 @@ fn a_black_hole_stays_reported_until_the_doctors_remedy_cures_it() {
     hub.run_beside("sh", &["-c", "echo 1 > /proc/sys/net/ipv4/tcp_mtu_probing"]);
     erie.wait_for_policy("LONG");
     wait_for("the finding to end", || Ok(erie.peers_check()["status"] == "ok")).unwrap();
+}
+
+#[test]
+#[ignore = "needs root, ip and nft"]
+fn the_doctor_names_a_cut_link_that_entries_bypass() {
+    let mut internet = internet();
+    let root = tempfile::tempdir().unwrap();
+    let [mut hub, mut denver, mut erie] = ["hub", "denver", "erie"].map(|name| {
+        let (namespace, address) = internet.public(name).unwrap();
+        Office::new(&root, name, namespace, &address)
+    });
+    hub.call(&["init", "--office", "Hub"]).unwrap();
+    hub.start();
+    for (office, name) in [(&mut denver, "Denver"), (&mut erie, "Erie")] {
+        let ticket = hub.call(&["member", "invite", "--office", name]).unwrap();
+        office.call(&["join", &ticket]).unwrap();
+        office.start();
+    }
+    erie.wait_for_link("Denver");
+    assert_eq!(erie.peers_check()["summary"], "All other offices are reachable.");
+
+    let drop_hub =
+        DROP_LARGE_PACKETS.replace("meta length > 1400", &format!("ip saddr {}", hub.address));
+    erie.run_beside("nft", &[&drop_hub]);
+    for (office, other) in [(&erie, "Hub"), (&hub, "Erie")] {
+        let names_it =
+            || office.peers_check()["summary"].to_string().contains(&format!("detour: {other}"));
+        wait_for("the note", || Ok(names_it())).unwrap();
+        assert_eq!(office.peers_check()["status"], "ok");
+    }
 }
