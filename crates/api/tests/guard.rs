@@ -144,7 +144,8 @@ fn passwords_are_typed_as_people_type_them() {
     assert_eq!(status("ann", &ann.replace('-', " ").to_uppercase()), 200);
     assert_eq!(status("Zoë Müller", &zoe), 200);
     assert_eq!(status("ann", &zoe), 401);
-    assert_eq!(status("Ann", &ann), 401);
+    assert_eq!(status("Ann", &ann), 200);
+    assert_eq!(status("Anne", &ann), 401);
     assert_eq!(status("", ""), 401);
 }
 

@@ -136,13 +136,15 @@ fn a_new_account_with_an_authors_address_cannot_approve() {
     let node = TestNode::start();
     let [ana, ben] = approvers(&node);
     let office = User::office(&node);
-    let address = json!({ "addresses": ["ana@example.org"] });
-    office.ok("PATCH /v1/users/ana", address.clone());
+    office.ok("PATCH /v1/users/ana", json!({ "addresses": ["ana@example.org"] }));
     propose(&ana, json!({ "start_date": "2090-01-01" }));
 
     office.ok("DELETE /v1/users/ana", Value::Null);
     let ana_again = office.add("a.lopez", "approver");
-    office.ok("PATCH /v1/users/a.lopez", address);
+    office.ok(
+        "PATCH /v1/users/a.lopez",
+        json!({ "addresses": ["ana@example.org"], "reuse_addresses": true }),
+    );
     assert_eq!([may_approve(&ana_again), may_approve(&ben)], [false, true]);
 }
 

@@ -239,12 +239,16 @@ fn a_declared_oversized_body_is_refused_before_it_is_sent() {
     let cluster = Cluster::found(&fasti(), "Core").unwrap();
     let (origin, token) = cluster.nodes[0].api().address();
     let host = origin.trim_start_matches("http://");
-    for request in ["POST /v1/publish", "PUT /v1/events/a", "POST /v1/documents?name=a.pdf"] {
+    for (request, media_type) in [
+        ("POST /v1/publish", "application/json"),
+        ("PUT /v1/events/a", "application/json"),
+        ("POST /v1/documents?name=a.pdf", "application/octet-stream"),
+    ] {
         for length in [30_000_000_u64, 10_000_000_000] {
             let mut stream = TcpStream::connect(host).unwrap();
             let head = format!(
                 "{request} HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\n\
-                 Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n"
+                 Content-Type: {media_type}\r\nContent-Length: {length}\r\n\r\n"
             );
             stream.write_all(head.as_bytes()).unwrap();
             let mut status = String::new();

@@ -110,10 +110,10 @@ fn the_document_leaves_a_full_disks_last_space_to_the_log() {
     let file_size = || fs::metadata(dir.join(FILE)).unwrap().len();
     let size_before = file_size();
 
-    // The log's next 4 MB fit into the remaining space, but not together with the document's copy of them.
+    // The remaining space is enough for the log, and less than its reserve.
     let mut filler = File::create(disk.path.join("filler")).unwrap();
     while filler.write_all(&[1; 1 << 16]).is_ok() {}
-    filler.set_len(filler.metadata().unwrap().len() - (12 << 20)).unwrap();
+    filler.set_len(filler.metadata().unwrap().len() - (40 << 20)).unwrap();
     add_policies(&node, 20..220, 20_000);
     let (status, problem) = download(&node);
     assert_eq!(status, 503);

@@ -291,7 +291,10 @@ fn a_past_schedule_and_a_comparison_name_their_versions() {
     assert!(notes("2021-01-01").contains("the title, days, offices, approval and counts are of"));
     assert!(!notes("2090-01-01").contains("version"));
     let text = run(core, "report --schedule --to 2020-12-31");
-    assert!(text.contains("of version 2") && text.contains("as of the report's time"), "{text}");
+    assert!(text.contains("of version 2"), "{text}");
+    assert!(
+        text.contains("count up to the last requested day, unless the terms were adopted later")
+    );
 
     let text = run(core, "policy compare P");
     assert!(text.contains("the adopted version of P and the working copy of P"), "{text}");

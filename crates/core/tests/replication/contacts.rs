@@ -141,8 +141,7 @@ fn the_released_requests_give_the_same_answers_without_the_later_fields() {
 
     let mut status = json!(world.ask(hub, DescribeNode).unwrap());
     status["members"] = members;
-    assert_eq!(
-        json!(world.status(hub)),
-        without(status, &["isolated", "last_contact", "disputes", "stalled_peers"])
-    );
+    let later_fields =
+        ["isolated", "last_contact", "disputes", "stalled_peers", "time_zone", "time_zone_unset"];
+    assert_eq!(json!(world.status(hub)), without(status, &later_fields));
 }
