@@ -1,26 +1,8 @@
-//! The handle to this office's Automerge documents, through which routes and WebSockets read and change them.
-//!
-//! The *shared* document has the policy calendar, and only the node writes it. Each user who edits, its [`Owner`], has a copy
-//! of their own: an *editor's document*. The node writes the changes in that copy to the log, and then *answers* them there
-//! with the outcomes. All documents are derived from the log and can always be rebuilt, apart from unanswered changes.
-//!
-//! One thread owns the documents (see `document_keeper`). A [`PolicyDocument`] sends [`Job`]s to that thread.
-
-pub(crate) mod content;
-pub(crate) mod store;
-
-use std::collections::BTreeMap;
-use std::sync::{Arc, mpsc};
-use std::time::Instant;
+//! What the office's Automerge document and the network's have in common: their IDs, URLs, saved form and errors.
 
 use axum::body::Bytes;
 use fasti_core::CommandError;
-use fasti_document::{Editor, Error, Host, Owner, Source};
 use sha2::{Digest as _, Sha256};
-use tokio::sync::{oneshot, watch};
-
-use self::content::Content;
-pub use self::store::DocumentStore;
 
 /// The policy calendar at one moment.
 #[derive(Clone, Debug)]
@@ -32,106 +14,23 @@ pub struct SavedDocument {
     pub bytes: Bytes,
 }
 
-/// A handle to the Automerge document of a node's policy calendar. Cheap to clone.
-#[derive(Clone)]
-pub struct PolicyDocument {
-    pub(crate) jobs: mpsc::SyncSender<Job>,
-    /// Sent after each change of a document. Each receiver counts as a connected client.
-    pub(crate) updates: Arc<watch::Sender<()>>,
-    /// The error of the last update.
-    pub(crate) error: watch::Receiver<Option<String>>,
-    /// When each user with unanswered changes is due. `None` means at once.
-    pub(crate) due: watch::Receiver<BTreeMap<Owner, Option<Instant>>>,
-}
-
-/// A job's function. It returns its reply, which is sent once its changes are stored.
-type Work = Box<dyn FnOnce(Result<Context<'_>, CommandError>) -> Reply + Send>;
-/// Sends a job's result to its caller. The argument says whether the job's changes were stored.
-type Reply = Box<dyn FnOnce(Result<(), CommandError>)>;
-
-/// A request to the documents' thread.
-pub(crate) enum Job {
-    /// Runs after the document has caught up with the database.
-    Current(Work),
-    /// The same, before the other kinds. A write to the log waits for it.
-    Urgent(Work),
-    /// Runs on the document as it is.
-    Immediate(Work),
-    Stop,
-}
-
-/// What a job works on.
-pub(crate) struct Context<'a> {
-    pub(crate) content: &'a mut Content,
-    pub(crate) host: &'a mut dyn Host,
-}
-
-impl Context<'_> {
-    /// The ID of an owner's document, or of the shared one for `None`.
-    pub(crate) fn id(&mut self, owner: Option<&Owner>) -> Result<String, Error> {
-        let library = &mut self.content.library;
-        match owner {
-            Some(owner) => library.assign_id(owner, self.host),
-            None => Ok(library.shared_id().to_owned()),
-        }
-    }
-
-    pub(crate) fn save_shared(&mut self) -> SavedDocument {
-        let library = &mut self.content.library;
-        SavedDocument {
-            url: url(library.shared_id()),
-            bytes: Bytes::from_owner(library.shared.save()),
-        }
-    }
-}
-
-impl PolicyDocument {
-    /// The document, with every change that was durable before the call.
-    ///
-    /// # Errors
-    /// [`CommandError::Unavailable`] if it cannot be updated, or the node has stopped.
-    pub async fn save(&self) -> Result<SavedDocument, CommandError> {
-        self.run(Job::Current, |job| job.save_shared()).await
-    }
-
-    /// Ends the document's thread after the queued jobs. May block.
-    pub fn stop(&self) {
-        let _ = self.jobs.send(Job::Stop);
-    }
-
-    /// The ID of an editor's document, or of the shared one.
-    pub(crate) async fn id(&self, owner: Option<Owner>) -> Result<String, CommandError> {
-        self.run(Job::Current, move |job| job.id(owner.as_ref())).await?.map_err(unavailable)
-    }
-
-    /// Runs work on an editor's document. The outer error means that the job did not run or was not stored. The inner one
-    /// is the work's own, or [`Error::Replaced`] if the document no longer has this ID.
-    pub(crate) async fn edit<T: Send + 'static>(
-        &self,
-        kind: fn(Work) -> Job,
-        (owner, id): (&Owner, &str),
-        work: impl FnOnce(&mut Editor, &Source<'_>) -> Result<T, Error> + Send + 'static,
-    ) -> Result<Result<T, Error>, CommandError> {
-        let (owner, id) = (owner.clone(), id.to_owned());
-        self.run(kind, move |job| job.content.library.with((&owner, &id), job.host, work)).await
-    }
-
-    /// Runs work on the documents' thread. `kind` is a variant of [`Job`], such as `Job::Current`.
-    pub(crate) async fn run<T: Send + 'static>(
-        &self,
-        kind: fn(Work) -> Job,
-        work: impl FnOnce(&mut Context<'_>) -> T + Send + 'static,
-    ) -> Result<T, CommandError> {
-        let (reply, result) = oneshot::channel();
-        let job: Work = Box::new(move |context| {
-            let value = context.map(|mut context| work(&mut context));
-            Box::new(move |stored| drop(reply.send(stored.and(value))))
-        });
-
-        // A full or closed queue drops the job with its reply channel, so the receiver reports that error too.
-        let _ = self.jobs.try_send(kind(job));
-        result.await.map_err(|_| unavailable("the node is busy or shutting down"))?
-    }
+/// Why a sync cannot start or continue.
+#[derive(Debug)]
+pub(crate) enum SyncError {
+    /// The document has another ID than when the client joined.
+    Replaced,
+    /// The office's document is unavailable.
+    Unavailable,
+    /// The network's document is unavailable.
+    Unserved,
+    /// The node lacks the memory to send the network's document.
+    OutOfMemory,
+    /// The client's sync message is invalid.
+    Malformed,
+    /// The client has sent more changes than can wait.
+    Backlog,
+    /// The editors' documents have reached their limit.
+    Memory,
 }
 
 /// A document ID as automerge-repo expects it: a version 4 UUID in Base58Check.

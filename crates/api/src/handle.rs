@@ -18,9 +18,10 @@ use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc};
 
 use self::compat::CoreEnd;
 use self::queue::{Queue, QueuedCall};
-use crate::document::{self, PolicyDocument};
+use crate::document;
 use crate::inventory::DocumentInventory;
 use crate::network_document::NetworkDocument;
+use crate::office_jobs::PolicyDocument;
 use crate::readers::{Pool, ReaderThreads};
 use crate::services::Services;
 

@@ -23,7 +23,8 @@
 //! | `demo` | The controls that only the nodes of `fasti demo` have |
 //! | `http`, `listing`, `openapi` | Errors, preconditions, long responses and the OpenAPI description |
 //! | `client`, `handle`, `readers`, `state` | Access to the node |
-//! | `document`, `document_keeper`, `editing` | The policy calendar as an Automerge document, and the writes of its editors |
+//! | `document` | What the two Automerge documents have in common |
+//! | `office_document`, `office_jobs` | The office's Automerge document, and the queue of its thread |
 //! | `network_document`, `network_keeper` | The Automerge document that every office derives from the log |
 //! | `drafts` | The writes of a draft of the network's Automerge document |
 //! | `files`, `inventory`, `named_documents` | The files that policies name as their documents |
@@ -41,10 +42,8 @@ mod conflict;
 mod demo;
 pub mod doctor;
 mod document;
-mod document_keeper;
 mod drafts;
 mod duties;
-mod editing;
 mod files;
 mod guard;
 mod handle;
@@ -54,6 +53,8 @@ mod listing;
 mod named_documents;
 mod network_document;
 mod network_keeper;
+mod office_document;
+mod office_jobs;
 mod openapi;
 mod overdue;
 mod page;
@@ -76,11 +77,9 @@ pub use access::sessions::LINK_TTL;
 pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use client::Client;
 pub use compat::{Checked, Node, Tested};
-pub use document::{DocumentStore, PolicyDocument, SavedDocument};
-pub use document_keeper::DocumentKeeper;
+pub use document::SavedDocument;
 pub use drafts::{DraftOutcome, DraftOutcomeKind, SubmitError, Submitted, submit_draft};
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
-pub use editing::{AppliedChanges, apply_automerge, save_automerge};
 pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::Handle;
@@ -89,6 +88,10 @@ pub use http::entry_log::ENTRY_LOG;
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
 pub use network_document::{NetworkDocument, NetworkState, NetworkStatus, Unserved};
+pub use office_document::{
+    AppliedChanges, DocumentKeeper, DocumentStore, apply_automerge, save_automerge,
+};
+pub use office_jobs::PolicyDocument;
 pub use readers::ReaderThreads;
 pub use routes::openapi_description;
 #[cfg(feature = "testing")]

@@ -6,15 +6,11 @@
 
 use std::sync::Arc;
 
-use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
 use automerge::{Change, ExpandedChange, ObjType, ScalarValue};
 
-use crate::actors::Author;
-use crate::ancestors::Ancestors;
 use crate::error::Refusal::{self, Invalid, Malformed, TooManyOperations, Unsupported};
 use crate::error::{ROWS_MAX, require};
-use crate::history::History;
-use crate::operations::{Found, Object, Operations};
+use crate::operations::{ElementId, Found, Key, Object, ObjectId, Op, OpId, OpType};
 use crate::wire::Scanned;
 
 /// Reading a value is recursive.
@@ -32,21 +28,6 @@ pub(crate) trait Past {
 
     /// The object with this ID. It is known to be an operation of theirs, or an earlier one of `current`.
     fn object(&mut self, current: &Arc<ExpandedChange>, id: &ObjectId) -> Option<Arc<Object>>;
-}
-
-/// Parses a client's change, whose dependencies the history has. Discard `operations` after a refusal.
-pub(crate) fn check(
-    history: &History,
-    operations: &mut Operations,
-    scanned: &Scanned,
-) -> Result<Change, Refusal> {
-    let change = parse(scanned)?;
-    let ancestors = history.ancestors(&history.positions(change.deps()));
-    check_header(history, &ancestors, &change)?;
-
-    operations.decoded += change.len();
-    check_content(&mut InHistory { history, operations, ancestors }, &change)?;
-    Ok(change)
 }
 
 /// Parses a change, and checks the parts of its header that depend on no other change.
@@ -92,39 +73,6 @@ pub(crate) fn check_counter(
         (first..=last).contains(&change.start_op().get()),
         Invalid("its operation counter is out of range"),
     )
-}
-
-fn check_header(history: &History, ancestors: &Ancestors, change: &Change) -> Result<(), Refusal> {
-    let actor = change.actor_id();
-    let deps = change.deps();
-    let earlier = history.changes_of(actor);
-
-    // The node's actors of release 0.4 look like a client's, so the history decides for an actor that it knows.
-    let author = earlier.first().map_or_else(|| Author::of(actor), |at| history.links[*at].author);
-    require(author == Author::Client && !deps.is_empty(), Refusal::Foreign)?;
-
-    let follows = earlier.last().is_none_or(|last| ancestors.contains(*last));
-    require(follows && change.seq() == earlier.len() as u64 + 1, Refusal::ForkedActor)?;
-
-    check_counter(change, history.max_op_at(&history.positions(deps)), history.max_op)
-}
-
-/// The ancestors of a change in an editor's document.
-struct InHistory<'a> {
-    history: &'a History,
-    operations: &'a mut Operations,
-    ancestors: Ancestors,
-}
-
-impl Past for InHistory<'_> {
-    fn operation(&mut self, id: &OpId) -> Option<Found> {
-        let (at, found) = self.operations.find(self.history, id)?;
-        self.ancestors.contains(at).then_some(found)
-    }
-
-    fn object(&mut self, current: &Arc<ExpandedChange>, id: &ObjectId) -> Option<Arc<Object>> {
-        self.operations.object(self.history, current, id)
-    }
 }
 
 /// What one operation may refer to.

@@ -6,6 +6,8 @@ use automerge::{Automerge, ChangeHash, ObjId, ObjType, ROOT, ReadDoc, ScalarValu
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value as Json};
 
+/// This key is left out, because the JavaScript library would make its value the object's prototype.
+pub(crate) const PROTOTYPE: &str = "__proto__";
 /// The approximate memory for one value, apart from its key and text.
 const VALUE_BYTES: usize = 16;
 

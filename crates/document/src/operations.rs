@@ -1,19 +1,16 @@
-//! Finds operations by their IDs, and the keys of the document that they touch.
+//! The operations of a decoded Automerge change, and the keys of the document that they touch.
 //!
 //! An Automerge change is a list of *operations*, each of which edits one map, list or text. Its *path* is cut off at
 //! the unit that the node writes: a keystroke anywhere in a policy's title touches `policies/P-1/terms/title`.
+//!
+//! Automerge exposes operations only in its undocumented `legacy` module. The rest of this crate gets those types from here.
 
-use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use automerge::legacy::{Key, ObjectId, Op, OpId, OpType};
+pub(crate) use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
 use automerge::{ExpandedChange, ObjType};
 
-use crate::history::History;
 use crate::paths::{EDITS, POLICIES, Path, TERMS};
-
-/// [`Operations::trim`] empties a cache with more operations.
-const CACHED_MAX: usize = 65_536;
 
 /// An operation in a decoded change.
 #[derive(Clone)]
@@ -29,17 +26,6 @@ pub(crate) struct Object {
     path: Path,
     /// Whether its keys continue its path.
     has_fields: bool,
-}
-
-/// A cache of decoded changes of one history. Each keystroke in a text refers to the change that made it.
-#[derive(Default)]
-pub(crate) struct Operations {
-    changes: HashMap<usize, Arc<ExpandedChange>>,
-    objects: HashMap<OpId, Arc<Object>>,
-    /// The number of operations in `changes`.
-    cached: usize,
-    /// The number of operations that were decoded since a caller has reset it.
-    pub(crate) decoded: usize,
 }
 
 impl Found {
@@ -81,67 +67,6 @@ impl Object {
             Key::Map(name) if self.has_fields => Some(name),
             _ => None,
         }
-    }
-}
-
-impl Operations {
-    /// Empties it if it is too large to keep for the next edit.
-    pub(crate) fn trim(&mut self) {
-        if self.cached + self.objects.len() > CACHED_MAX {
-            *self = Self::default();
-        }
-    }
-
-    pub(crate) fn memory(&self) -> usize {
-        (self.cached + self.objects.len()) * size_of::<Op>()
-    }
-
-    /// The paths that a change touches.
-    pub(crate) fn touched(&mut self, history: &History, at: usize) -> BTreeSet<Path> {
-        let mut paths = BTreeSet::new();
-        let Some(change) = self.change(history, at) else { return paths };
-        for op in &change.operations {
-            paths.extend(
-                self.object(history, &change, &op.obj).map(|object| object.path_of(&op.key)),
-            );
-        }
-        paths
-    }
-
-    pub(crate) fn change(&mut self, history: &History, at: usize) -> Option<Arc<ExpandedChange>> {
-        if let Some(change) = self.changes.get(&at) {
-            return Some(Arc::clone(change));
-        }
-        let change = history.change(at)?.decode();
-        self.cached += change.operations.len() + 1;
-        self.decoded += change.operations.len();
-        Some(Arc::clone(self.changes.entry(at).or_insert(Arc::new(change))))
-    }
-
-    /// An operation, and the position of its change in the history.
-    pub(crate) fn find(&mut self, history: &History, id: &OpId) -> Option<(usize, Found)> {
-        let at = history.position_of_operation(id)?;
-        Some((at, Found::in_change(&self.change(history, at)?, id)?))
-    }
-
-    /// An object that the history or the `current` change has made.
-    pub(crate) fn object(
-        &mut self,
-        history: &History,
-        current: &Arc<ExpandedChange>,
-        id: &ObjectId,
-    ) -> Option<Arc<Object>> {
-        let ObjectId::Id(id) = id else {
-            return Some(Arc::new(Object::root()));
-        };
-        if let Some(object) = self.objects.get(id) {
-            return Some(Arc::clone(object));
-        }
-        let found = Found::in_change(current, id).or_else(|| Some(self.find(history, id)?.1))?;
-        let parent = self.object(history, current, &found.op().obj)?;
-        let object = Arc::new(parent.child(found.op())?);
-        self.objects.insert(id.clone(), Arc::clone(&object));
-        Some(object)
     }
 }
 

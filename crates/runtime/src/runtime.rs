@@ -12,7 +12,6 @@
 mod certificate;
 mod chunks;
 pub(crate) mod config;
-mod document;
 mod effects;
 mod engine;
 mod entry_log;
@@ -24,6 +23,7 @@ mod keeper;
 mod network_file;
 mod node;
 mod notices;
+mod office_file;
 mod office_zone;
 mod open;
 pub(crate) mod preflight;

@@ -47,12 +47,21 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "document",
         &[
-            "actors ancestors diff error json merge outcomes paths",
-            "texts unfinished",
-            "history keystrokes pending update versions wire",
-            "catalog network operations overlay replay shared",
-            "assignments check intent legacy read_only",
-            "draft edits",
+            "ancestors error json paths",
+            "operations unfinished wire",
+            "check",
+            "draft network office",
+        ],
+    ),
+    (
+        "document/office",
+        &[
+            "actors diff merge outcomes",
+            "texts",
+            "history keystrokes pending update versions",
+            "catalog operation_cache overlay replay shared",
+            "admission assignments branches intent read_only",
+            "edits",
             "answers",
             "editor",
             "library sync",
@@ -134,15 +143,15 @@ const LAYERS: &[(&str, &[&str])] = &[
         "api",
         &[
             "conflict document files http readers services text_cache yielding",
-            "doctor inventory network_document",
+            "doctor inventory network_document office_jobs",
             "handle",
             "client token_expiry",
-            "document_keeper duties listing named_documents network_keeper overdue resources",
-            "editing",
+            "duties listing named_documents network_keeper overdue resources",
             "drafts",
             "access",
             "state",
             "guard",
+            "office_document",
             "v1 caldav page openapi demo",
             "routes",
             "server",
@@ -220,6 +229,23 @@ fn the_runtime_logs_through_its_own_macros() {
             );
         }
     }
+}
+
+/// That module is undocumented, so any release of Automerge may change it.
+#[test]
+fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
+    let mut importers = Vec::new();
+    for entry in std::fs::read_dir("..").unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        for (segments, module) in &Crate::open(&name).0 {
+            if module.paths.iter().any(|path| path.join("::").starts_with("automerge::legacy")) {
+                importers.push(format!("{name}/{}", segments.join("/")));
+            }
+        }
+    }
+
+    importers.sort();
+    assert_eq!(importers, ["document/operations", "events/document", "fuzz/automerge_changes"]);
 }
 
 /// An office has one zone, and every part has the same rules for it.

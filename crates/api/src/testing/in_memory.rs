@@ -15,10 +15,11 @@ use tokio::sync::watch;
 use crate::access::feeds::{AUTOMERGE, Feed};
 use crate::guard::auth::{self, Peer};
 use crate::network_document::NetworkDocument;
+use crate::office_document::{editors, peer};
 use crate::routes::router;
 use crate::state::ServerState;
+use crate::v1::automerge::messages;
 use crate::v1::automerge::network_peer::NetworkPeer;
-use crate::v1::automerge::{editors, messages, peer};
 use crate::v1::feeds;
 use crate::{Guard, Handle, SignOn, document};
 
@@ -158,6 +159,6 @@ fn decode(bytes: Option<&[u8]>) -> io::Result<Option<Message>> {
     Ok(message.transpose()?)
 }
 
-fn closed(error: peer::SyncError) -> io::Error {
+fn closed(error: document::SyncError) -> io::Error {
     io::Error::other(format!("{error:?}"))
 }

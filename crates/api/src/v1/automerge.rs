@@ -10,12 +10,9 @@
 //!
 //! The URLs are stored like calendar feeds, so each is a [`Feed`] whose calendar is [`AUTOMERGE`].
 
-pub(crate) mod editors;
-pub(crate) mod health;
 pub(crate) mod messages;
 pub(crate) mod network_health;
 pub(crate) mod network_peer;
-pub(crate) mod peer;
 mod session;
 mod upgrade;
 
@@ -25,7 +22,6 @@ use fasti_core::{CommandError, UserRole, Who};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use self::peer::Access;
 use self::upgrade::{Switching, Upgrade};
 use super::feeds::{self, FeedQuery, Stored};
 use super::login::ClientAddress;
@@ -38,6 +34,7 @@ use crate::http::extract::{Id, Query};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Created, DocumentUrl, NoContent};
+use crate::office_document::peer::{self, Access};
 use crate::state::{AppState, ServerState};
 
 const NAME_BYTES_MAX: usize = 100;

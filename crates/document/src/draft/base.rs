@@ -6,12 +6,12 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use automerge::legacy::{ObjectId, OpId};
 use automerge::{Automerge, ChangeHash, ObjId, ObjType, Prop, ReadDoc as _, Value};
 
 use super::edits::{Edits, Item, Place};
 use super::error::{DraftError, OPERATIONS_MAX};
 use super::lineage::Lineage;
+use crate::operations::{ObjectId, OpId};
 
 /// The limit on the values that are read. Each character of a text is one.
 const VALUES_MAX: usize = 2 * OPERATIONS_MAX;

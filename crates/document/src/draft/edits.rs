@@ -6,8 +6,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
 use automerge::{ExpandedChange, Value};
+
+use crate::operations::{ElementId, Key, ObjectId, Op, OpId, OpType};
 
 /// The edited objects.
 #[derive(Default)]

@@ -9,7 +9,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use automerge::legacy::{ObjectId, OpId};
 use automerge::{Automerge, ObjId, ObjType, ReadDoc as _, Value};
 use serde_json::Value as Json;
 
@@ -17,6 +16,7 @@ use super::base::{self, Base, external_id, external_object};
 use super::edits::{EditedObject, Edits, Item, Write};
 use crate::ancestors::Ancestors;
 use crate::json::{self, NotJson};
+use crate::operations::{ObjectId, OpId};
 
 /// One version of a draft.
 #[derive(Clone, Copy)]

@@ -8,14 +8,13 @@ use std::collections::HashMap;
 use std::num::NonZeroU64;
 use std::sync::Arc;
 
-use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
 use automerge::{ExpandedChange, ScalarValue};
 
 use super::base::Base;
 use super::lineage::Lineage;
 use crate::check::{Past, check_content};
 use crate::error::Refusal;
-use crate::operations::{Found, Object};
+use crate::operations::{ElementId, Found, Key, Object, ObjectId, Op, OpId, OpType};
 
 /// `decoded` has the draft's own changes.
 pub(super) fn check(

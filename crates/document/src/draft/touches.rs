@@ -8,7 +8,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use automerge::legacy::ObjectId;
 use serde_json::Value;
 
 use super::base::Base;
@@ -16,6 +15,7 @@ use super::edits::Edits;
 use super::fork::Fork;
 use crate::ancestors::Ancestors;
 use crate::json;
+use crate::operations::ObjectId;
 use crate::paths::Path;
 
 /// The limit on the intermediate values that are read for one policy. Beyond it, an unchanged field counts as reverted.

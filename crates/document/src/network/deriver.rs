@@ -30,8 +30,8 @@ use super::planner::{ChangeKind, Plan, Planner};
 use super::rows::{RowBatch, RowSource, Rows};
 use super::wanted;
 use crate::error::Error;
+use crate::json::PROTOTYPE;
 use crate::paths::POLICIES;
-use crate::update::PROTOTYPE;
 
 /// The limit on the edits that an approval's message credits.
 const CREDITS_MAX: usize = 64;

@@ -2,12 +2,12 @@
 
 use std::num::NonZeroU64;
 
-use automerge::legacy::{self, ElementId, Key, ObjectId, Op, OpType};
 use automerge::{ActorId, Change, ChangeHash, ExpandedChange, ObjType, ScalarValue};
 use serde_json::Value;
 
 use super::operation::{Actor, OpId};
 use crate::json;
+use crate::operations::{self, ElementId, Key, ObjectId, Op, OpType};
 
 /// A string with this many bytes is *long*. Only long texts are spliced. Shorter ones, such as dates, are replaced.
 pub(super) const LONG_TEXT_BYTES: usize = 256;
@@ -135,9 +135,9 @@ impl Encoder {
     pub(super) fn delete(&mut self, text: OpId, character: OpId) {
         self.operations.push(Op {
             action: OpType::Delete,
-            obj: ObjectId::Id(legacy_id(text)),
-            key: Key::Seq(ElementId::Id(legacy_id(character))),
-            pred: vec![legacy_id(character)].into(),
+            obj: ObjectId::Id(automerge_id(text)),
+            key: Key::Seq(ElementId::Id(automerge_id(character))),
+            pred: vec![automerge_id(character)].into(),
             insert: false,
         });
     }
@@ -172,15 +172,15 @@ impl Encoder {
             },
             Target::Member { map, key, replaces } => Op {
                 action,
-                obj: ObjectId::Id(legacy_id(map)),
+                obj: ObjectId::Id(automerge_id(map)),
                 key: Key::Map(key.into()),
-                pred: replaces.iter().copied().map(legacy_id).collect(),
+                pred: replaces.iter().copied().map(automerge_id).collect(),
                 insert: false,
             },
             Target::Element { sequence, after } => Op {
                 action,
-                obj: ObjectId::Id(legacy_id(sequence)),
-                key: Key::Seq(after.map(legacy_id).map_or(ElementId::Head, ElementId::Id)),
+                obj: ObjectId::Id(automerge_id(sequence)),
+                key: Key::Seq(after.map(automerge_id).map_or(ElementId::Head, ElementId::Id)),
                 pred: Vec::new().into(),
                 insert: true,
             },
@@ -199,6 +199,6 @@ impl Whole {
     }
 }
 
-fn legacy_id(id: OpId) -> legacy::OpId {
-    legacy::OpId(id.counter, ActorId::from(id.actor))
+fn automerge_id(id: OpId) -> operations::OpId {
+    operations::OpId(id.counter, ActorId::from(id.actor))
 }

@@ -6,7 +6,7 @@ use fasti_events::event::canonical;
 use serde_json::{Map, Value};
 
 use super::log::{Adopted, Rival};
-use crate::update::PROTOTYPE;
+use crate::json::PROTOTYPE;
 
 pub(super) type Members = BTreeMap<String, Wanted>;
 

@@ -28,7 +28,6 @@ use tracing::Span;
 
 use super::chunks::ChunkServer;
 use super::config::Config;
-use super::document::DocumentFile;
 use super::effects::EffectRunner;
 use super::engine::{Engine, Io};
 use super::entry_log::EntryLog;
@@ -36,6 +35,7 @@ use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::introductions::{self, Introducer};
 use super::network_file::NetworkFile;
+use super::office_file::DocumentFile;
 use super::office_zone::OfficeZone;
 use super::open::{self, Opened};
 use super::renewal::Renewal;

@@ -8,8 +8,7 @@ use fasti_core::OfficeId;
 use fasti_core::command::DescribeNode;
 use fasti_document::receive_read_only;
 
-use super::peer::SyncError;
-use crate::document;
+use crate::document::{self, SyncError};
 use crate::network_document::{NetworkDocument, Served, Unserved, memory};
 use crate::state::{AppState, ServerState};
 

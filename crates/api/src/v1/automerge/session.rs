@@ -24,8 +24,8 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::messages::{Incoming, Metadata, Outgoing, VERSION};
 use super::network_peer::NetworkPeer;
-use super::peer::{Access, Peer, SyncError};
-use crate::document;
+use crate::document::{self, SyncError};
+use crate::office_document::peer::{Access, Peer};
 
 /// The largest message from a read-only client. It needs about one byte for each change that it has.
 const READER_MESSAGE_BYTES_MAX: usize = 256 << 10;

@@ -19,7 +19,7 @@ use super::background::Background;
 use super::backups::BackupService;
 use crate::folder::{damaged, host};
 use crate::runtime::certificate::Certificate;
-use crate::runtime::{document, network_file};
+use crate::runtime::{network_file, office_file};
 
 /// Where to find the facts about the node's machine.
 pub(crate) struct Host {
@@ -139,7 +139,7 @@ impl Health for Monitor {
 
     fn file_sizes(&self) -> BTreeMap<String, u64> {
         let Some(Host { dir, .. }) = self.host.get() else { return BTreeMap::new() };
-        let names = [crate::folder::STORE, document::FILE_NAME, network_file::FILE_NAME];
+        let names = [crate::folder::STORE, office_file::FILE_NAME, network_file::FILE_NAME];
         names.into_iter().map(|name| (name.into(), host::used_bytes(&dir.join(name)))).collect()
     }
 
