@@ -26,7 +26,7 @@ use fasti_core::UserRole;
 use fasti_core::command::{
     Act, DescribeMembers, OwnKeys, POLICIES_AT_ONCE, PolicyRange, SignatureView, Subscriptions,
 };
-use fasti_core::internal::IsDeadlocked;
+use fasti_core::internal::{IsDeadlocked, MayApprove};
 use fasti_core::query::{Page, Viewer};
 use fasti_core::statement::Role;
 use fasti_core::{CommandError, OfficeId};
@@ -73,7 +73,7 @@ impl Duties {
 
         // A user's role is limited by the roles of their office.
         let edits_policies = role >= UserRole::Editor && own_office.roles != [Role::Auditor];
-        let approves = role >= UserRole::Approver && own_office.roles.contains(&Role::Approver);
+        let approves = client.ask(MayApprove).await?;
 
         // Only the sections up to the revisions need the index, so later pages skip its update.
         if edits_policies && page.resume(REVISIONS).is_some() {

@@ -64,7 +64,7 @@ pub mod internal {
     pub use fasti_replication::log::read::count as entry_count;
 
     pub use crate::machine::step::Output;
-    pub use crate::model::approver_duties::{IsDeadlocked, RetractedBy};
+    pub use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
     pub use crate::model::bookings::{ResourceZones, ShiftedBookings};
     pub use crate::model::command::call::{Call, Response};
     pub use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};

@@ -70,7 +70,7 @@ pub use self::slices::{
     BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
     ScanConflicts, SelectConflicts,
 };
-use crate::model::approver_duties::{IsDeadlocked, RetractedBy};
+use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
 pub use crate::model::bookings::RoomClashes;
 pub use crate::model::cards::{
     CardChoice, CardConflict, CardDays, CardTime, ConflictCard, ConflictCards,
@@ -404,6 +404,7 @@ commands! {
     Readiness(Vec<PolicyReadiness>) for CheckReadiness;
     PartialCount(PartialCount) for CountMissing, CountReplay;
     AwaitsApproval(bool) for AwaitsApproval;
+    MayApprove(bool) for MayApprove;
     IsDeadlocked(bool) for IsDeadlocked;
     RetractedBy(Option<SignatureView>) for RetractedBy;
     /// Unix milliseconds, for the edits that state a time.

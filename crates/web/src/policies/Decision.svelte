@@ -15,7 +15,8 @@
   import { authorsOf, describeBlocks, isOwn, mayApprove, mayApprovePart, mayPropose, obstacleOf, proposalsOf } from './pending';
   import type { Draft } from './proposal';
   import { t } from './texts';
-  import { isApprover, withdrawalsOf } from './withdrawal';
+  import { isApprover } from './rights';
+  import { withdrawalsOf } from './withdrawal';
 
   interface Props {
     policy: Policy;

@@ -14,7 +14,7 @@
   import { isOwn } from './pending';
   import type { Numbered } from './progress';
   import { attempt } from './requests';
-  import { isApprover } from './withdrawal';
+  import { isApprover } from './rights';
 
   let { policy, versions, isSmall = false }: { policy: Policy; versions: Numbered[]; isSmall?: boolean } = $props();
 

@@ -24,7 +24,7 @@
   import { pathOf } from './requests';
   import Revert from './Revert.svelte';
   import Review from './Review.svelte';
-  import { isApprover } from './withdrawal';
+  import { isApprover } from './rights';
 
   interface Props {
     policy: Policy;

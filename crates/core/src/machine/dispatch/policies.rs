@@ -6,7 +6,7 @@ use fasti_policy::PolicyEvent;
 use super::Dispatcher;
 use crate::machine::publishing::Publisher;
 use crate::model::FindDraftEntries;
-use crate::model::approver_duties::{IsDeadlocked, RetractedBy};
+use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
 use crate::model::command::{
     AnswerRequests, Approve, ApproveChanges, AwaitsApproval, EditPolicySettings, EditTerms,
     FourEyes, Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
@@ -169,6 +169,12 @@ impl Handler<AwaitsApproval> for Dispatcher<'_> {
             rules::meetings::find_policy(self.log, self.calendars, actor, &query.policy)?;
         let record = rules::record::PolicyRecord::of(self.log, self.calendars, working_copy);
         Ok(record.awaits_approval())
+    }
+}
+
+impl Handler<MayApprove> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, _: MayApprove) -> Handled<MayApprove> {
+        Ok(rules::permissions::may_approve(self.log, actor))
     }
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
         && may_sign(record.timeline(), &log.origin(), record.today);
 
     // A review is costly, and only an approver's actions depend on it.
-    let needs_review = is_open && is_approving_user(log, actor);
+    let needs_review = is_open && permissions::is_approving_user(log, actor);
     let review = needs_review.then(|| review(record));
     Openings { is_open, can_be_rejected, can_be_signed_off, review }
 }
@@ -101,7 +101,9 @@ pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
 /// Whether the facts from another actor's read decide this one's actions. An editor's facts lack the review that
 /// an approver needs.
 pub(crate) fn suffice(scope: Scope<'_>, openings: &Openings, actor: &Actor) -> bool {
-    !openings.is_open || openings.review.is_some() || !is_approving_user(scope.log, actor)
+    !openings.is_open
+        || openings.review.is_some()
+        || !permissions::is_approving_user(scope.log, actor)
 }
 
 /// The actions that an actor can take on a policy. `None` for the node itself.
@@ -116,7 +118,7 @@ pub(crate) fn actions(
     }
     let Scope { log, calendars, .. } = scope;
     let is_editor = log.may_write() && actor.has_role(UserRole::Editor);
-    let is_approver = is_approving_user(log, actor);
+    let is_approver = permissions::is_approving_user(log, actor);
 
     let passes =
         |review: &Review| !review.is_blocked && !four_eyes::is_among(scope, actor, &review.authors);
@@ -130,10 +132,6 @@ pub(crate) fn actions(
         (Act::SignOff, is_editor && openings.can_be_signed_off),
     ];
     Some(actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act)).collect())
-}
-
-pub(super) fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
-    !actor.is_node() && permissions::check_approver(log, actor, "").is_ok()
 }
 
 /// The obstacles to an approval: conflicts that block it, and the authors, who may not approve their own change under the

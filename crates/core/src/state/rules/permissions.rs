@@ -46,7 +46,7 @@ pub(crate) fn check_admin(log: &Replica, action: &str) -> Result<(), CommandErro
     if log.has_role(Role::Admin) { Ok(()) } else { Err(only(Who::Admins, action)) }
 }
 
-/// Checks that both this office and the user are approvers.
+/// Checks that both this office and the user are approvers. This is the one definition of who may approve.
 pub(crate) fn check_approver(
     log: &Replica,
     actor: &Actor,
@@ -56,6 +56,16 @@ pub(crate) fn check_approver(
         return Err(only(Who::ApprovingOffices, action));
     }
     actor.require(UserRole::Approver, action)
+}
+
+/// Whether [`check_approver`] passes.
+pub(crate) fn may_approve(log: &Replica, actor: &Actor) -> bool {
+    check_approver(log, actor, "").is_ok()
+}
+
+/// The same for a user. False for the node itself, which is offered no actions.
+pub(crate) fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
+    !actor.is_node() && may_approve(log, actor)
 }
 
 /// Refuses a private event, because proposals and approvals contain the whole event.

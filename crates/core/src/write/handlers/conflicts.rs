@@ -131,7 +131,7 @@ fn accepts_other_value(scope: Scope<'_>, conflict: &Conflict, choice: &Value) ->
 /// Whether the actor can approve only other users' changes.
 fn is_under_four_eyes(tx: &Transaction<'_>) -> bool {
     four_eyes::applies(Scope::now(tx.log(), tx.calendars()), tx.actor())
-        && permissions::check_approver(tx.log(), tx.actor(), "").is_ok()
+        && permissions::may_approve(tx.log(), tx.actor())
 }
 
 /// Writes a value that the conflict accepts.

@@ -3,12 +3,12 @@
 use fasti_base::actor::Actor;
 
 use crate::state::rules::four_eyes::{deadlock, take_over};
-use crate::state::rules::permissions::check_approver;
+use crate::state::rules::permissions::is_approving_user;
 use crate::state::rules::record::PolicyRecord;
 
 /// Only approvers, and users who can take the policy over, are warned. Another editor neither causes a deadlock nor can end one.
 pub(super) fn warning(record: &PolicyRecord<'_>, actor: &Actor) -> Option<String> {
-    let is_approver = !actor.is_node() && check_approver(record.scope.log, actor, "").is_ok();
+    let is_approver = is_approving_user(record.scope.log, actor);
     let can_take_over = !take_over::offered(record, actor).is_empty();
     let is_concerned = is_approver || can_take_over;
     if !is_concerned || !deadlock::exists(record) {

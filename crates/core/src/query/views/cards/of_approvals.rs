@@ -18,12 +18,12 @@ use super::of_times;
 use crate::model::{CardChoice, CardConflict, ConflictCard};
 use crate::query::viewer::Context;
 use crate::query::views::conflicts::id;
-use crate::query::views::policies::is_approving_user;
 use crate::query::views::terms;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::overruled::continued;
 use crate::state::rules::conflicts::subject::Subject;
 use crate::state::rules::conflicts::{self, Conflict, choosing, labels, nested};
+use crate::state::rules::permissions::is_approving_user;
 use crate::state::rules::record::{PolicyRecord, approval};
 use crate::state::rules::{four_eyes, side_approval};
 
