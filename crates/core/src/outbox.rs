@@ -10,14 +10,17 @@
 //! - Each subscription has at most one attempt in flight for an event, so that no state overtakes another (`attempts`).
 //! - The wait grows with each failure of a delivery. A target that fails every delivery backs off as a whole (`results`).
 //! - An event is *tentative* until all offices hold it and its bookings are decided, and then *settled*. That `finality` can
-//!   change without a new entry, so tentative events are *watched*.
+//!   change without a new entry, so tentative events are under a `watch`.
 //! - A copy that a filter leaves outdated gets one of the `remarks`, which statuses show.
 //! - A *backlog* is the existing events that a new subscription or a replay still has to queue.
 //!
 //! A *step* is the core's handling of one input. `Outbox::advance` runs at its end.
+//!
+//! `Outbox`'s methods manage the subscriptions and their queues. Other jobs, such as answering a query, signing a confirmation
+//! or checking an older release's rows, are functions of their modules.
 
 mod attempts;
-mod backlog;
+pub(crate) mod backlog;
 pub(crate) mod bases;
 mod compare;
 mod concern;
@@ -33,19 +36,19 @@ mod former;
 mod held_periods;
 mod interest;
 mod mailed_terms;
-mod mailer;
+pub(crate) mod mailer;
 mod marks;
-mod missing;
+pub(crate) mod missing;
 mod origin;
 mod plan;
-mod preview;
+pub(crate) mod preview;
 mod progress;
 mod queue;
 pub(crate) mod reach;
 pub(crate) mod readiness;
 mod receipts;
 pub(crate) mod recent;
-mod refresh_tokens;
+pub(crate) mod refresh_tokens;
 mod remarks;
 mod replay;
 mod restored;
@@ -55,20 +58,19 @@ mod rooms;
 mod row;
 mod rows;
 pub(crate) mod skipped;
-mod status;
+pub(crate) mod status;
 mod step_cache;
 mod subscribing;
 mod transitions;
-mod unconfirmed;
-mod upgrade;
-mod write_backs;
+pub(crate) mod unconfirmed;
+pub(crate) mod upgrade;
+mod watch;
+pub(crate) mod write_backs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_base::codec::exactly;
-use fasti_base::disk::{Disk, DiskError, Pages, Table, key_text, read};
-use fasti_base::ids::LogId;
+use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
 use fasti_base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
@@ -76,7 +78,6 @@ pub(crate) use fasti_replication::notice::systems::name_of;
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
-use self::current::Current;
 pub use self::delivered::confirmed_deliveries;
 pub use self::failed_tests::has_failed_test;
 pub use self::progress::{receipts_since, sync_token};
@@ -87,6 +88,8 @@ pub use self::row::Mailing;
 use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 use self::step_cache::StepCache;
+use self::upgrade::Upgrade;
+use self::watch::Watch;
 use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
 pub use crate::model::systems::receipt::{ERASED, IDENTITY, SplitReceipt, feed_identity};
@@ -103,8 +106,6 @@ pub use crate::state::calendars::copies::edit_notes;
 const VERSION: &[u8] = b"version";
 /// The number of a backlog's events that one step examines.
 const BACKLOG_STEP: usize = 128;
-/// The minimum time between two checks of the watched events. A check costs a walk over the entries.
-const WATCH_PAUSE: u64 = 200 * MILLISECOND;
 /// The interval between searches for deliveries to give up.
 const SWEEP_EVERY: u64 = 3600 * SECOND;
 /// The longest wait for a retry that is loaded from the disk, because the clock may have been set back.
@@ -129,15 +130,7 @@ pub(crate) struct Outbox {
     entries: Index,
     /// The highest version that a delivery was given.
     version: u64,
-    /// The events that were queued as tentative or displaced, with that state.
-    watched: BTreeMap<String, DeliveryState>,
-    /// For each log, the highest sequence number that all offices have held. Gossip keeps only their latest
-    /// acknowledgments, which may show less.
-    held: BTreeMap<LogId, u64>,
-    /// When the watched events are checked next.
-    watch_due: Option<Instant>,
-    /// The earliest time for that check.
-    watch_pause: Instant,
+    watch: Watch,
     /// When expired deliveries are next given up.
     sweep_due: Instant,
     rng: Rng,
@@ -149,15 +142,12 @@ pub(crate) struct Outbox {
     subscriptions_changed: bool,
     /// The policies, meetings and deadlines whose confirmations are checked at the end of this step.
     confirmations_to_check: BTreeSet<String>,
-    /// The UID after which [`Outbox::review`] continues to check the state that older releases stored. `None` once it is done.
-    review_after: Option<String>,
-    /// The same for [`Outbox::check_earlier_holdings`], which follows that review.
-    holdings_checked_to: Option<String>,
+    upgrade: Upgrade,
     /// The events whose delivery or import ended in this step. Erasure checks the connectors' records of them.
     exchanged: BTreeSet<(SubscriptionId, String)>,
     /// The subscriptions that got another recipient in this step.
     redirected: BTreeSet<SubscriptionId>,
-    /// The day on which [`Outbox::follow_rooms`] last checked all meetings.
+    /// The day on which [`rooms::follow`] last checked all meetings.
     rooms_checked_on: Option<Date>,
 }
 
@@ -176,8 +166,7 @@ impl Outbox {
             .collect();
 
         let mut outbox = Self {
-            review_after: None,
-            holdings_checked_to: None,
+            upgrade: Upgrade::default(),
             redirected: BTreeSet::new(),
             rooms_checked_on: None,
             exchanged: BTreeSet::new(),
@@ -186,10 +175,7 @@ impl Outbox {
             queues,
             entries,
             version: read(disk, Table::Meta, VERSION)?.unwrap_or_default(),
-            watched: rows::all(disk, Table::Watched, |uid| Some(key_text(uid)))?,
-            held: rows::all(disk, Table::Held, |log| exactly(log).ok())?,
-            watch_due: Some(now.monotonic),
-            watch_pause: now.monotonic,
+            watch: Watch::load(disk, now)?,
             sweep_due: now.monotonic,
             rng: Rng(seed),
             alarms: Vec::new(),
@@ -210,16 +196,14 @@ impl Outbox {
             queue.unremarked_after = stored.unwrap_or_else(|| Some(String::new()));
         }
 
-        outbox.begin_review();
-        outbox.begin_holdings_check();
+        upgrade::resume(&mut outbox);
         Ok(outbox)
     }
 
     /// Schedules a check of the watched events, because more may be known of which entries other offices hold.
     pub(crate) fn acknowledged(&mut self, now: Now) {
-        if !self.watched.is_empty() && !self.queues.is_empty() {
-            let due = now.monotonic.max(self.watch_pause);
-            self.watch_due.get_or_insert(due);
+        if !self.queues.is_empty() {
+            self.watch.schedule_check(now);
         }
     }
 
@@ -240,7 +224,7 @@ impl Outbox {
             recent.note_change(uid);
         }
 
-        self.track_catch_up(cx, is_paused);
+        restored::track_catch_up(self, cx, is_paused);
         let first_new = std::mem::replace(&mut self.entries, log.graph().len());
         if self.queues.is_empty() {
             return Vec::new();
@@ -254,16 +238,16 @@ impl Outbox {
 
         let mut cache = StepCache::new(log, calendars, recent);
         self.take_changes(cx, appended, redisplayed, first_new, &mut cache);
-        self.follow_rooms(cx, appended);
+        rooms::follow(self, cx, appended);
         for id in std::mem::take(&mut self.redirected) {
-            self.forget_recipient(cx, id);
+            missing::forget_recipient(self, cx, id);
         }
-        if self.review_after.is_none() && self.watch_due.is_some_and(|due| due <= now.monotonic) {
+        if !self.upgrade.is_reviewing() {
             self.check_watched(cx, &mut cache);
         }
         self.take_backlogs(cx);
-        if self.review_after.is_none() {
-            self.find_old_remarks(cx);
+        if !self.upgrade.is_reviewing() {
+            remarks::find_old(self, cx);
         }
 
         let attempts = self.start_attempts(cx, is_paused, &mut cache);
@@ -310,41 +294,11 @@ impl Outbox {
         self.queues.iter().filter(|(_, queue)| selects(queue)).map(|(id, _)| *id).collect()
     }
 
-    /// How final an event was when it was last marked.
-    fn finality(&self, uid: &str) -> DeliveryState {
-        self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled)
-    }
-
-    /// An event's current state, with the finality that it had when it was last marked.
-    fn current<'a>(
-        &self,
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        uid: &str,
-    ) -> Current<'a> {
-        Current::of(log, calendars, uid, self.finality(uid))
-    }
-
     /// A version above all earlier ones. It follows the clock, so it rises even if the stored counter was lost. The unit is
     /// the microsecond, because no node produces states faster than that.
     fn next_version(&self, now: Now) -> u64 {
         let wall = u64::try_from(now.wall).unwrap_or(0);
         (self.version + 1).max(wall.saturating_mul(1000))
-    }
-
-    /// Updates the watch on an event. It begins only if a subscription wants the event, and ends once the event is final.
-    fn watch(&mut self, uid: &str, state: DeliveryState, is_wanted: bool) {
-        let is_final = matches!(state, DeliveryState::Settled | DeliveryState::Cancelled);
-        let before = self.watched.get(uid).copied();
-        let is_relevant = is_wanted || before.is_some();
-
-        if is_final && before.is_some() {
-            self.watched.remove(uid);
-            self.pages.remove(Table::Watched, uid.as_bytes());
-        } else if !is_final && is_relevant && before != Some(state) {
-            self.watched.insert(uid.to_owned(), state);
-            self.pages.put_as(Table::Watched, uid.as_bytes(), &state);
-        }
     }
 
     /// Stores a delivery in place of the one that was queued.
@@ -406,7 +360,7 @@ impl Outbox {
 
     /// When [`Outbox::advance`] next has work, and a description of it. `Instant::default()` means at once.
     pub(crate) fn next_due(&self) -> Option<(Instant, &'static str)> {
-        if self.review_after.is_some() || self.holdings_checked_to.is_some() {
+        if !self.upgrade.is_done() {
             return Some((Instant::default(), "review older policies"));
         }
         if self.queues.is_empty() {
@@ -422,7 +376,7 @@ impl Outbox {
         let deliveries = attempts.chain(backlogs.map(|_| Instant::default()));
 
         let deliveries = deliveries.map(|due| (due, "a delivery is due"));
-        let watch = self.watch_due.map(|due| (due, "look whether events are final"));
+        let watch = self.watch.due().map(|due| (due, "look whether events are final"));
         let sweep = Some((self.sweep_due, "give up deliveries"));
         deliveries.chain(watch).chain(sweep).min_by_key(|(due, _)| *due)
     }

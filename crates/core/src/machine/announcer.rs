@@ -21,8 +21,8 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
 
 use crate::model::Appended;
-use crate::outbox::Outbox;
 use crate::outbox::flags::flags;
+use crate::outbox::{Outbox, status};
 use crate::query::views::levels;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::{LEVEL, MAY_WRITE};
@@ -81,7 +81,7 @@ impl Announcer {
         self.has_systems_news = false;
         self.systems_due = now.monotonic.after(SYSTEMS_INTERVAL);
 
-        let status = outbox.systems(log);
+        let status = status::systems(outbox, log);
         let last =
             gossip.latest.about(&log.office(), Topic::Systems).and_then(SignedNotice::systems);
         let is_new = match &last {
@@ -191,7 +191,7 @@ pub(super) fn edit_to_poll(
 /// Tells the authors of recent edits the delivery status of this office's subscriptions.
 pub(super) fn reply_to_polls(log: &Replica, gossip: &mut Gossip, outbox: &Outbox, now: Now) {
     gossip.reply_to_polls(log, now, || {
-        let status = outbox.systems(log);
+        let status = status::systems(outbox, log);
         let pending = status.systems.iter().map(|system| system.pending).sum();
         (status, pending)
     });

@@ -10,6 +10,7 @@ use fasti_replication::bodies::receipts::Claim;
 
 use super::Core;
 use super::receipt_queue::DueClaim;
+use crate::outbox::confirmations;
 
 impl Core {
     /// Queues the receipts that this step makes due, and keeps the acknowledgments that stand in for receipts.
@@ -23,7 +24,7 @@ impl Core {
             receipts.push(log, calendars, pages, due, now);
         }
 
-        let confirmed = outbox.take_confirmed(log, calendars, recent);
+        let confirmed = confirmations::take(outbox, log, calendars, recent);
         for (entry, uid) in confirmed.entries {
             let due = DueClaim { claim: Claim::Confirmed, uid: &uid, entry };
             receipts.push(log, calendars, pages, due, now);

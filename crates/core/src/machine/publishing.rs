@@ -14,8 +14,8 @@ use fasti_policy::PolicyEvent;
 
 use super::loops::{Loops, WINDOW};
 use crate::model::systems::SubscriptionId;
-use crate::outbox::Outbox;
 use crate::outbox::bases::{StoredBases, Token};
+use crate::outbox::{Outbox, write_backs};
 use crate::state::rules::{history, meetings};
 use crate::write::handlers::publications::timed;
 use crate::write::handlers::publications::write_back::{self, EditedDelivery, WriteBackResult};
@@ -94,7 +94,7 @@ impl Publisher<'_> {
             written.warnings.push(WRITE_BACK_LOOP.into());
         }
         let delay = if is_loop { WINDOW } else { 0 };
-        self.outbox.resend(tx, sender, &uid, delay, now);
+        write_backs::resend(self.outbox, tx, sender, &uid, delay, now);
         result
     }
 
@@ -105,7 +105,7 @@ impl Publisher<'_> {
         }
         // After a restore, the system may never have received the cancellation of an erased policy.
         history::was_erased(tx.log(), tx.calendars(), uid)
-            && !self.outbox.has_confirmed(sender, uid)
+            && !write_backs::has_confirmed(self.outbox, sender, uid)
     }
 
     /// Writes the sender's changes, and compares its new record with the one that a delivery would give it now.
@@ -143,7 +143,8 @@ impl Publisher<'_> {
         };
 
         let mut record_differs = false;
-        let expected = self.outbox.expected_record(tx, token.subscription, &uid, salt);
+        let expected =
+            write_backs::expected_record(self.outbox, tx, token.subscription, &uid, salt);
         if let (Some(new_record), Some(expected)) = (new_record, expected) {
             if !written.pending && new_record.failed_to_reinstate(&old_record, &expected) {
                 warnings.push(NOT_REINSTATED.into());

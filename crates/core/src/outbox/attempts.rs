@@ -17,7 +17,7 @@ use fasti_replication::log::graph::Index;
 
 use super::current::Current;
 use super::desired::desired;
-use super::mailer::{Mailers, Turn};
+use super::mailer::{self, Mailers, Turn};
 use super::origin::{self, Origin};
 use super::plan::plan;
 use super::queue::{Flight, Queue};
@@ -100,7 +100,7 @@ impl Outbox {
             let subscription = Arc::clone(&self.queues[&id].subscription);
             let is_calendar = subscription.target.is_calendar();
             let recipient = Recipient {
-                mailers: is_calendar.then(|| self.mailers(cx.log, cx.gossip)),
+                mailers: is_calendar.then(|| mailer::mailers(self, cx.log, cx.gossip)),
                 editor: is_calendar.then(|| copies::editor_of(&subscription.name)),
                 subscription,
             };
@@ -132,7 +132,7 @@ impl Outbox {
             return None;
         }
 
-        let mut current = cache.read(uid, self.finality(uid));
+        let mut current = cache.read(uid, self.watch.finality(uid));
         let Prepared { mut delivery, after_start, changed_row } =
             self.prepare(&self.queues[id], &mut current, &owed);
         if let Some(row) = changed_row {

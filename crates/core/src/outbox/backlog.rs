@@ -8,16 +8,16 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::disk::Table;
+use fasti_base::disk::Pages;
 use fasti_base::error::CommandError;
 
 use super::current::Current;
 use super::desired::desired;
 use super::plan::plan;
 use super::queue::Queue;
-use super::row::{Row, key};
+use super::row::Row;
 use super::{BACKLOG_STEP, Outbox, StepContext, former, progress, rows};
-use crate::model::systems::{Backlog, DeliveryState, SubscriptionId};
+use crate::model::systems::{Backlog, DeliveryState, Subscription, SubscriptionId};
 use crate::model::{CountReplay, PartialCount};
 
 /// A time before every change.
@@ -43,27 +43,12 @@ impl Outbox {
         }
     }
 
-    /// Counts the events that a replay sends, among the next batch.
-    pub(crate) fn count_replay(
-        &self,
-        cx: StepContext<'_>,
-        query: &CountReplay,
-    ) -> Result<PartialCount, CommandError> {
-        let id = self.find(&query.system)?;
-        let mut uids = self.next_batch(cx, id, &query.after);
-
-        let replayed = uids.iter().filter(|uid| {
-            let current = self.current(cx.log, cx.calendars, uid);
-            self.replay_start(&self.queues[&id], &current, query.since).is_some()
-        });
-        Ok(PartialCount { count: replayed.count() as u64, next: uids.pop_last() })
-    }
-
     /// Queues one batch of each subscription's backlog.
     pub(super) fn take_backlogs(&mut self, cx: StepContext<'_>) {
         for id in self.ids(Queue::wants_backlog) {
             let Some(backlog) = self.queues[&id].subscription.backlog.clone() else { continue };
-            let mut uids = self.next_batch(cx, id, &backlog.after);
+            let mut uids =
+                next_batch(&self.pages, cx, &self.queues[&id].subscription, &backlog.after);
             self.queue_batch(cx, id, &uids, backlog.since);
 
             let rest = uids.pop_last().map(|after| Backlog { after, ..backlog });
@@ -82,7 +67,7 @@ impl Outbox {
         let is_replay = progress::REPLAYED.get(&self.pages, id).is_some();
         let resends_mail = progress::MAIL_REPLAY.get(&self.pages, id).is_some();
 
-        for current in self.with_announced_finality(cx, uids) {
+        for current in self.watch.with_announced_finality(&mut self.pages, cx, uids) {
             let queue = &self.queues[&id];
             let is_pending =
                 queue.slots.get(&current.uid).is_some_and(|slot| slot.owed.dead.is_none());
@@ -91,7 +76,7 @@ impl Outbox {
             }
 
             let start = match is_replay {
-                true => self.replay_start(queue, &current, since),
+                true => replay_start(self, queue, &current, since),
                 false => self.select(queue, &current, Some(since)).map(|_| since),
             };
             let Some(start) = start else { continue };
@@ -101,71 +86,87 @@ impl Outbox {
             }
         }
     }
+}
 
-    /// The next UIDs of events that exist or were sent to a system. A removed deadline or an erased event has only its row.
-    fn next_batch(&self, cx: StepContext<'_>, id: SubscriptionId, after: &str) -> BTreeSet<String> {
-        let mut uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
-        // A replay does not mail guests about events that no longer exist.
-        if self.queues[&id].subscription.target.is_mail() {
-            return uids;
-        }
+/// Counts the events that a replay sends, among the next batch.
+pub(crate) fn count_replay(
+    outbox: &Outbox,
+    cx: StepContext<'_>,
+    query: &CountReplay,
+) -> Result<PartialCount, CommandError> {
+    let id = outbox.find(&query.system)?;
+    let mut uids = next_batch(&outbox.pages, cx, &outbox.queues[&id].subscription, &query.after);
 
-        uids.extend(self.sent_after(id, after));
-        uids.extend(former::uids_after(&self.pages, &self.queues[&id].subscription, after));
-        uids.into_iter().take(BACKLOG_STEP).collect()
+    let replayed = uids.iter().filter(|uid| {
+        let current = outbox.watch.current(cx.log, cx.calendars, uid);
+        replay_start(outbox, &outbox.queues[&id], &current, query.since).is_some()
+    });
+    Ok(PartialCount { count: replayed.count() as u64, next: uids.pop_last() })
+}
+
+/// The next UIDs of events that exist or were sent to a system. A removed deadline or an erased event has only its row.
+fn next_batch(
+    pages: &Pages,
+    cx: StepContext<'_>,
+    subscription: &Subscription,
+    after: &str,
+) -> BTreeSet<String> {
+    let mut uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
+    // A replay does not mail guests about events that no longer exist.
+    if subscription.target.is_mail() {
+        return uids;
     }
 
-    /// The next UIDs that have a row for a system.
-    pub(super) fn sent_after(&self, id: SubscriptionId, after: &str) -> Vec<String> {
-        rows::uids_after(&self.pages, Table::Confirmed, &key(id, ""), after)
+    uids.extend(rows::sent_after(pages, subscription.id, after));
+    uids.extend(former::uids_after(pages, subscription, after));
+    uids.into_iter().take(BACKLOG_STEP).collect()
+}
+
+/// The time from which a replay repeats an event's changes. `None` if it leaves the event out.
+fn replay_start(outbox: &Outbox, queue: &Queue, current: &Current<'_>, since: i64) -> Option<i64> {
+    if queue.has_outdated_copy(&current.uid) && since == BEGINNING {
+        // The event of another calendar is sent only on a request for that one event.
+        let is_elsewhere = desired(&queue.subscription, current).is_outside_calendars();
+        return (!is_elsewhere).then_some(BEGINNING);
+    }
+    if may_have_received(&outbox.pages, queue, current, since) {
+        // Only the last delivery is recorded, so the system may have lost the earlier ones too.
+        return wants_again(outbox, queue, current).then_some(BEGINNING);
+    }
+    outbox.select(queue, current, Some(since)).map(|_| since)
+}
+
+/// Whether a delivery of an event may have reached a system since a time.
+fn may_have_received(pages: &Pages, queue: &Queue, current: &Current<'_>, since: i64) -> bool {
+    // Even a failed attempt may have arrived.
+    if queue.slots.contains_key(&current.uid) {
+        return true;
     }
 
-    /// The time from which a replay repeats an event's changes. `None` if it leaves the event out.
-    fn replay_start(&self, queue: &Queue, current: &Current<'_>, since: i64) -> Option<i64> {
-        if queue.has_outdated_copy(&current.uid) && since == BEGINNING {
-            // The event of another calendar is sent only on a request for that one event.
-            let is_elsewhere = desired(&queue.subscription, current).is_outside_calendars();
-            return (!is_elsewhere).then_some(BEGINNING);
-        }
-        if self.may_have_received(queue, current, since) {
-            // Only the last delivery is recorded, so the system may have lost the earlier ones too.
-            return self.wants_again(queue, current).then_some(BEGINNING);
-        }
-        self.select(queue, current, Some(since)).map(|_| since)
-    }
-
-    /// Whether a delivery of an event may have reached a system since a time.
-    fn may_have_received(&self, queue: &Queue, current: &Current<'_>, since: i64) -> bool {
-        // Even a failed attempt may have arrived.
-        if queue.slots.contains_key(&current.uid) {
-            return true;
-        }
-
-        match Row::load(&self.pages, queue.subscription.id, &current.uid).confirmed {
-            Some(last) => last.at >= since,
-            // The record is gone if this node was restored, or the subscription was added again.
-            None => {
-                former::may_hold(&self.pages, &queue.subscription, &current.uid)
-                    || has_changed_without_entry(current)
-            }
+    match Row::load(pages, queue.subscription.id, &current.uid).confirmed {
+        Some(last) => last.at >= since,
+        // The record is gone if this node was restored, or the subscription was added again.
+        None => {
+            former::may_hold(pages, &queue.subscription, &current.uid)
+                || has_changed_without_entry(current)
         }
     }
+}
 
-    /// Whether a system that lost its deliveries of an event needs one, even if only a cancellation.
-    fn wants_again(&self, queue: &Queue, current: &Current<'_>) -> bool {
-        let desired = desired(&queue.subscription, current);
-        let mut input = self.input(queue, &desired);
-        // Plan as if none of the policy's starts and ends had been delivered.
-        input.known.cursor = 0;
+/// Whether a system that lost its deliveries of an event needs one, even if only a cancellation.
+fn wants_again(outbox: &Outbox, queue: &Queue, current: &Current<'_>) -> bool {
+    let desired = desired(&queue.subscription, current);
+    let mut input = outbox.input(queue, &desired);
+    // Plan as if none of the policy's starts and ends had been delivered.
+    input.known.cursor = 0;
 
-        // A backup from before a cancellation has a live copy.
-        if let Some(last) = &mut input.known.row.confirmed
-            && !input.system.is_mail
-        {
-            last.state = DeliveryState::Settled;
-        }
-        plan(&input).kind.is_some()
+    // A backup from before a cancellation has a live copy.
+    if let Some(last) = &mut input.known.row.confirmed
+        && !input.system.is_mail
+    {
+        last.state = DeliveryState::Settled;
     }
+    plan(&input).kind.is_some()
 }
 
 /// Whether a new day may have changed a policy, because an amendment or a successor began.

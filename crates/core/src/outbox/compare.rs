@@ -17,7 +17,6 @@ use std::sync::Arc;
 use fasti_base::time::Now;
 use fasti_replication::log::graph::Index;
 
-use super::concern::changed_or_decided_at;
 use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::{Input, Known, Presence, QueueState, is_news, plan};
@@ -113,9 +112,9 @@ impl Outbox {
         let kind = planned.kind.unwrap_or(desired.kind);
         self.enqueue(id, uid, Owed::new(self.next_version(now), kind, now.wall), now.monotonic);
 
-        let was_watched = self.watched.contains_key(uid);
-        self.watch(uid, current.state, true);
-        if !was_watched && self.watched.contains_key(uid) {
+        let was_watched = self.watch.contains(uid);
+        self.watch.update(&mut self.pages, uid, current.state, true);
+        if !was_watched && self.watch.contains(uid) {
             self.renew_for_others(id, uid, now);
         }
     }
@@ -137,7 +136,7 @@ impl Outbox {
         since: Option<i64>,
     ) -> Option<&'static str> {
         let filter = &queue.subscription.filter;
-        if since.is_some_and(|since| changed_or_decided_at(current, filter) < since) {
+        if since.is_some_and(|since| current.changed_or_decided_at(filter) < since) {
             return None;
         }
 

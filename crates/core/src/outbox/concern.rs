@@ -3,8 +3,14 @@
 //! A node knows another office's subscriptions only from that office's status notice, which has a [`System`] for each: its
 //! filter, and the time `since` which it gets changes. This file infers from those two what the system was sent.
 //!
-//! For example, Boston's payroll system subscribed on March 1 with a filter for `policy_start`. It was sent a policy that started
-//! in April, but not the update from May. It has missed a policy that started in February.
+//! For example, Boston's payroll system subscribed on March 1, with a filter for `policy_start`:
+//!
+//! | The event | [`Coverage`] |
+//! |---|---|
+//! | A policy that started in April | `Newest` |
+//! | A policy that started in April and was updated in May | `Earlier`: the filter leaves the update out |
+//! | A policy that started in February | `Missed` |
+//! | A draft, or an ordinary event | `None` |
 
 use fasti_base::ids::OfficeId;
 use fasti_replication::bodies::receipts::Claim;
@@ -14,7 +20,7 @@ use fasti_replication::replica::Replica;
 use super::current::Current;
 use super::finality;
 use super::interest::Interest;
-use crate::model::systems::Target;
+use super::status::is_mail;
 use crate::model::systems::{DeliveryState, Filter, System, mailed};
 use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
@@ -99,81 +105,66 @@ impl<'a> Concern<'a> {
 
     /// The version that a system is sent if its office is in the audience.
     pub(super) fn coverage(&self, system: &System) -> Coverage {
-        let current = &self.current;
-        let filter = &system.filter;
-        let interest = Interest::anywhere(filter);
-        let is_past_mail = is_mail(system) && self.is_over;
-        if current.is_unadopted(interest)
-            || system.mails_attendees_since().is_some()
-            || is_past_mail
-        {
+        if self.is_never_sent_to(system) {
             return Coverage::None;
         }
 
-        let selects_newest = current.matches(filter);
-        if selects_newest && self.last_sent_at(filter) >= system.since {
+        let System { filter, since, .. } = system;
+        let selects_newest = self.current.matches(filter);
+        if selects_newest && self.newest_sent_at(filter) >= *since {
             return Coverage::Newest;
         }
 
-        match self.last_transition_at(interest) {
-            Some(time) if time < system.since => Coverage::Missed,
-            // Edits of one step are delivered together.
-            Some(time) if time == current.changed_at(filter) => Coverage::Newest,
+        // The last change did not send the event, but an earlier one may have.
+        match self.last_selected_change_at(filter) {
+            Some(time) if time < *since => Coverage::Missed,
+            // Edits of one step have the same time, and are delivered together.
+            Some(time) if time == self.current.changed_at(filter) => Coverage::Newest,
             Some(_) => Coverage::Earlier,
             None if selects_newest => Coverage::Missed,
             None => Coverage::None,
         }
     }
 
+    /// Whether the event is left out, whenever the system subscribed and whichever changes its filter selects.
+    fn is_never_sent_to(&self, system: &System) -> bool {
+        let is_unadopted = self.current.is_unadopted(Interest::anywhere(&system.filter));
+        let only_invites = system.mails_attendees_since().is_some();
+        let is_past_mail = is_mail(system) && self.is_over;
+        is_unadopted || only_invites || is_past_mail
+    }
+
     /// The time of the last entry that sends the event to a system that does not have it yet.
-    fn last_sent_at(&self, filter: &Filter) -> i64 {
+    fn newest_sent_at(&self, filter: &Filter) -> i64 {
         let current = &self.current;
-        match decided_at(current) {
+        match current.decided_at() {
             // A pending change sends nothing to a system that takes only approved versions.
             Some(decided) if filter.approved && !current.repeats_approved_version() => decided,
-            _ => changed_or_decided_at(current, filter),
+            _ => current.changed_or_decided_at(filter),
         }
     }
 
-    /// The time of the last start, update, end or cancellation that a filter of types or offices selects.
-    fn last_transition_at(&self, interest: Interest<'_>) -> Option<i64> {
-        if !self.current.tracks_history(interest.filter) {
+    /// The time of the last start, update, end or cancellation that a filter selects. `None` if there is none, or if the
+    /// filter looks only at the newest version.
+    fn last_selected_change_at(&self, filter: &Filter) -> Option<i64> {
+        if !self.current.tracks_history(filter) {
             return None;
         }
         let graph = self.current.log.graph();
-        self.current.transitions(interest).map(|found| graph.node(found.at).time).max()
+        let selected = self.current.transitions(Interest::anywhere(filter));
+        selected.map(|transition| graph.node(transition.at).time).max()
     }
 
     /// Whether an office has signed that one of its systems accepted the last edits.
     pub(super) fn has_receipt(&self, office: &OfficeId) -> bool {
         let Current { log, calendars, uid, .. } = &self.current;
-        calendars.documents().latest(log.graph(), uid).into_iter().all(|edit| {
+        let is_by_office = |at: Index| log.roster().is_same_office(&log.graph().author(at), office);
+        let is_confirmed = |edit: Index| {
             let receipts = calendars.receipts().naming(edit, Claim::Confirmed);
-            receipts
-                .into_iter()
-                .any(|at| log.roster().is_same_office(&log.graph().author(at), office))
-        })
+            receipts.into_iter().any(is_by_office)
+        };
+
+        let last_edits = calendars.documents().latest(log.graph(), uid);
+        last_edits.into_iter().all(is_confirmed)
     }
-}
-
-/// The time of an event's last change or decision, by its author's clock.
-pub(super) fn changed_or_decided_at(current: &Current<'_>, filter: &Filter) -> i64 {
-    let changed = current.changed_at(filter);
-    decided_at(current).map_or(changed, |decided| decided.max(changed))
-}
-
-/// The time of the last approval, withdrawal or supersession.
-fn decided_at(current: &Current<'_>) -> Option<i64> {
-    Some(current.log.graph().node(current.last_decision()?).time)
-}
-
-/// Whether a system can be sent policies. False for a target that is only read, a room's calendar, and invitation mail.
-pub(super) fn gets_policies(system: &System) -> bool {
-    let is_only_read = system.since == i64::MAX;
-    !is_only_read && system.filter.room.is_none() && system.mails_attendees_since().is_none()
-}
-
-/// A notice has only the scheme of a system's URL, which suffices to tell.
-pub(super) fn is_mail(system: &System) -> bool {
-    Target { url: format!("{}:", system.scheme()), options: String::new() }.is_mail()
 }

@@ -15,8 +15,8 @@ use fasti_replication::replica::Replica;
 use super::Outbox;
 use super::current::Current;
 use super::recent::RecentPolicies;
-use super::revision;
 use super::row::{Holding, Row};
+use super::{held_periods, revision};
 use crate::model::systems::{Attempt, DeliveryState};
 use crate::state::CalendarState;
 use crate::state::rules::periods::PeriodClaim;
@@ -52,96 +52,93 @@ struct SystemCopy {
     entries: Vec<Index>,
 }
 
-impl Outbox {
-    /// Checks the policies that this step affected. Its changes must be queued.
-    pub(crate) fn take_confirmed(
-        &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        recent: &mut RecentPolicies,
-    ) -> Confirmations {
-        let affected = std::mem::take(&mut self.confirmations_to_check);
-        let policies: BTreeSet<String> =
-            affected.iter().filter_map(|uid| self.policy_of(calendars, uid)).collect();
+/// Checks the policies that this step affected. Its changes must be queued.
+pub(crate) fn take(
+    outbox: &mut Outbox,
+    log: &Replica,
+    calendars: &CalendarState,
+    recent: &mut RecentPolicies,
+) -> Confirmations {
+    let affected = std::mem::take(&mut outbox.confirmations_to_check);
+    let policies: BTreeSet<String> =
+        affected.iter().filter_map(|uid| policy_of(outbox, calendars, uid)).collect();
 
-        let mut confirmed = Confirmations::default();
-        for uid in &policies {
-            let copies = self.system_copies(log, calendars, recent, uid);
-            let accepted: BTreeSet<Index> =
-                copies.iter().flat_map(|copy| &copy.entries).copied().collect();
-            for at in accepted {
-                let is_awaited =
-                    copies.iter().any(|copy| copy.is_outstanding && !copy.entries.contains(&at));
-                if !is_awaited {
-                    confirmed.entries.push((at, uid.clone()));
-                }
-            }
-
-            if !copies.is_empty() {
-                let policy = recent.read(log, calendars, uid, DeliveryState::Settled);
-                confirmed.periods.extend(self.held_period(&policy));
-                recent.keep(policy);
+    let mut confirmed = Confirmations::default();
+    for uid in &policies {
+        let copies = system_copies(outbox, log, calendars, recent, uid);
+        let accepted: BTreeSet<Index> =
+            copies.iter().flat_map(|copy| &copy.entries).copied().collect();
+        for at in accepted {
+            let is_awaited =
+                copies.iter().any(|copy| copy.is_outstanding && !copy.entries.contains(&at));
+            if !is_awaited {
+                confirmed.entries.push((at, uid.clone()));
             }
         }
-        confirmed
+
+        if !copies.is_empty() {
+            let policy = recent.read(log, calendars, uid, DeliveryState::Settled);
+            confirmed.periods.extend(held_periods::claims(outbox, &policy));
+            recent.keep(policy);
+        }
+    }
+    confirmed
+}
+
+/// The UID of a part's policy. Any other UID is returned as it is.
+fn policy_of(outbox: &Outbox, calendars: &CalendarState, uid: &str) -> Option<String> {
+    let source = effective::source(calendars, uid);
+    if !parts::is_part(&source) {
+        return Some(source);
+    }
+    // The part was removed, so only the record of its deliveries still names its policy.
+    outbox.queues.keys().find_map(|id| Row::load(&outbox.pages, *id, &source).sent.policy)
+}
+
+/// Each system's state of a policy. Empty if none has accepted any version.
+fn system_copies(
+    outbox: &Outbox,
+    log: &Replica,
+    calendars: &CalendarState,
+    recent: &mut RecentPolicies,
+    uid: &str,
+) -> Vec<SystemCopy> {
+    let holdings: Vec<Option<Holding>> =
+        outbox.queues.keys().map(|id| Row::load(&outbox.pages, *id, uid).holding).collect();
+    if holdings.iter().all(Option::is_none) {
+        return Vec::new();
     }
 
-    /// The UID of a part's policy. Any other UID is returned as it is.
-    fn policy_of(&self, calendars: &CalendarState, uid: &str) -> Option<String> {
-        let source = effective::source(calendars, uid);
-        if !parts::is_part(&source) {
-            return Some(source);
-        }
-        // The part was removed, so only the record of its deliveries still names its policy.
-        self.queues.keys().find_map(|id| Row::load(&self.pages, *id, &source).sent.policy)
-    }
+    let family = parts::family(uid);
+    let mut loaded = None;
+    // Without approvals, a delivery of the last edits leaves no other entry to confirm.
+    let all_entries = (!policies::has_approvals(calendars, uid))
+        .then(|| calendars.documents().latest(log.graph(), uid));
 
-    /// Each system's state of a policy. Empty if none has accepted any version.
-    fn system_copies(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        recent: &mut RecentPolicies,
-        uid: &str,
-    ) -> Vec<SystemCopy> {
-        let holdings: Vec<Option<Holding>> =
-            self.queues.keys().map(|id| Row::load(&self.pages, *id, uid).holding).collect();
-        if holdings.iter().all(Option::is_none) {
-            return Vec::new();
-        }
+    let mut copies = Vec::new();
+    for (queue, holding) in outbox.queues.values().zip(holdings) {
+        let interest = queue.subscription.as_ref().into();
+        let is_outstanding = queue.slots.contains_key(uid) || queue.owes_parts(&family);
+        let Some(Holding { content, mut entries, .. }) = holding else {
+            copies.push(SystemCopy { is_outstanding, entries: Vec::new() });
+            continue;
+        };
 
-        let family = parts::family(uid);
-        let mut loaded = None;
-        // Without approvals, a delivery of the last edits leaves no other entry to confirm.
-        let all_entries = (!policies::has_approvals(calendars, uid))
-            .then(|| calendars.documents().latest(log.graph(), uid));
-
-        let mut copies = Vec::new();
-        for (queue, holding) in self.queues.values().zip(holdings) {
-            let interest = queue.subscription.as_ref().into();
-            let is_outstanding = queue.slots.contains_key(uid) || queue.owes_parts(&family);
-            let Some(Holding { content, mut entries, .. }) = holding else {
-                copies.push(SystemCopy { is_outstanding, entries: Vec::new() });
-                continue;
-            };
-
-            // A new entry needs no delivery if the system already has its content.
-            let has_all = all_entries.as_ref() == Some(&entries);
-            let may_have_newer_entries = !is_outstanding && !has_all;
-            if may_have_newer_entries || is(Mutation::ConfirmUnsent) {
-                let current = loaded.get_or_insert_with(|| {
-                    recent.read(log, calendars, uid, DeliveryState::Settled)
-                });
-                if content == revision::content(current, interest) || is(Mutation::ConfirmUnsent) {
-                    entries.extend(revision::entries(current, interest));
-                }
+        // A new entry needs no delivery if the system already has its content.
+        let has_all = all_entries.as_ref() == Some(&entries);
+        let may_have_newer_entries = !is_outstanding && !has_all;
+        if may_have_newer_entries || is(Mutation::ConfirmUnsent) {
+            let current = loaded
+                .get_or_insert_with(|| recent.read(log, calendars, uid, DeliveryState::Settled));
+            if content == revision::content(current, interest) || is(Mutation::ConfirmUnsent) {
+                entries.extend(revision::entries(current, interest));
             }
-            copies.push(SystemCopy { is_outstanding, entries });
         }
-
-        if let Some(current) = loaded {
-            recent.keep(current);
-        }
-        copies
+        copies.push(SystemCopy { is_outstanding, entries });
     }
+
+    if let Some(current) = loaded {
+        recent.keep(current);
+    }
+    copies
 }

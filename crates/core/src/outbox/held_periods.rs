@@ -3,7 +3,7 @@
 //! They do once one system holds the period, and no system lacks it. A system that a filter has left with outdated terms lacks it.
 //! One that never got the policy and awaits no delivery has no say, and neither has one with a pending change.
 
-use fasti_base::disk::Table;
+use fasti_base::disk::Pages;
 use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
 
@@ -11,15 +11,9 @@ use super::current::Current;
 use super::interest::Interest;
 use super::queue::Queue;
 use super::row::{Row, Standing};
-use super::{Outbox, StepContext, revision};
+use super::{Outbox, revision};
 use crate::model::PeriodSubject;
 use crate::state::rules::periods::{self, PeriodClaim};
-use crate::state::rules::policies;
-
-/// In [`Table::Meta`]: the last UID that [`Outbox::check_earlier_holdings`] has checked, or `None` after all.
-const CURSOR: &[u8] = b"periods-checked";
-
-const POLICIES_PER_STEP: usize = 32;
 
 /// How one system's copy relates to a period.
 #[derive(Clone, Copy, PartialEq)]
@@ -29,87 +23,64 @@ enum Verdict {
     NoSay,
 }
 
-impl Outbox {
-    /// A claim for each entry of the adopted version. Empty unless the systems hold today's period.
-    pub(super) fn held_period(&self, policy: &Current<'_>) -> Vec<PeriodClaim> {
-        let Current { log, calendars, uid, .. } = policy;
-        let Some(record) = policy.own_record() else { return Vec::new() };
-        let Some(adopted) = record.adopted() else { return Vec::new() };
-        if calendars.awaits_merge(log, uid) {
-            return Vec::new();
-        }
-
-        let begun = periods::up_to(record.timeline(), &log.origin(), calendars.today());
-        let Some(period) = begun.last().filter(|last| last.until.is_none()) else {
-            return Vec::new();
-        };
-
-        let source = adopted.newest_source();
-        let judge = |queue| self.verdict(queue, policy, &source, period.subject);
-        let verdicts: Vec<Verdict> = self.queues.values().map(judge).collect();
-        if verdicts.contains(&Verdict::Lacks) || !verdicts.contains(&Verdict::Holds) {
-            return Vec::new();
-        }
-
-        let claim = |entry: Index| PeriodClaim {
-            entry,
-            digest: period.digest(&log.graph().node(entry).hash),
-        };
-        source.into_iter().map(claim).collect()
+/// A claim for each entry of the adopted version. Empty unless the systems hold today's period.
+pub(super) fn claims(outbox: &Outbox, policy: &Current<'_>) -> Vec<PeriodClaim> {
+    let Current { log, calendars, uid, .. } = policy;
+    let Some(record) = policy.own_record() else { return Vec::new() };
+    let Some(adopted) = record.adopted() else { return Vec::new() };
+    if calendars.awaits_merge(log, uid) {
+        return Vec::new();
     }
 
-    /// Resumes the check of what systems accepted from earlier releases, or begins it.
-    pub(super) fn begin_holdings_check(&mut self) {
-        let stored = self.pages.read_as(Table::Meta, CURSOR);
-        self.holdings_checked_to = stored.unwrap_or_else(|| Some(String::new()));
+    let begun = periods::up_to(record.timeline(), &log.origin(), calendars.today());
+    let Some(period) = begun.last().filter(|last| last.until.is_none()) else {
+        return Vec::new();
+    };
+
+    let source = adopted.newest_source();
+    let judge = |queue| verdict(&outbox.pages, queue, policy, &source, period.subject);
+    let verdicts: Vec<Verdict> = outbox.queues.values().map(judge).collect();
+    if verdicts.contains(&Verdict::Lacks) || !verdicts.contains(&Verdict::Holds) {
+        return Vec::new();
     }
 
-    /// Has the next policies' confirmations checked. After an upgrade, the office thus signs once for what its systems hold.
-    pub(super) fn check_earlier_holdings(&mut self, cx: StepContext<'_>) {
-        let Some(after) = self.holdings_checked_to.take() else { return };
-        if !self.queues.is_empty() {
-            let uids = policies::uids_after(cx.log, cx.calendars, &after, POLICIES_PER_STEP);
-            if uids.len() == POLICIES_PER_STEP {
-                self.holdings_checked_to = uids.last().cloned();
-            }
-            self.confirmations_to_check.extend(uids);
-        }
-        self.pages.put_as(Table::Meta, CURSOR, &self.holdings_checked_to);
+    let claim =
+        |entry: Index| PeriodClaim { entry, digest: period.digest(&log.graph().node(entry).hash) };
+    source.into_iter().map(claim).collect()
+}
+
+/// `source` has the entries of the adopted version.
+fn verdict(
+    pages: &Pages,
+    queue: &Queue,
+    policy: &Current<'_>,
+    source: &[Index],
+    subject: PeriodSubject,
+) -> Verdict {
+    if queue.owes_parts(&parts::family(&policy.uid)) {
+        return Verdict::Lacks;
+    }
+    let is_queued = queue.slots.contains_key(&policy.uid);
+    let row = Row::load(pages, queue.subscription.id, &policy.uid);
+    let Some(holding) = &row.holding else {
+        return if is_queued { Verdict::Lacks } else { Verdict::NoSay };
+    };
+
+    let interest = queue.subscription.as_ref().into();
+    let has_content = holding.content == revision::content(policy, interest);
+    if has_content && holding.ruling == revision::ruling(policy, interest) {
+        return current_copy_verdict(policy, interest, source, subject);
     }
 
-    /// `source` has the entries of the adopted version.
-    fn verdict(
-        &self,
-        queue: &Queue,
-        policy: &Current<'_>,
-        source: &[Index],
-        subject: PeriodSubject,
-    ) -> Verdict {
-        if queue.owes_parts(&parts::family(&policy.uid)) {
-            return Verdict::Lacks;
-        }
-        let is_queued = queue.slots.contains_key(&policy.uid);
-        let row = Row::load(&self.pages, queue.subscription.id, &policy.uid);
-        let Some(holding) = &row.holding else {
-            return if is_queued { Verdict::Lacks } else { Verdict::NoSay };
-        };
-
-        let interest = queue.subscription.as_ref().into();
-        let has_content = holding.content == revision::content(policy, interest);
-        if has_content && holding.ruling == revision::ruling(policy, interest) {
-            return current_copy_verdict(policy, interest, source, subject);
-        }
-
-        let has_dropped = holding.ruling.status.is_some_and(Standing::is_ended);
-        if has_dropped && subject != PeriodSubject::Terms {
-            return Verdict::NoSay;
-        }
-
-        // The connector had nothing to send, as mail has for a policy that is over.
-        let revision = revision::digests(policy, interest).revision;
-        let was_skipped = !is_queued && row.sent.revision == Some(revision);
-        if was_skipped { Verdict::NoSay } else { Verdict::Lacks }
+    let has_dropped = holding.ruling.status.is_some_and(Standing::is_ended);
+    if has_dropped && subject != PeriodSubject::Terms {
+        return Verdict::NoSay;
     }
+
+    // The connector had nothing to send, as mail has for a policy that is over.
+    let revision = revision::digests(policy, interest).revision;
+    let was_skipped = !is_queued && row.sent.revision == Some(revision);
+    if was_skipped { Verdict::NoSay } else { Verdict::Lacks }
 }
 
 /// The verdict for a system that has accepted all that its subscription sends.

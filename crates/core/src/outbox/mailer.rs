@@ -75,61 +75,59 @@ struct Creation {
 /// The candidates of all offices, as this node knows them.
 pub(super) struct Mailers(Vec<Candidate>);
 
-impl Outbox {
-    /// Whether a subscription of any office will mail the attendees of an uploaded event.
-    pub(crate) fn mails_invitations(&self, cx: StepContext<'_>, upload: &PutObject) -> bool {
-        let StepContext { log, calendars, gossip, now } = cx;
-        let event = upload.object.event();
-        let calendar = upload.place.calendar.as_str();
-        let end = Series::new(Arc::new(event.clone())).ok().and_then(|series| series.last_second());
-        if end.is_some_and(|end| end < now.wall / 1000) {
-            return false;
-        }
+/// Whether a subscription of any office will mail the attendees of an uploaded event.
+pub(crate) fn mails_invitations(outbox: &Outbox, cx: StepContext<'_>, upload: &PutObject) -> bool {
+    let StepContext { log, calendars, gossip, now } = cx;
+    let event = upload.object.event();
+    let calendar = upload.place.calendar.as_str();
+    let end = Series::new(Arc::new(event.clone())).ok().and_then(|series| series.last_second());
+    if end.is_some_and(|end| end < now.wall / 1000) {
+        return false;
+    }
 
-        let is_private = Privacy::of(event) != Privacy::Public
-            || calendars.private().contains(&format!("{CALENDAR_UIDS}{calendar}"));
-        let facts = Facts {
-            kind: "event_update",
-            // Events in the default calendar do not name it.
-            calendar: if calendar == DEFAULT_CALENDAR { "" } else { calendar },
+    let is_private = Privacy::of(event) != Privacy::Public
+        || calendars.private().contains(&format!("{CALENDAR_UIDS}{calendar}"));
+    let facts = Facts {
+        kind: "event_update",
+        // Events in the default calendar do not name it.
+        calendar: if calendar == DEFAULT_CALENDAR { "" } else { calendar },
+        office: log.office(),
+        roster: log.roster(),
+        approved: false,
+        gone: false,
+        rooms: &[],
+    };
+
+    let Mailers(all) = mailers(outbox, log, gossip);
+    all.iter().any(|candidate| {
+        let has_details = !is_private || candidate.office == log.office();
+        has_details && candidate.filter.matches(&facts)
+    })
+}
+
+/// Collects the local candidates, and those in other offices' notices.
+pub(super) fn mailers(outbox: &Outbox, log: &Replica, gossip: &Gossip) -> Mailers {
+    let local = outbox.queues.values().map(|queue| &queue.subscription);
+    let mut all: Vec<Candidate> = local
+        .filter(|subscription| subscription.target.mails_attendees())
+        .map(|subscription| Candidate {
+            created: subscription.created,
             office: log.office(),
-            roster: log.roster(),
-            approved: false,
-            gone: false,
-            rooms: &[],
-        };
-
-        let Mailers(all) = self.mailers(log, gossip);
-        all.iter().any(|candidate| {
-            let has_details = !is_private || candidate.office == log.office();
-            has_details && candidate.filter.matches(&facts)
+            name: subscription.name.clone(),
+            filter: subscription.filter.clone(),
         })
-    }
+        .collect();
 
-    /// Collects the local candidates, and those in other offices' notices.
-    pub(super) fn mailers(&self, log: &Replica, gossip: &Gossip) -> Mailers {
-        let local = self.queues.values().map(|queue| &queue.subscription);
-        let mut all: Vec<Candidate> = local
-            .filter(|subscription| subscription.target.mails_attendees())
-            .map(|subscription| Candidate {
-                created: subscription.created,
-                office: log.office(),
-                name: subscription.name.clone(),
-                filter: subscription.filter.clone(),
-            })
-            .collect();
-
-        // A notice under one of this office's earlier keys describes the same subscriptions.
-        let own_keys = log.roster().keys(&log.origin());
-        for &office in log.roster().members().keys().filter(|key| !own_keys.contains(key)) {
-            let systems = said(gossip, &office).into_iter().flat_map(|notice| notice.systems);
-            all.extend(systems.filter_map(|system| {
-                let created = system.mails_attendees_since()?;
-                Some(Candidate { created, office, name: system.name, filter: system.filter })
-            }));
-        }
-        Mailers(all)
+    // A notice under one of this office's earlier keys describes the same subscriptions.
+    let own_keys = log.roster().keys(&log.origin());
+    for &office in log.roster().members().keys().filter(|key| !own_keys.contains(key)) {
+        let systems = said(gossip, &office).into_iter().flat_map(|notice| notice.systems);
+        all.extend(systems.filter_map(|system| {
+            let created = system.mails_attendees_since()?;
+            Some(Candidate { created, office, name: system.name, filter: system.filter })
+        }));
     }
+    Mailers(all)
 }
 
 impl Mailers {

@@ -1,14 +1,13 @@
 //! Finds the events that may need a delivery in a step, and *marks* them: compares each with every subscription's copy.
 //!
 //! An event is marked when it changes, or when its *finality* does. That is *tentative* until all offices hold the event and its
-//! bookings are decided, and then *settled*, or *displaced* if it lost a room. For example, an edit in Denver is delivered at once
-//! as tentative, and again as settled when Boston acknowledges it. No entry announces that, so the outbox *watches* the
-//! events that it queued as tentative or displaced.
+//! bookings are decided, and then *settled*, or *displaced* if it lost a room. The
+//! [`watch`](super::watch) notices that.
 //!
 //! A *part* is a policy's meeting or deadline, which is delivered as an event of its own.
 
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use fasti_base::disk::{Table, key_text};
 use fasti_base::time::Now;
@@ -21,9 +20,9 @@ use super::current::Current;
 use super::finality::{self, Finality};
 use super::row::key;
 use super::step_cache::StepCache;
-use super::{Outbox, StepContext, WATCH_PAUSE};
+use super::{Outbox, StepContext, missing};
 use crate::model::Appended;
-use crate::model::systems::{DeliveryState, Subscription};
+use crate::model::systems::Subscription;
 use crate::state::rules::history;
 
 impl Outbox {
@@ -50,7 +49,7 @@ impl Outbox {
         // No other office holds a new entry yet. An older one needs the costly check of their acknowledgments.
         let finality = Finality::of_new(log, calendars, &uids);
         let indirect = uids.iter().filter(|uid| is_indirect_change(cx, &finality, uid, first_new));
-        let indirect_states = self.assess_finality(cx, &indirect.cloned().collect());
+        let indirect_states = self.watch.assess(&mut self.pages, cx, &indirect.cloned().collect());
 
         for uid in &uids {
             if redisplayed.contains(uid) {
@@ -71,61 +70,26 @@ impl Outbox {
     /// Marks an event for calendars only. It keeps its finality, because other subscriptions still have to hear when it settles.
     fn mark_redisplayed(&mut self, cx: StepContext<'_>, finality: &Finality, uid: &str) {
         let StepContext { log, calendars, now, .. } = cx;
-        let state = match self.watched.get(uid) {
-            // A booking is unwatched, even if it is displaced, until a subscription wants it.
-            None if finality.is_booked(uid) => finality.of(log, calendars, uid),
-            _ => self.finality(uid),
+        // A booking is unwatched, even if it is displaced, until a subscription wants it.
+        let is_unwatched_booking = !self.watch.contains(uid) && finality.is_booked(uid);
+        let state = if is_unwatched_booking {
+            finality.of(log, calendars, uid)
+        } else {
+            self.watch.finality(uid)
         };
         let current = Current::of(log, calendars, uid, state);
         self.mark(&current, now, |subscription| subscription.target.is_calendar());
     }
 
-    /// Marks the watched events whose finality has changed.
+    /// Marks the watched events whose finality has changed, if their check is due.
     pub(super) fn check_watched<'a>(&mut self, cx: StepContext<'a>, cache: &mut StepCache<'a>) {
-        self.watch_due = None;
-        self.watch_pause = cx.now.monotonic.after(WATCH_PAUSE);
-
-        let watched = self.watched.keys().cloned().collect();
-        for (uid, state) in self.assess_finality(cx, &watched) {
-            if state != self.finality(&uid) {
+        for (uid, state) in self.watch.check(&mut self.pages, cx) {
+            if state != self.watch.finality(&uid) {
                 let current = cache.read(&uid, state);
                 self.mark(&current, cx.now, |_| true);
                 cache.keep(current);
             }
         }
-    }
-
-    /// Finds how final events are, and remembers which entries all offices hold.
-    fn assess_finality(
-        &mut self,
-        cx: StepContext<'_>,
-        uids: &BTreeSet<String>,
-    ) -> BTreeMap<String, DeliveryState> {
-        if uids.is_empty() {
-            return BTreeMap::new();
-        }
-        let finality = Finality::of_all(cx.log, cx.calendars, cx.gossip, &self.held, uids);
-        for (id, seq) in finality.advanced_logs(cx.log, &self.held) {
-            self.held.insert(id, seq);
-            self.pages.put_as(Table::Held, &postcard::to_stdvec(&id).unwrap_or_default(), &seq);
-        }
-        uids.iter().map(|uid| (uid.clone(), finality.of(cx.log, cx.calendars, uid))).collect()
-    }
-
-    /// Reads events that only one subscription is about to get. A watched event keeps the finality that the other
-    /// subscriptions got, until all of them are sent the new one.
-    pub(super) fn with_announced_finality<'a>(
-        &mut self,
-        cx: StepContext<'a>,
-        uids: &BTreeSet<String>,
-    ) -> impl Iterator<Item = Current<'a>> + use<'a> {
-        let mut states = self.assess_finality(cx, uids);
-        for uid in uids {
-            if let Some(announced) = self.watched.get(uid) {
-                states.insert(uid.clone(), *announced);
-            }
-        }
-        states.into_iter().map(move |(uid, state)| Current::of(cx.log, cx.calendars, &uid, state))
     }
 
     /// Compares an event with the rows of the subscriptions that `applies_to` selects.
@@ -136,7 +100,7 @@ impl Outbox {
             is_wanted |= self.compare(id, current, version, now);
         }
 
-        self.watch(&current.uid, current.state, is_wanted);
+        self.watch.update(&mut self.pages, &current.uid, current.state, is_wanted);
         if current.has_versions() {
             // The office may be able to sign a receipt even if no system needs a delivery.
             self.confirmations_to_check.insert(current.uid.clone());
@@ -156,12 +120,12 @@ impl Outbox {
     fn queue_missing_parts(&mut self, policy: &Current<'_>, now: Now) {
         let Current { log, calendars, uid, .. } = policy;
         for part in calendars.projection().parts_of(uid) {
-            let state = self.finality(&part);
+            let state = self.watch.finality(&part);
             let current = LazyCell::new(|| Current::of(log, calendars, &part, state));
             let lacking = self.ids(|queue| {
                 queue.slots.contains_key(uid)
                     && !queue.slots.contains_key(&part)
-                    && self.may_lack(queue.subscription.id, &part)
+                    && missing::may_lack(&self.pages, queue.subscription.id, &part)
                     && self.select(queue, &current, None).is_some()
             });
 
@@ -177,7 +141,7 @@ impl Outbox {
         for id in self.ids(|_| true) {
             let part_uid = |suffix: &[u8], _: &[u8]| Some(family.clone() + &key_text(suffix));
             for part in self.pages.collect(Table::Confirmed, &key(id, &family), part_uid) {
-                let current = self.current(policy.log, policy.calendars, &part);
+                let current = self.watch.current(policy.log, policy.calendars, &part);
                 if current.is_absent(self.queues[&id].subscription.as_ref().into()) {
                     self.compare(id, &current, self.next_version(now), now);
                 }

@@ -3,15 +3,16 @@
 //! A subscription covers the changes since a time: its start, a new filter or a new recipient. It misses older policies
 //! until they change or are replayed. Other offices know only that time, but this node has the record of each delivery.
 
+use fasti_base::disk::Pages;
 use fasti_base::error::CommandError;
 
 use super::backlog::BEGINNING;
-use super::concern::gets_policies;
 use super::current::Current;
 use super::queue::Queue;
 use super::remarks::Remark;
 use super::row::Row;
-use super::{BACKLOG_STEP, Outbox, StepContext, progress, revision};
+use super::status::gets_policies;
+use super::{BACKLOG_STEP, Outbox, StepContext, progress, revision, rows};
 use crate::model::systems::SubscriptionId;
 use crate::model::{CountMissing, PartialCount, SystemStatus};
 use crate::state::rules::policies;
@@ -27,104 +28,107 @@ pub(super) enum Possession {
     Unwanted,
 }
 
-impl Outbox {
-    /// Counts the policies that bind this office and that a system is missing, among the next batch.
-    pub(crate) fn count_missing(
-        &self,
-        cx: StepContext<'_>,
-        query: &CountMissing,
-    ) -> Result<PartialCount, CommandError> {
-        let StepContext { log, calendars, .. } = cx;
-        let queue = &self.queues[&self.find(&query.system)?];
-        let status = queue.status(&self.pages);
-        if status.since == BEGINNING || !gets_policies(&status) {
-            return Ok(PartialCount { count: 0, next: None });
-        }
-
-        let mut uids = policies::uids_after(log, calendars, &query.after, BACKLOG_STEP);
-        let missing = uids.iter().filter(|uid| {
-            let current = self.current(log, calendars, uid);
-            binds_this_office(&current)
-                && self.possession(&query.system, &current) == Possession::Missing
-        });
-        Ok(PartialCount { count: missing.count() as u64, next: uids.pop_last() })
+/// Counts the policies that bind this office and that a system is missing, among the next batch.
+pub(crate) fn count_missing(
+    outbox: &Outbox,
+    cx: StepContext<'_>,
+    query: &CountMissing,
+) -> Result<PartialCount, CommandError> {
+    let StepContext { log, calendars, .. } = cx;
+    let queue = &outbox.queues[&outbox.find(&query.system)?];
+    let status = queue.status(&outbox.pages);
+    if status.since == BEGINNING || !gets_policies(&status) {
+        return Ok(PartialCount { count: 0, next: None });
     }
 
-    /// Whether one of this node's systems, given by its name or ID, has a policy's present version.
-    pub(super) fn possession(&self, system: &str, policy: &Current<'_>) -> Possession {
-        let Ok(id) = self.find(system) else { return Possession::Unwanted };
-        let queue = &self.queues[&id];
-        if queue.slots.contains_key(&policy.uid) || self.is_in_backlog(queue, policy) {
-            return Possession::Sent(SystemStatus::Pending);
-        }
+    let mut uids = policies::uids_after(log, calendars, &query.after, BACKLOG_STEP);
+    let missing = uids.iter().filter(|uid| {
+        let current = outbox.watch.current(log, calendars, uid);
+        binds_this_office(&current)
+            && possession(outbox, &query.system, &current) == Possession::Missing
+    });
+    Ok(PartialCount { count: missing.count() as u64, next: uids.pop_last() })
+}
 
-        let content = revision::content(policy, queue.subscription.as_ref().into());
-        let holding = Row::load(&self.pages, id, &policy.uid).holding;
-        if holding.is_some_and(|holding| holding.content == content) {
-            return Possession::Sent(SystemStatus::Confirmed);
-        }
-
-        match self.select(queue, policy, Some(BEGINNING)) {
-            Some(_) => Possession::Missing,
-            None => Possession::Unwanted,
-        }
+/// Whether one of this node's systems, given by its name or ID, has a policy's present version.
+pub(super) fn possession(outbox: &Outbox, system: &str, policy: &Current<'_>) -> Possession {
+    let Ok(id) = outbox.find(system) else { return Possession::Unwanted };
+    let queue = &outbox.queues[&id];
+    if queue.slots.contains_key(&policy.uid) || is_in_backlog(outbox, queue, policy) {
+        return Possession::Sent(SystemStatus::Pending);
     }
 
-    /// The remark on one of this node's systems, given by its name or ID, for an event.
-    pub(super) fn remark(&self, system: &str, uid: &str) -> Option<Remark> {
-        self.queues[&self.find(system).ok()?].remarks.get(uid).copied()
+    let content = revision::content(policy, queue.subscription.as_ref().into());
+    let holding = Row::load(&outbox.pages, id, &policy.uid).holding;
+    if holding.is_some_and(|holding| holding.content == content) {
+        return Possession::Sent(SystemStatus::Confirmed);
     }
 
-    /// Whether an event has no confirmation since the subscription got its present filter and recipient.
-    pub(super) fn may_lack(&self, id: SubscriptionId, uid: &str) -> bool {
-        let Some(last) = Row::load(&self.pages, id, uid).confirmed else { return true };
-        progress::COVERED_SINCE.get(&self.pages, id).is_some_and(|since| last.at < since)
+    match outbox.select(queue, policy, Some(BEGINNING)) {
+        Some(_) => Possession::Missing,
+        None => Possession::Unwanted,
     }
+}
 
-    fn is_in_backlog(&self, queue: &Queue, policy: &Current<'_>) -> bool {
-        let Some(backlog) = &queue.subscription.backlog else { return false };
-        policy.uid > backlog.after && self.select(queue, policy, Some(backlog.since)).is_some()
-    }
+/// The remark on one of this node's systems, given by its name or ID, for an event.
+pub(super) fn remark(outbox: &Outbox, system: &str, uid: &str) -> Option<Remark> {
+    outbox.queues[&outbox.find(system).ok()?].remarks.get(uid).copied()
+}
 
-    /// Stops counting on the confirmations of a subscription's former recipient.
-    ///
-    /// The subscription then covers only the changes after the last one that went there. So an operator who corrects a URL
-    /// that never worked needs no replay: all deliveries are still queued.
-    pub(super) fn forget_recipient(&mut self, cx: StepContext<'_>, id: SubscriptionId) {
-        let Some(queue) = self.queues.get_mut(&id) else { return };
-        queue.abandon_attempts();
+/// Whether an event has no confirmation since the subscription got its present filter and recipient.
+pub(super) fn may_lack(pages: &Pages, id: SubscriptionId, uid: &str) -> bool {
+    let Some(last) = Row::load(pages, id, uid).confirmed else { return true };
+    progress::COVERED_SINCE.get(pages, id).is_some_and(|since| last.at < since)
+}
 
-        let mut covered_since = progress::COVERED_SINCE.get(&self.pages, id).unwrap_or(BEGINNING);
-        let mut uids = self.sent_after(id, "");
-        while let Some(last) = uids.last() {
-            for uid in &uids {
-                if let Some(changed) = self.forget_copy(cx, id, uid) {
-                    covered_since = covered_since.max(changed.saturating_add(1));
-                }
+fn is_in_backlog(outbox: &Outbox, queue: &Queue, policy: &Current<'_>) -> bool {
+    let Some(backlog) = &queue.subscription.backlog else { return false };
+    policy.uid > backlog.after && outbox.select(queue, policy, Some(backlog.since)).is_some()
+}
+
+/// Stops counting on the confirmations of a subscription's former recipient.
+///
+/// The subscription then covers only the changes after the last one that went there. So an operator who corrects a URL
+/// that never worked needs no replay: all deliveries are still queued.
+pub(super) fn forget_recipient(outbox: &mut Outbox, cx: StepContext<'_>, id: SubscriptionId) {
+    let Some(queue) = outbox.queues.get_mut(&id) else { return };
+    queue.abandon_attempts();
+
+    let mut covered_since = progress::COVERED_SINCE.get(&outbox.pages, id).unwrap_or(BEGINNING);
+    let mut uids = rows::sent_after(&outbox.pages, id, "");
+    while let Some(last) = uids.last() {
+        for uid in &uids {
+            if let Some(changed) = forget_copy(outbox, cx, id, uid) {
+                covered_since = covered_since.max(changed.saturating_add(1));
             }
-            uids = self.sent_after(id, last);
         }
-        progress::COVERED_SINCE.set(&mut self.pages, id, &covered_since);
+        uids = rows::sent_after(&outbox.pages, id, last);
     }
+    progress::COVERED_SINCE.set(&mut outbox.pages, id, &covered_since);
+}
 
-    /// Forgets which content a system confirmed. Returns the time of the event's last change, if only the former recipient gets it.
-    fn forget_copy(&mut self, cx: StepContext<'_>, id: SubscriptionId, uid: &str) -> Option<i64> {
-        let mut row = Row::load(&self.pages, id, uid);
-        let is_queued = self.queues[&id].slots.contains_key(uid);
-        let mut changed = row.confirmed.as_ref()?.at;
+/// Forgets which content a system confirmed. Returns the time of the event's last change, if only the former recipient gets it.
+fn forget_copy(
+    outbox: &mut Outbox,
+    cx: StepContext<'_>,
+    id: SubscriptionId,
+    uid: &str,
+) -> Option<i64> {
+    let mut row = Row::load(&outbox.pages, id, uid);
+    let is_queued = outbox.queues[&id].slots.contains_key(uid);
+    let mut changed = row.confirmed.as_ref()?.at;
 
-        // The recorded status stays, because the same system at a new address must still hear of a revocation.
-        if let Some(holding) = &mut row.holding {
-            holding.content = Default::default();
-            holding.entries.clear();
-            if !is_queued {
-                row.sent.revision = None;
-            }
-            row.store(&mut self.pages, id, uid);
-            changed = last_entry_time(cx, uid).unwrap_or(changed);
+    // The recorded status stays, because the same system at a new address must still hear of a revocation.
+    if let Some(holding) = &mut row.holding {
+        holding.content = Default::default();
+        holding.entries.clear();
+        if !is_queued {
+            row.sent.revision = None;
         }
-        if is_queued { None } else { Some(changed) }
+        row.store(&mut outbox.pages, id, uid);
+        changed = last_entry_time(cx, uid).unwrap_or(changed);
     }
+    if is_queued { None } else { Some(changed) }
 }
 
 /// The time of a policy's last edit, proposal or decision, by its author's clock.

@@ -2,7 +2,8 @@
 
 use fasti_base::error::CommandError;
 
-use super::{BACKLOG_STEP, Current, Outbox, Queue, StepContext, delivery};
+use super::current::Current;
+use super::{BACKLOG_STEP, Outbox, Queue, StepContext, delivery};
 use crate::model::systems::subscription::check;
 use crate::model::systems::{
     Backlog, Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId,
@@ -11,27 +12,25 @@ use crate::model::systems::{
 /// Real IDs have 48 bits, so no stored row belongs to this one.
 const UNUSED_ID: SubscriptionId = SubscriptionId(u64::MAX);
 
-impl Outbox {
-    /// The deliveries for the next events after a UID, and the UID at which to continue.
-    pub(crate) fn preview(
-        &self,
-        cx: StepContext<'_>,
-        new: NewSubscription,
-        after: &str,
-    ) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
-        check(&new.name, &new.filter)?;
-        let queue = Queue::new(new.into_subscription(UNUSED_ID, cx.now.wall));
-        let Some(Backlog { since, .. }) = queue.subscription.backlog else {
-            return Ok((Vec::new(), None));
-        };
+/// The deliveries for the next events after a UID, and the UID at which to continue.
+pub(crate) fn first_deliveries(
+    outbox: &Outbox,
+    cx: StepContext<'_>,
+    new: NewSubscription,
+    after: &str,
+) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
+    check(&new.name, &new.filter)?;
+    let queue = Queue::new(new.into_subscription(UNUSED_ID, cx.now.wall));
+    let Some(Backlog { since, .. }) = queue.subscription.backlog else {
+        return Ok((Vec::new(), None));
+    };
 
-        let uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
-        let deliveries = uids.iter().filter_map(|uid| {
-            let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
-            let kind = self.select(&queue, &current, Some(since))?;
-            let owed = Owed::new(0, kind, cx.now.wall);
-            Some(delivery::build(&current, &queue.subscription, &owed, Some(kind)))
-        });
-        Ok((deliveries.collect(), uids.last().cloned()))
-    }
+    let uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
+    let deliveries = uids.iter().filter_map(|uid| {
+        let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
+        let kind = outbox.select(&queue, &current, Some(since))?;
+        let owed = Owed::new(0, kind, cx.now.wall);
+        Some(delivery::build(&current, &queue.subscription, &owed, Some(kind)))
+    });
+    Ok((deliveries.collect(), uids.last().cloned()))
 }

@@ -16,10 +16,11 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 
-use super::concern::{Concern, Coverage, gets_policies};
+use super::concern::{Concern, Coverage};
 use super::flags::Flag;
-use super::missing::Possession;
+use super::missing::{self, Possession};
 use super::remarks::Remark;
+use super::status::{self, gets_policies};
 use super::{Outbox, StepContext};
 use crate::model::systems::{System, Systems};
 use crate::model::{
@@ -151,7 +152,7 @@ pub(crate) fn missing(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Vec<Mi
     for (office, _) in cx.log.roster().members_in_use() {
         // This office's own notice can be a second old, and lack a system that was just added.
         let status = match cx.log.is_own_key(office) {
-            true => Some(outbox.systems(cx.log)),
+            true => Some(status::systems(outbox, cx.log)),
             false => latest_systems(cx.gossip, office),
         };
         let Some(status) = status else { continue };
@@ -197,7 +198,7 @@ pub(super) fn systems_of(
         }
 
         let is_outdated = |uid: &&String| match is_own {
-            true => outbox.remark(&system.name, uid).is_some_and(Remark::is_outdated),
+            true => missing::remark(outbox, &system.name, uid).is_some_and(Remark::is_outdated),
             false => Flag::Outdated(uid).is_in(status, &system.name),
         };
         let outdated = |uid: &str, certain| MissingSystem {
@@ -246,7 +247,7 @@ pub(crate) fn web_page_replies(
     for (office, member) in cx.log.roster().members_in_use() {
         let Some(status) = latest_systems(cx.gossip, office) else { continue };
         let has_web_page = |name: &&String| match cx.log.is_own_key(office) {
-            true => outbox.remark(name, uid) == Some(Remark::WebPage),
+            true => missing::remark(outbox, name, uid) == Some(Remark::WebPage),
             false => {
                 [Flag::WebPage(uid), Flag::WebPages].iter().any(|flag| flag.is_in(&status, name))
             }
@@ -275,7 +276,7 @@ impl OfficeSystems {
         let log = concern.current.log;
         let is_own = log.is_own_key(office);
         let possession = match is_own {
-            true => outbox.possession(&reach.name, &concern.current),
+            true => missing::possession(outbox, &reach.name, &concern.current),
             false => Possession::Missing,
         };
 

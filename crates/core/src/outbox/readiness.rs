@@ -6,8 +6,9 @@ use std::cell::LazyCell;
 use fasti_base::ids::OfficeId;
 use fasti_policy::PolicyKind;
 
-use super::concern::{Concern, gets_policies, is_mail};
+use super::concern::Concern;
 use super::reach::{self, latest_systems};
+use super::status::{gets_policies, is_mail};
 use super::{Outbox, StepContext};
 use crate::model::systems::{System, Systems};
 use crate::model::{PolicyReadiness, SystemStatus};

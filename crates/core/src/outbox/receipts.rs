@@ -3,7 +3,7 @@
 //! A *connector* is the code that syncs one kind of external system. Its *receipt* is its own record of the system's copy of an
 //! event, such as its location and text. It is stored as an [`Agreed`], and is unrelated to the receipts that offices sign.
 
-use fasti_base::disk::Table;
+use fasti_base::disk::{Pages, Table};
 use fasti_base::ids::EntryHash;
 use serde_json::Value;
 
@@ -51,27 +51,27 @@ impl Outbox {
                 && kind.stores_text()
                 && is_erased(&uid)
             {
-                has_removed |= self.remove_content(id, &uid, kind);
+                has_removed |= remove_content(&mut self.pages, id, &uid, kind);
             }
         }
         has_removed
     }
+}
 
-    /// Returns whether the receipt had content.
-    fn remove_content(&mut self, id: SubscriptionId, uid: &str, kind: TargetKind) -> bool {
-        let key = key(id, uid);
-        let Some(mut agreed) = self.pages.read_as::<Agreed>(Table::Agreed, &key) else {
-            return false;
-        };
-        let Some(mut receipt) = SplitReceipt::<Value, Value>::decode(kind, &agreed.receipt) else {
-            return false;
-        };
-        if receipt.content.take().is_none() {
-            return false;
-        }
-
-        agreed.receipt = receipt.encode();
-        self.pages.put_as(Table::Agreed, &key, &agreed);
-        true
+/// Returns whether the receipt had content.
+fn remove_content(pages: &mut Pages, id: SubscriptionId, uid: &str, kind: TargetKind) -> bool {
+    let key = key(id, uid);
+    let Some(mut agreed) = pages.read_as::<Agreed>(Table::Agreed, &key) else {
+        return false;
+    };
+    let Some(mut receipt) = SplitReceipt::<Value, Value>::decode(kind, &agreed.receipt) else {
+        return false;
+    };
+    if receipt.content.take().is_none() {
+        return false;
     }
+
+    agreed.receipt = receipt.encode();
+    pages.put_as(Table::Agreed, &key, &agreed);
+    true
 }

@@ -3,11 +3,14 @@
 //! A row belongs to the token in a subscription's options, and lasts while any subscription has that one. So it survives
 //! other edits, is shared by subscriptions with the same credentials, and never overrides new credentials.
 
-use fasti_base::disk::{Disk, DiskError, Table, read};
+use std::collections::BTreeMap;
+
+use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
 use sha2::{Digest as _, Sha256};
 
 use super::Outbox;
-use crate::model::systems::{Secret, Target};
+use super::queue::Queue;
+use crate::model::systems::{Secret, SubscriptionId, Target};
 
 /// Prefix of the rows in [`Table::Meta`]. Backups include them.
 const ROWS: &[u8] = b"refresh-token/";
@@ -23,22 +26,32 @@ pub fn rotated_refresh_token(
     read(disk, Table::Meta, &row(configured))
 }
 
-impl Outbox {
+/// The stored successors of the subscriptions' tokens.
+pub(crate) struct RefreshTokens<'a> {
+    pages: &'a mut Pages,
+    queues: &'a BTreeMap<SubscriptionId, Queue>,
+}
+
+impl<'a> RefreshTokens<'a> {
+    pub(crate) fn of(outbox: &'a mut Outbox) -> Self {
+        Self { pages: &mut outbox.pages, queues: &outbox.queues }
+    }
+
     /// Stores nothing if no subscription has the configured token, as during a preview.
-    pub(crate) fn save_refresh_token(&mut self, configured: &Secret, latest: &Secret) {
-        if self.has_refresh_token(configured) {
+    pub(crate) fn save(&mut self, configured: &Secret, latest: &Secret) {
+        if self.is_in_use(configured) {
             self.pages.put_as(Table::Meta, &row(configured), latest);
         }
     }
 
     /// Deletes the successor of a former target's refresh token, unless it is still in use.
-    pub(super) fn release_refresh_token(&mut self, former: &Target) {
-        if let Some(token) = configured(former).filter(|token| !self.has_refresh_token(token)) {
+    pub(super) fn release(&mut self, former: &Target) {
+        if let Some(token) = configured(former).filter(|token| !self.is_in_use(token)) {
             self.pages.remove(Table::Meta, &row(&token));
         }
     }
 
-    fn has_refresh_token(&self, token: &Secret) -> bool {
+    fn is_in_use(&self, token: &Secret) -> bool {
         self.queues
             .values()
             .any(|queue| configured(&queue.subscription.target).as_ref() == Some(token))

@@ -18,7 +18,7 @@ use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::Presence;
 use super::row::{ConfirmedCopy, Row};
-use super::{Outbox, StepContext, progress};
+use super::{Outbox, StepContext, progress, rows};
 use crate::model::systems::{DeliveryState, Filter, Subscription, SubscriptionId, mailed};
 
 const TAG: &str = "b";
@@ -113,53 +113,58 @@ impl Outbox {
             self.set_remark(id, uid, None);
         }
     }
+}
 
-    /// Finds the copies that releases up to 0.7.0 left outdated, in one batch for each subscription. It sends nothing.
-    pub(super) fn find_old_remarks(&mut self, cx: StepContext<'_>) {
-        for id in self.ids(|queue| queue.unremarked_after.is_some()) {
-            let queue = &self.queues[&id];
-            let mut uids = match &queue.unremarked_after {
-                Some(after) if may_leave_out_changes(&queue.subscription) => {
-                    self.sent_after(id, after)
-                }
-                _ => Vec::new(),
-            };
-
-            // A meeting or a deadline has its policy's entries, which do not show whether it has changed itself.
-            for uid in uids.iter().filter(|uid| !parts::is_part(uid)) {
-                let current = self.current(cx.log, cx.calendars, uid);
-                if self.was_left_outdated(id, &current, cx.now.wall) {
-                    self.set_outdated(id, &current, true);
-                }
+/// Finds the copies that releases up to 0.7.0 left outdated, in one batch for each subscription. It sends nothing.
+pub(super) fn find_old(outbox: &mut Outbox, cx: StepContext<'_>) {
+    for id in outbox.ids(|queue| queue.unremarked_after.is_some()) {
+        let queue = &outbox.queues[&id];
+        let mut uids = match &queue.unremarked_after {
+            Some(after) if may_leave_out_changes(&queue.subscription) => {
+                rows::sent_after(&outbox.pages, id, after)
             }
+            _ => Vec::new(),
+        };
 
-            let next = uids.pop();
-            progress::UNREMARKED_AFTER.set(&mut self.pages, id, &next);
-            if let Some(queue) = self.queues.get_mut(&id) {
-                queue.unremarked_after = next;
+        // A meeting or a deadline has its policy's entries, which do not show whether it has changed itself.
+        for uid in uids.iter().filter(|uid| !parts::is_part(uid)) {
+            let current = outbox.watch.current(cx.log, cx.calendars, uid);
+            if was_left_outdated(outbox, id, &current, cx.now.wall) {
+                outbox.set_outdated(id, &current, true);
             }
         }
-    }
 
-    fn was_left_outdated(&self, id: SubscriptionId, current: &Current<'_>, wall: i64) -> bool {
-        let queue = &self.queues[&id];
-        if queue.slots.contains_key(&current.uid) {
-            return false;
+        let next = uids.pop();
+        progress::UNREMARKED_AFTER.set(&mut outbox.pages, id, &next);
+        if let Some(queue) = outbox.queues.get_mut(&id) {
+            queue.unremarked_after = next;
         }
-        let desired = desired(&queue.subscription, current);
-        let row = Row::load(&self.pages, id, &current.uid);
-        let is_outdated = is_outdated(&desired, &row);
-
-        let target = &queue.subscription.target;
-        if !target.is_mail() {
-            return is_outdated == Some(true);
-        }
-        // Those releases took a policy without a last day for a past event, and did not even mail its start.
-        let is_over = mailed::is_over(current.effective_terms().object(), wall / 1000);
-        let is_live = current.state_for(desired.interest) != DeliveryState::Cancelled;
-        let is_listed = current.is_policy() && !target.mails_attendees();
-        is_listed && is_outdated.unwrap_or(is_live && !is_over)
     }
+}
+
+fn was_left_outdated(
+    outbox: &Outbox,
+    id: SubscriptionId,
+    current: &Current<'_>,
+    wall: i64,
+) -> bool {
+    let queue = &outbox.queues[&id];
+    if queue.slots.contains_key(&current.uid) {
+        return false;
+    }
+    let desired = desired(&queue.subscription, current);
+    let row = Row::load(&outbox.pages, id, &current.uid);
+    let is_outdated = is_outdated(&desired, &row);
+
+    let target = &queue.subscription.target;
+    if !target.is_mail() {
+        return is_outdated == Some(true);
+    }
+    // Those releases took a policy without a last day for a past event, and did not even mail its start.
+    let is_over = mailed::is_over(current.effective_terms().object(), wall / 1000);
+    let is_live = current.state_for(desired.interest) != DeliveryState::Cancelled;
+    let is_listed = current.is_policy() && !target.mails_attendees();
+    is_listed && is_outdated.unwrap_or(is_live && !is_over)
 }
 
 fn may_leave_out_changes(subscription: &Subscription) -> bool {

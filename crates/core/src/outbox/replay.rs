@@ -15,9 +15,8 @@ use fasti_base::time::Now;
 use fasti_policy::parts;
 
 use super::backlog::BEGINNING;
-use super::{
-    Current, DeliveryState, Outbox, Owed, Slot, StepContext, Subscription, SubscriptionId, origin,
-};
+use super::current::Current;
+use super::{DeliveryState, Outbox, Owed, Slot, StepContext, Subscription, SubscriptionId, origin};
 use crate::model::{Replay, Replayed};
 use crate::state::rules::history;
 use crate::write::interpret::check_uid;
@@ -128,7 +127,8 @@ impl Outbox {
         let is_synced =
             subscription.target.is_calendar() && origin::is_synced(&self.pages, id, uid);
         let allowed = self
-            .with_announced_finality(cx, &[uid.to_owned()].into())
+            .watch
+            .with_announced_finality(&mut self.pages, cx, &[uid.to_owned()].into())
             .find(|current| may_replay(&subscription, current, is_synced));
         let Some(current) = allowed else { return Ok(false) };
 

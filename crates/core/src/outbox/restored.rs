@@ -31,43 +31,41 @@ use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 
-impl Outbox {
-    /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
-    pub(super) fn track_catch_up(&mut self, cx: StepContext<'_>, is_catching_up: bool) {
-        // `subscriptions_changed` stays set from the start until the node has caught up, so other steps read no rows.
-        let first_fetched = match self.subscriptions_changed {
-            true => self.record_catch_up(cx.log, is_catching_up),
-            false => Index::MAX,
+/// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
+pub(super) fn track_catch_up(outbox: &mut Outbox, cx: StepContext<'_>, is_catching_up: bool) {
+    // `subscriptions_changed` stays set from the start until the node has caught up, so other steps read no rows.
+    let first_fetched = match outbox.subscriptions_changed {
+        true => record_catch_up(outbox, cx.log, is_catching_up),
+        false => Index::MAX,
+    };
+
+    let count = count_erased_since(cx.log, cx.calendars, first_fetched);
+    if count > 0 {
+        outbox.alarms.push(format!(
+                "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
+                cancel each with `fasti subscription replay NAME --event UID`"
+        ));
+    }
+}
+
+/// Opens or closes each subscription's range of fetched entries. Returns the first entry of the ranges that it closes,
+/// or else [`Index::MAX`].
+fn record_catch_up(outbox: &mut Outbox, log: &Replica, is_catching_up: bool) -> Index {
+    let mut first_fetched = Index::MAX;
+    for id in outbox.queues.keys() {
+        let range = match (CATCH_UP.get(&outbox.pages, *id), is_catching_up) {
+            // The catch-up begins.
+            (None, true) => (outbox.entries, Index::MAX),
+            // It has just ended.
+            (Some((first, Index::MAX)), false) => {
+                first_fetched = first_fetched.min(first);
+                (first, log.graph().len())
+            }
+            _ => continue,
         };
-
-        let count = count_erased_since(cx.log, cx.calendars, first_fetched);
-        if count > 0 {
-            self.alarms.push(format!(
-                    "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
-                    cancel each with `fasti subscription replay NAME --event UID`"
-            ));
-        }
+        CATCH_UP.set(&mut outbox.pages, *id, &range);
     }
-
-    /// Opens or closes each subscription's range of fetched entries. Returns the first entry of the ranges that it closes,
-    /// or else [`Index::MAX`].
-    fn record_catch_up(&mut self, log: &Replica, is_catching_up: bool) -> Index {
-        let mut first_fetched = Index::MAX;
-        for id in self.queues.keys() {
-            let range = match (CATCH_UP.get(&self.pages, *id), is_catching_up) {
-                // The catch-up begins.
-                (None, true) => (self.entries, Index::MAX),
-                // It has just ended.
-                (Some((first, Index::MAX)), false) => {
-                    first_fetched = first_fetched.min(first);
-                    (first, log.graph().len())
-                }
-                _ => continue,
-            };
-            CATCH_UP.set(&mut self.pages, *id, &range);
-        }
-        first_fetched
-    }
+    first_fetched
 }
 
 /// Whether a system may have received, before a restore, a policy that was erased or no longer applies to this office.

@@ -13,34 +13,32 @@ use crate::model::Appended;
 use crate::state::CalendarState;
 use crate::state::rules::{effective, room_status};
 
-impl Outbox {
-    /// Compares the policies whose meetings changed in this step.
-    pub(super) fn follow_rooms(&mut self, cx: StepContext<'_>, appended: &[Appended]) {
-        let changed = appended.iter().flat_map(|change| &change.uids);
-        let mut meetings = Vec::from_iter(changed.filter(|uid| parts::is_meeting(uid)).cloned());
+/// Compares the policies whose meetings changed in this step.
+pub(super) fn follow(outbox: &mut Outbox, cx: StepContext<'_>, appended: &[Appended]) {
+    let changed = appended.iter().flat_map(|change| &change.uids);
+    let mut meetings = Vec::from_iter(changed.filter(|uid| parts::is_meeting(uid)).cloned());
 
-        // No entry is written when the last day without a room passes.
-        let today = Some(cx.calendars.today());
-        if self.rooms_checked_on != today && self.review_after.is_none() {
-            self.rooms_checked_on = today;
-            meetings.extend(labeled_meetings(cx.calendars));
-        }
-
-        let policies = meetings.iter().map(|uid| effective::source(cx.calendars, uid));
-        // A removed meeting names no policy, but that policy has changed itself.
-        for uid in BTreeSet::from_iter(policies.filter(|uid| !parts::is_part(uid))) {
-            self.update_copies(cx, &uid);
-        }
+    // No entry is written when the last day without a room passes.
+    let today = Some(cx.calendars.today());
+    if outbox.rooms_checked_on != today && !outbox.upgrade.is_reviewing() {
+        outbox.rooms_checked_on = today;
+        meetings.extend(labeled_meetings(cx.calendars));
     }
 
-    /// Queues a policy for the systems that were sent another revision of it.
-    fn update_copies(&mut self, cx: StepContext<'_>, uid: &str) {
-        let policy = self.current(cx.log, cx.calendars, uid);
-        for id in self.ids(|queue| !queue.subscription.target.is_calendar()) {
-            let Some(sent) = Row::load(&self.pages, id, uid).sent.revision else { continue };
-            if desired(&self.queues[&id].subscription, &policy).revision() != Some(sent) {
-                self.compare(id, &policy, self.next_version(cx.now), cx.now);
-            }
+    let policies = meetings.iter().map(|uid| effective::source(cx.calendars, uid));
+    // A removed meeting names no policy, but that policy has changed itself.
+    for uid in BTreeSet::from_iter(policies.filter(|uid| !parts::is_part(uid))) {
+        update_copies(outbox, cx, &uid);
+    }
+}
+
+/// Queues a policy for the systems that were sent another revision of it.
+fn update_copies(outbox: &mut Outbox, cx: StepContext<'_>, uid: &str) {
+    let policy = outbox.watch.current(cx.log, cx.calendars, uid);
+    for id in outbox.ids(|queue| !queue.subscription.target.is_calendar()) {
+        let Some(sent) = Row::load(&outbox.pages, id, uid).sent.revision else { continue };
+        if desired(&outbox.queues[&id].subscription, &policy).revision() != Some(sent) {
+            outbox.compare(id, &policy, outbox.next_version(cx.now), cx.now);
         }
     }
 }

@@ -96,3 +96,8 @@ pub fn all_agreed(
         Ok(true)
     })
 }
+
+/// The next UIDs that have a row for a system.
+pub(super) fn sent_after(pages: &Pages, id: SubscriptionId, after: &str) -> Vec<String> {
+    uids_after(pages, Table::Confirmed, &key(id, ""), after)
+}

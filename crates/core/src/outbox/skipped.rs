@@ -6,8 +6,9 @@ use fasti_base::ids::OfficeId;
 use fasti_policy::timeline::Timeline;
 use fasti_replication::statement::Role;
 
-use super::concern::{Concern, gets_policies};
+use super::concern::Concern;
 use super::reach::latest_systems;
+use super::status::{self, gets_policies};
 use super::{Outbox, StepContext};
 use crate::model::SkippedSystem;
 use crate::model::systems::System;
@@ -53,7 +54,7 @@ pub(crate) fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option
     }
 
     let concern = Concern::of(log, calendars, uid, now.wall)?;
-    let skipped = quoted_list(interested(&concern, outbox.systems(log).systems))?;
+    let skipped = quoted_list(interested(&concern, status::systems(outbox, log).systems))?;
     let unserved = log.roster().members_in_use().filter(|(key, member)| {
         is_in_audience(key)
             && member.roles != [Role::Auditor]

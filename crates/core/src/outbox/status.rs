@@ -10,7 +10,7 @@ use fasti_replication::notice::systems::name_of;
 use fasti_replication::replica::Replica;
 
 use super::{Outbox, Queue, flags, progress};
-use crate::model::systems::{Pause, System, SystemState, Systems};
+use crate::model::systems::{Pause, System, SystemState, Systems, Target};
 
 /// The maximum size of a notice's systems in bytes. Those that do not fit are only counted.
 const STATEMENT_BYTES_MAX: usize = 12 * 1024;
@@ -65,40 +65,47 @@ impl Queue {
     }
 }
 
-impl Outbox {
-    /// The names of the systems whose delivery of a policy, or of its meeting or deadlines, was given up.
-    pub(crate) fn dead_systems(&self, uid: &str) -> Vec<String> {
-        let family = parts::family(uid);
-        let has_dead = |queue: &&Queue| {
-            let parts = queue
-                .slots
-                .range(family.clone()..)
-                .take_while(|(part, _)| part.starts_with(&family));
-            parts.chain(queue.slots.get_key_value(uid)).any(|(_, slot)| slot.owed.dead.is_some())
-        };
-        self.queues.values().filter(has_dead).map(|queue| queue.subscription.name.clone()).collect()
-    }
+/// The names of the systems whose delivery of a policy, or of its meeting or deadlines, was given up.
+pub(crate) fn dead_systems(outbox: &Outbox, uid: &str) -> Vec<String> {
+    let family = parts::family(uid);
+    let has_dead = |queue: &&Queue| {
+        let parts =
+            queue.slots.range(family.clone()..).take_while(|(part, _)| part.starts_with(&family));
+        parts.chain(queue.slots.get_key_value(uid)).any(|(_, slot)| slot.owed.dead.is_some())
+    };
+    outbox.queues.values().filter(has_dead).map(|queue| queue.subscription.name.clone()).collect()
+}
 
-    /// The notice for all of this node's systems, ordered by name.
-    pub(crate) fn systems(&self, log: &Replica) -> Systems {
-        let mut heads = log.graph().heads();
-        heads.truncate(ACK_HEADS_MAX);
+/// The notice for all of this node's systems, ordered by name.
+pub(crate) fn systems(outbox: &Outbox, log: &Replica) -> Systems {
+    let mut heads = log.graph().heads();
+    heads.truncate(ACK_HEADS_MAX);
 
-        let mut all: Vec<System> =
-            self.queues.values().map(|queue| queue.status(&self.pages)).collect();
-        all.sort_by(|a, b| a.name.cmp(&b.name));
-        let count = all.len();
+    let mut all: Vec<System> =
+        outbox.queues.values().map(|queue| queue.status(&outbox.pages)).collect();
+    all.sort_by(|a, b| a.name.cmp(&b.name));
+    let count = all.len();
 
-        let mut bytes_left = STATEMENT_BYTES_MAX;
-        let fits = |system: &System| {
-            let size = postcard::to_stdvec(system).map_or(usize::MAX, |bytes| bytes.len());
-            bytes_left = bytes_left.saturating_sub(size);
-            bytes_left > 0
-        };
-        let systems: Vec<System> = all.into_iter().take_while(fits).collect();
-        let more = (count - systems.len()) as u32;
+    let mut bytes_left = STATEMENT_BYTES_MAX;
+    let fits = |system: &System| {
+        let size = postcard::to_stdvec(system).map_or(usize::MAX, |bytes| bytes.len());
+        bytes_left = bytes_left.saturating_sub(size);
+        bytes_left > 0
+    };
+    let systems: Vec<System> = all.into_iter().take_while(fits).collect();
+    let more = (count - systems.len()) as u32;
 
-        heads.extend(flags::of_queues(self.queues.values(), bytes_left));
-        Systems { heads, systems, more }
-    }
+    heads.extend(flags::of_queues(outbox.queues.values(), bytes_left));
+    Systems { heads, systems, more }
+}
+
+/// Whether a system can be sent policies. False for a target that is only read, a room's calendar, and invitation mail.
+pub(super) fn gets_policies(system: &System) -> bool {
+    let is_only_read = system.since == i64::MAX;
+    !is_only_read && system.filter.room.is_none() && system.mails_attendees_since().is_none()
+}
+
+/// A notice has only the scheme of a system's URL, which suffices to tell.
+pub(super) fn is_mail(system: &System) -> bool {
+    Target { url: format!("{}:", system.scheme()), options: String::new() }.is_mail()
 }

@@ -9,6 +9,7 @@ use fasti_base::disk::Table;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::time::Now;
 
+use super::refresh_tokens::RefreshTokens;
 use super::row::key;
 use super::{
     Filter, Outbox, Queue, SUBSCRIPTIONS_MAX, Subscription, SubscriptionId, TargetKind, former,
@@ -126,7 +127,7 @@ impl Outbox {
                 subscription.rotation_ends = until;
             }
         });
-        self.release_refresh_token(&before.target);
+        RefreshTokens::of(self).release(&before.target);
 
         if retries_now && let Some(queue) = self.queues.get_mut(&id) {
             queue.retry_now(now);
@@ -175,7 +176,7 @@ impl Outbox {
             former::remember(&mut self.pages, &queue);
             // Its outstanding deliveries may have held back confirmations.
             self.confirmations_to_check.extend(queue.slots.into_keys());
-            self.release_refresh_token(&queue.subscription.target);
+            RefreshTokens::of(self).release(&queue.subscription.target);
         }
 
         progress::delete(&mut self.pages, id);

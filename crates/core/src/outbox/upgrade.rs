@@ -13,15 +13,19 @@ use fasti_base::time::Now;
 use fasti_policy::text;
 use fasti_replication::log::graph::Index;
 
+use super::current::Current;
 use super::desired::desired;
 use super::progress::UPGRADED;
 use super::row::{Row, split};
-use super::{Current, DeliveryState, Outbox, StepContext, Subscription, SubscriptionId, revision};
+use super::{DeliveryState, Outbox, StepContext, Subscription, SubscriptionId, revision};
 use crate::model::systems::subscription::Matches as _;
 use crate::state::rules::policies;
 
 /// In [`Table::Meta`]: the last UID that was reviewed, or `None` after all.
 const CURSOR: &[u8] = b"policies-reviewed-9";
+
+/// The same for [`check_earlier_holdings`].
+const HOLDINGS_CURSOR: &[u8] = b"periods-checked";
 
 /// The rows in which 0.2 tracked confirmations. They include skipped deliveries.
 const OLD_ROWS: &[u8] = b"receipts/confirmed/";
@@ -34,117 +38,151 @@ const POLICIES_PER_STEP: usize = 32;
 /// How far an author's clock may be ahead of this node's, in milliseconds.
 const CLOCK_SKEW_MAX: i64 = 60_000;
 
-impl Outbox {
-    /// Resumes the review of older releases' state, or begins it.
-    pub(super) fn begin_review(&mut self) {
-        self.review_after = match self.pages.read_as(Table::Meta, CURSOR) {
-            Some(stored) => stored,
-            // The first start of this release: an older one has served all existing subscriptions.
-            None => {
-                for id in self.queues.keys() {
-                    UPGRADED.begin(&mut self.pages, *id, &self.entries);
-                }
-                Some(String::new())
+/// How far the two passes over the policies have come. Each cursor is the last UID so far, or `None` once its pass is done.
+#[derive(Clone, Default)]
+pub(super) struct Upgrade {
+    /// The cursor of [`review`].
+    review_after: Option<String>,
+    /// The cursor of [`check_earlier_holdings`], which follows that review.
+    holdings_after: Option<String>,
+}
+
+impl Upgrade {
+    /// Whether rows may still have an older release's digests.
+    pub(super) fn is_reviewing(&self) -> bool {
+        self.review_after.is_some()
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.review_after.is_none() && self.holdings_after.is_none()
+    }
+}
+
+/// Resumes the review of older releases' state, or begins it.
+pub(super) fn resume(outbox: &mut Outbox) {
+    outbox.upgrade.review_after = match outbox.pages.read_as(Table::Meta, CURSOR) {
+        Some(stored) => stored,
+        // The first start of this release: an older one has served all existing subscriptions.
+        None => {
+            for id in outbox.queues.keys() {
+                UPGRADED.begin(&mut outbox.pages, *id, &outbox.entries);
             }
-        };
-
-        // Erasure checks these in the first step.
-        if self.pages.read(Table::Meta, SCANNED).is_none() {
-            self.pages.put_as(Table::Meta, SCANNED, &true);
-            self.exchanged.extend(self.pages.collect(Table::Agreed, &[], |key, _| split(key)));
+            Some(String::new())
         }
+    };
+
+    // Erasure checks these in the first step.
+    if outbox.pages.read(Table::Meta, SCANNED).is_none() {
+        outbox.pages.put_as(Table::Meta, SCANNED, &true);
+        outbox.exchanged.extend(outbox.pages.collect(Table::Agreed, &[], |key, _| split(key)));
     }
 
-    /// Reviews the next policies. Returns their last edits and their approvals, which may lack this office's signed receipt.
-    pub(crate) fn review(&mut self, cx: StepContext<'_>) -> Vec<(Index, String)> {
-        let StepContext { log, calendars, now, .. } = cx;
-        let Some(after) = &self.review_after else {
-            self.check_earlier_holdings(cx);
-            return Vec::new();
-        };
-        let uids = policies::uids_after(log, calendars, after, POLICIES_PER_STEP);
-        let may_have_more = uids.len() == POLICIES_PER_STEP;
-        self.review_after = if may_have_more { uids.last().cloned() } else { None };
-        self.pages.put_as(Table::Meta, CURSOR, &self.review_after);
-        if self.review_after.is_none() {
-            self.pages.remove_all(Table::Meta, OLD_ROWS);
-            self.check_earlier_holdings(cx);
-        }
+    let stored = outbox.pages.read_as(Table::Meta, HOLDINGS_CURSOR);
+    outbox.upgrade.holdings_after = stored.unwrap_or_else(|| Some(String::new()));
+}
 
-        let mut versions = Vec::new();
-        for uid in uids {
-            let current = self.current(log, calendars, &uid);
-            for id in self.ids(|_| true) {
-                self.review_delivery(id, &current, now);
-            }
-
-            let mut entries = calendars.documents().latest(log.graph(), &uid);
-            let statements = calendars.approvals().policy(&uid);
-            entries.extend(statements.into_iter().flat_map(|all| all.approvals()));
-            versions.extend(entries.into_iter().map(|at| (at, uid.clone())));
-        }
-        versions
+/// Reviews the next policies. Returns their last edits and their approvals, which may lack this office's signed receipt.
+pub(crate) fn review(outbox: &mut Outbox, cx: StepContext<'_>) -> Vec<(Index, String)> {
+    let StepContext { log, calendars, now, .. } = cx;
+    let Some(after) = &outbox.upgrade.review_after else {
+        check_earlier_holdings(outbox, cx);
+        return Vec::new();
+    };
+    let uids = policies::uids_after(log, calendars, after, POLICIES_PER_STEP);
+    let may_have_more = uids.len() == POLICIES_PER_STEP;
+    outbox.upgrade.review_after = if may_have_more { uids.last().cloned() } else { None };
+    outbox.pages.put_as(Table::Meta, CURSOR, &outbox.upgrade.review_after);
+    if outbox.upgrade.review_after.is_none() {
+        outbox.pages.remove_all(Table::Meta, OLD_ROWS);
+        check_earlier_holdings(outbox, cx);
     }
 
-    /// Updates the row about one system's copy of a policy, or sends the policy again.
-    fn review_delivery(&mut self, id: SubscriptionId, current: &Current<'_>, now: Now) {
-        let subscription = &*self.queues[&id].subscription;
-        let mut row = Row::load(&self.pages, id, &current.uid);
-        let old_revision = revision::in_format_8(current, subscription.into());
-        if row.sent.revision == Some(old_revision) {
-            row.sent.revision = desired(subscription, current).revision();
-            row.store(&mut self.pages, id, &current.uid);
+    let mut versions = Vec::new();
+    for uid in uids {
+        let current = outbox.watch.current(log, calendars, &uid);
+        for id in outbox.ids(|_| true) {
+            review_delivery(outbox, id, &current, now);
         }
 
-        // Only releases 0.1 and 0.2 left a confirmation without its content.
-        if row.holding.is_none() {
-            self.review_confirmation(id, current, row, now);
-        }
+        let mut entries = calendars.documents().latest(log.graph(), &uid);
+        let statements = calendars.approvals().policy(&uid);
+        entries.extend(statements.into_iter().flat_map(|all| all.approvals()));
+        versions.extend(entries.into_iter().map(|at| (at, uid.clone())));
+    }
+    versions
+}
+
+/// Updates the row about one system's copy of a policy, or sends the policy again.
+fn review_delivery(outbox: &mut Outbox, id: SubscriptionId, current: &Current<'_>, now: Now) {
+    let subscription = &*outbox.queues[&id].subscription;
+    let mut row = Row::load(&outbox.pages, id, &current.uid);
+    let old_revision = revision::in_format_8(current, subscription.into());
+    if row.sent.revision == Some(old_revision) {
+        row.sent.revision = desired(subscription, current).revision();
+        row.store(&mut outbox.pages, id, &current.uid);
     }
 
-    /// Infers which content a system accepted from release 0.1 or 0.2, or sends the policy again if that content is wrong.
-    fn review_confirmation(
-        &mut self,
-        id: SubscriptionId,
-        current: &Current<'_>,
-        mut row: Row,
-        now: Now,
-    ) {
-        let Some(last) = row.confirmed.clone() else { return };
-        let queue = &self.queues[&id];
-        let subscription = &*queue.subscription;
-        let interest = subscription.into();
-        let uid = &current.uid;
-
-        // A queued delivery records its own content. Mail and import-only targets were recorded as confirmed even if
-        // nothing was sent.
-        let target = &subscription.target;
-        if queue.slots.contains_key(uid) || target.is_mail() || target.is_import_only() {
-            return;
-        }
-
-        if is_wrong_copy(subscription, current, last.state) {
-            if self.select(queue, current, None).is_some() {
-                self.force_delivery(id, current, i64::MAX, now);
-            }
-            return;
-        }
-
-        // The system is taken to have the current version if that was written before the confirmation.
-        let entries = revision::entries(current, interest);
-        let written = entries.into_iter().map(|at| current.log.graph().node(at).time).min();
-        let predates_confirmation =
-            written.is_none_or(|time| time <= last.at.saturating_add(CLOCK_SKEW_MAX));
-        if subscription.filter.matches(&current.facts(interest))
-            && predates_confirmation
-            && let Some(holding) = revision::holding(current, interest, &last.kind)
-        {
-            row.sent.revision = desired(subscription, current).revision();
-            row.hold(holding);
-            row.store(&mut self.pages, id, uid);
-            self.confirmations_to_check.insert(uid.clone());
-        }
+    // Only releases 0.1 and 0.2 left a confirmation without its content.
+    if row.holding.is_none() {
+        review_confirmation(outbox, id, current, row, now);
     }
+}
+
+/// Infers which content a system accepted from release 0.1 or 0.2, or sends the policy again if that content is wrong.
+fn review_confirmation(
+    outbox: &mut Outbox,
+    id: SubscriptionId,
+    current: &Current<'_>,
+    mut row: Row,
+    now: Now,
+) {
+    let Some(last) = row.confirmed.clone() else { return };
+    let queue = &outbox.queues[&id];
+    let subscription = &*queue.subscription;
+    let interest = subscription.into();
+    let uid = &current.uid;
+
+    // A queued delivery records its own content. Mail and import-only targets were recorded as confirmed even if
+    // nothing was sent.
+    let target = &subscription.target;
+    if queue.slots.contains_key(uid) || target.is_mail() || target.is_import_only() {
+        return;
+    }
+
+    if is_wrong_copy(subscription, current, last.state) {
+        if outbox.select(queue, current, None).is_some() {
+            outbox.force_delivery(id, current, i64::MAX, now);
+        }
+        return;
+    }
+
+    // The system is taken to have the current version if that was written before the confirmation.
+    let entries = revision::entries(current, interest);
+    let written = entries.into_iter().map(|at| current.log.graph().node(at).time).min();
+    let predates_confirmation =
+        written.is_none_or(|time| time <= last.at.saturating_add(CLOCK_SKEW_MAX));
+    if subscription.filter.matches(&current.facts(interest))
+        && predates_confirmation
+        && let Some(holding) = revision::holding(current, interest, &last.kind)
+    {
+        row.sent.revision = desired(subscription, current).revision();
+        row.hold(holding);
+        row.store(&mut outbox.pages, id, uid);
+        outbox.confirmations_to_check.insert(uid.clone());
+    }
+}
+
+/// Has the next policies' confirmations checked. After an upgrade, the office thus signs once for what its systems hold.
+fn check_earlier_holdings(outbox: &mut Outbox, cx: StepContext<'_>) {
+    let Some(after) = outbox.upgrade.holdings_after.take() else { return };
+    if !outbox.queues.is_empty() {
+        let uids = policies::uids_after(cx.log, cx.calendars, &after, POLICIES_PER_STEP);
+        if uids.len() == POLICIES_PER_STEP {
+            outbox.upgrade.holdings_after = uids.last().cloned();
+        }
+        outbox.confirmations_to_check.extend(uids);
+    }
+    outbox.pages.put_as(Table::Meta, HOLDINGS_CURSOR, &outbox.upgrade.holdings_after);
 }
 
 /// Whether an older release left a system with the wrong status or text. `confirmed` is the state that it last accepted.

@@ -7,50 +7,49 @@ use fasti_base::time::{MILLISECOND, Now};
 use fasti_policy::PolicyKind;
 use fasti_policy::write_back::{Base, Salt};
 
+use super::current::Current;
 use super::row::Row;
-use super::{Current, DeliveryState, Outbox, Owed, SubscriptionId, delivery};
+use super::{DeliveryState, Outbox, Owed, SubscriptionId, delivery};
 use crate::write::transaction::Transaction;
 
-impl Outbox {
-    /// Whether a system ever confirmed an event.
-    pub(crate) fn has_confirmed(&self, id: SubscriptionId, uid: &str) -> bool {
-        Row::load(&self.pages, id, uid).confirmed.is_some()
-    }
+/// Whether a system ever confirmed an event.
+pub(crate) fn has_confirmed(outbox: &Outbox, id: SubscriptionId, uid: &str) -> bool {
+    Row::load(&outbox.pages, id, uid).confirmed.is_some()
+}
 
-    /// The record that a system would have after a delivery of a policy now. Its write-backs are compared with that record.
-    pub(crate) fn expected_record(
-        &self,
-        tx: &Transaction<'_>,
-        id: SubscriptionId,
-        uid: &str,
-        salt: Salt,
-    ) -> Option<Base> {
-        let interest = self.queues.get(&id)?.subscription.as_ref().into();
-        let current = Current::of(tx.log(), tx.calendars(), uid, DeliveryState::Settled);
-        Some(Base::new(salt, delivery::delivered(&current, interest, "")))
-    }
+/// The record that a system would have after a delivery of a policy now. Its write-backs are compared with that record.
+pub(crate) fn expected_record(
+    outbox: &Outbox,
+    tx: &Transaction<'_>,
+    id: SubscriptionId,
+    uid: &str,
+    salt: Salt,
+) -> Option<Base> {
+    let interest = outbox.queues.get(&id)?.subscription.as_ref().into();
+    let current = Current::of(tx.log(), tx.calendars(), uid, DeliveryState::Settled);
+    Some(Base::new(salt, delivery::delivered(&current, interest, "")))
+}
 
-    /// Sends a policy again after `delay` microseconds, whatever the filter. A new version gives the delivery a new base.
-    pub(crate) fn resend(
-        &mut self,
-        tx: &Transaction<'_>,
-        id: SubscriptionId,
-        uid: &str,
-        delay: u64,
-        now: Now,
-    ) {
-        let queue = &self.queues[&id];
-        let current = self.current(tx.log(), tx.calendars(), uid);
-        let queued = queue.slots.get(uid).filter(|slot| slot.in_flight.is_none());
-        let kind = match current.kind_for(queue.subscription.as_ref().into()) {
-            kind if kind == PolicyKind::Cancel.as_str() => kind,
-            _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
-        };
+/// Sends a policy again after `delay` microseconds, whatever the filter. A new version gives the delivery a new base.
+pub(crate) fn resend(
+    outbox: &mut Outbox,
+    tx: &Transaction<'_>,
+    id: SubscriptionId,
+    uid: &str,
+    delay: u64,
+    now: Now,
+) {
+    let queue = &outbox.queues[&id];
+    let current = outbox.watch.current(tx.log(), tx.calendars(), uid);
+    let queued = queue.slots.get(uid).filter(|slot| slot.in_flight.is_none());
+    let kind = match current.kind_for(queue.subscription.as_ref().into()) {
+        kind if kind == PolicyKind::Cancel.as_str() => kind,
+        _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
+    };
 
-        let is_already_due = queued.is_some_and(|slot| slot.due <= now.monotonic);
-        let delay = if is_already_due { 0 } else { delay };
-        let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
-        let owed = Owed { next, ..Owed::new(self.next_version(now), kind, now.wall) };
-        self.enqueue(id, uid, owed, now.monotonic.after(delay));
-    }
+    let is_already_due = queued.is_some_and(|slot| slot.due <= now.monotonic);
+    let delay = if is_already_due { 0 } else { delay };
+    let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
+    let owed = Owed { next, ..Owed::new(outbox.next_version(now), kind, now.wall) };
+    outbox.enqueue(id, uid, owed, now.monotonic.after(delay));
 }

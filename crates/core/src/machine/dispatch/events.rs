@@ -8,6 +8,7 @@ use crate::model::command::{
     OtherEditingOffices, Patch, Put, PutObject, Respond, Restore, Save, Split, Undo,
     UndoWithEffects,
 };
+use crate::outbox::mailer;
 use crate::query::views;
 use crate::write::handlers::external::{attachments, caldav};
 use crate::write::handlers::meetings::{meeting_edits, split};
@@ -71,7 +72,7 @@ impl Handler<EditCalendar> for Dispatcher<'_> {
 impl Handler<PutObject> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: PutObject) -> Handled<PutObject> {
         let mails_invitations = request.object.has_attendees()
-            && self.outbox.mails_invitations(self.step_context(), &request);
+            && mailer::mails_invitations(self.outbox, self.step_context(), &request);
         caldav::put(&mut self.transaction(actor), request, mails_invitations)
     }
 }

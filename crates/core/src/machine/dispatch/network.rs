@@ -11,6 +11,7 @@ use crate::model::command::{
     EditMember, FormerAddresses, FormerMembers, Handled, Handler, Introduce, Links, Members,
     Offices, OwnKeys, ReplaceKey, SkipCatchUp, UnusedTickets,
 };
+use crate::outbox::unconfirmed;
 use crate::query::views;
 use crate::write::handlers::network::{levels, members};
 
@@ -133,7 +134,7 @@ impl Handler<Links> for Dispatcher<'_> {
 
 impl Handler<DescribeNode> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, _: DescribeNode) -> Handled<DescribeNode> {
-        let deliveries = self.outbox.count();
+        let deliveries = unconfirmed::count(self.outbox);
         let retention = self.upkeep.retention_status(self.log, self.calendars);
         let local = (deliveries, retention);
         let mut status =

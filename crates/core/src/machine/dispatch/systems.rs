@@ -12,7 +12,10 @@ use crate::model::command::{
 use crate::model::lists::ListDeliveries;
 use crate::model::systems::NewSubscription;
 use crate::model::{CheckReadiness, CountMissing, CountReplay, MissingSystems, WebPageReplies};
-use crate::outbox::{StepContext, reach, readiness, skipped};
+use crate::outbox::refresh_tokens::RefreshTokens;
+use crate::outbox::{
+    StepContext, backlog, missing, preview, reach, readiness, skipped, status, unconfirmed,
+};
 use crate::state::rules::meetings;
 
 impl Handler<NewSubscription> for Dispatcher<'_> {
@@ -77,7 +80,7 @@ impl Handler<SaveTestResult> for Dispatcher<'_> {
 
 impl Handler<SaveRefreshToken> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: SaveRefreshToken) -> Handled<SaveRefreshToken> {
-        self.outbox.save_refresh_token(&request.configured, &request.latest);
+        RefreshTokens::of(self.outbox).save(&request.configured, &request.latest);
         Ok(())
     }
 }
@@ -108,19 +111,25 @@ impl Handler<CancelUnknown> for Dispatcher<'_> {
 
 impl Handler<ListDeliveries> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: ListDeliveries) -> Handled<ListDeliveries> {
-        self.outbox.deliveries(self.context(actor), &request.query)
+        unconfirmed::deliveries(self.outbox, self.context(actor), &request.query)
     }
 }
 
 impl Handler<FirstDeliveries> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: FirstDeliveries) -> Handled<FirstDeliveries> {
-        self.outbox.preview(self.step_context(), *query.subscription, &query.after)
+        preview::first_deliveries(
+            self.outbox,
+            self.step_context(),
+            *query.subscription,
+            &query.after,
+        )
     }
 }
 
 impl Handler<Delivery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Delivery) -> Handled<Delivery> {
-        let tried = self.outbox.as_tried(self.log, self.calendars, &query.system, &query.uid);
+        let tried =
+            unconfirmed::as_tried(self.outbox, self.log, self.calendars, &query.system, &query.uid);
         match meetings::check_visible(self.log, self.calendars, actor, &query.uid) {
             // A hidden event gets the same answer as an unknown one.
             Err(CommandError::UnknownEvent(uid)) => {
@@ -149,7 +158,7 @@ impl Handler<Unconfirmed> for Dispatcher<'_> {
 impl Handler<DeadSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: DeadSystems) -> Handled<DeadSystems> {
         meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
-        Ok(self.outbox.dead_systems(&query.uid))
+        Ok(status::dead_systems(self.outbox, &query.uid))
     }
 }
 
@@ -182,13 +191,13 @@ impl Handler<CheckReadiness> for Dispatcher<'_> {
 
 impl Handler<CountMissing> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CountMissing) -> Handled<CountMissing> {
-        self.outbox.count_missing(self.step_context(), &query)
+        missing::count_missing(self.outbox, self.step_context(), &query)
     }
 }
 
 impl Handler<CountReplay> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CountReplay) -> Handled<CountReplay> {
-        self.outbox.count_replay(self.step_context(), &query)
+        backlog::count_replay(self.outbox, self.step_context(), &query)
     }
 }
 

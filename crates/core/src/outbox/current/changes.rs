@@ -127,6 +127,17 @@ impl Current<'_> {
         }
     }
 
+    /// The time of the last approval, withdrawal or supersession.
+    pub(in crate::outbox) fn decided_at(&self) -> Option<i64> {
+        Some(self.log.graph().node(self.last_decision()?).time)
+    }
+
+    /// The time of the last change or decision, by its author's clock.
+    pub(in crate::outbox) fn changed_or_decided_at(&self, filter: &Filter) -> i64 {
+        let changed = self.changed_at(filter);
+        self.decided_at().map_or(changed, |decided| decided.max(changed))
+    }
+
     /// The author's time of the last change to the version that a system gets, as a Unix time in microseconds.
     pub(in crate::outbox) fn author_time(&self, interest: Interest<'_>) -> Option<i64> {
         if self.is_absent(interest) || self.is_masked(interest) {
