@@ -14,6 +14,7 @@
 pub(crate) mod contests;
 pub(crate) mod meetings;
 pub(crate) mod occupancy;
+mod room_names;
 mod rooms;
 pub(crate) mod unclaimed;
 pub(crate) mod warnings;

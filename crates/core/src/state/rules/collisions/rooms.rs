@@ -5,19 +5,18 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::ids::{OfficeIdentity, ResourceId};
+use fasti_base::ids::ResourceId;
 use fasti_booking::{Key, ResourceBookings, Span};
 use fasti_calendar::Zone;
-use fasti_events::overrides;
 use fasti_events::parsed::Event;
 use fasti_events::place::says_when;
 use fasti_events::privacy::is_shared;
 use fasti_policy::parts;
-use fasti_replication::bodies::resource::ResourceKind;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
-use super::{Subject, places};
+use super::Subject;
+use super::room_names::{folded, is_room, location_names, named};
 use crate::model::{BookingState, Candidate};
 use crate::state::CalendarState;
 use crate::state::calendars::located::{Basis, Rank};
@@ -63,29 +62,23 @@ pub(super) fn needs<'a>(calendars: &'a CalendarState, subject: &Subject<'_>) -> 
 
     let mut needs = booked(calendars, subject);
     let Some(office) = subject.offices.first() else { return needs };
-    // Other offices know which rooms a private event books, but not for which occurrences it names them.
+
     let is_private = calendars.private().contains(subject.uid);
     for name in location_names(subject.uid, subject.event) {
         let Some(room) = named(calendars, *office, &name) else { continue };
         match needs.iter_mut().find(|need| need.room.id == room.id) {
+            // Other offices know which rooms a private event books, but not for which occurrences it names them.
             Some(need) if is_private && need.has_claims(subject.uid) => {}
-            Some(need) => drop(need.names.insert(name)),
+            Some(need) => {
+                need.names.insert(name);
+            }
             None => {
-                let zone = room_zones::of_room(calendars, room).and_then(Zone::iana);
+                let zone = zone_of(calendars, room);
                 needs.push(Need { room, booking: None, names: [name].into(), zone });
             }
         }
     }
     needs
-}
-
-/// The form in which locations and rooms' names are compared.
-pub(super) fn folded(name: &str) -> String {
-    name.trim().to_lowercase()
-}
-
-pub(super) fn is_room(register: ResourceBookings<'_>) -> bool {
-    register.description().kind == ResourceKind::Room
 }
 
 /// The Unix time in milliseconds of an event's last edit, or 0 if it has none.
@@ -109,7 +102,6 @@ impl Need<'_> {
 
     /// Those of an event's occurrences that are in the room, sorted by start.
     pub(super) fn times(&self, uid: &str, occurrences: &[Candidate]) -> Vec<NeededTime> {
-        let room = self.room;
         let mut times = Vec::new();
         for (position, occurrence) in occurrences.iter().enumerate() {
             let span = occurrence.span_in(self.zone.as_ref());
@@ -119,20 +111,13 @@ impl Need<'_> {
         }
         times.sort_by_key(|time| time.span);
 
-        for key in room.live(uid, |_| true) {
-            let claimed = room.span(key);
-            let first = times.partition_point(|time| time.span.start < claimed.start);
-            for time in times[first..].iter_mut().take_while(|time| time.span.start < claimed.end) {
-                let is_better = time.claim.is_none() || state(room, key) == BookingState::Settled;
-                if time.span.end <= claimed.end && is_better {
-                    time.claim = Some(key);
-                }
-            }
+        for claim in self.claims(uid) {
+            self.assign_claim(claim, &mut times);
         }
         times
     }
 
-    /// The rank of the event's occurrences that have no claim.
+    /// The rank of the event's occurrences that have no claim, such as those beyond the end of its bookings.
     pub(super) fn rank(
         &self,
         log: &Replica,
@@ -141,18 +126,34 @@ impl Need<'_> {
     ) -> Rank {
         let Subject { uid, event, .. } = *subject;
         let room = self.room;
-        let first_booked = room.live(uid, |_| true).map(|key| room.book(key.book).time).min();
-        let furthest = room.live(uid, |_| true).max_by_key(|key| room.span(*key));
-        let is_waiting = furthest.is_some_and(|key| state(room, key) == BookingState::Displaced);
+        let first_booked_at = self.claims(uid).map(|claim| room.book(claim.book).time).min();
+        let furthest = self.claims(uid).max_by_key(|claim| room.span(*claim));
+        let is_waiting =
+            furthest.is_some_and(|claim| state(room, claim) == BookingState::Displaced);
 
-        let (basis, since) = match first_booked {
+        let (basis, since) = match first_booked_at {
             Some(time) if is_waiting => (Basis::Waiting, time),
             Some(time) => (Basis::Booked, time),
+            // It is about to book the room.
             None if self.is_booking() => (Basis::Booked, edited_at(event)),
             None if calendars.private().contains(uid) => (Basis::NamedPrivately, 0),
             None => (Basis::Named, placed_at(log, calendars, uid)),
         };
         Rank { basis, since, uid: uid.into() }
+    }
+
+    /// Gives a claim to the times that lie within it. Only a settled claim replaces another. `times` are sorted by start.
+    fn assign_claim(&self, claim: Key, times: &mut [NeededTime]) {
+        let claimed = self.room.span(claim);
+        let first = times.partition_point(|time| time.span.start < claimed.start);
+        let starting_within =
+            times[first..].iter_mut().take_while(|time| time.span.start < claimed.end);
+
+        for time in starting_within.filter(|time| time.span.end <= claimed.end) {
+            if time.claim.is_none() || state(self.room, claim) == BookingState::Settled {
+                time.claim = Some(claim);
+            }
+        }
     }
 
     fn includes(&self, occurrence: &Candidate) -> bool {
@@ -166,22 +167,25 @@ impl Need<'_> {
     }
 
     fn has_claims(&self, uid: &str) -> bool {
-        self.room.live(uid, |_| true).next().is_some()
+        self.claims(uid).next().is_some()
+    }
+
+    /// An event's unreleased claims on the room, by any office.
+    fn claims(&self, uid: &str) -> impl Iterator<Item = Key> {
+        self.room.live(uid, |_| true)
     }
 }
 
-/// The rooms that an event books. Those of a policy's meeting are the one that it names, and those that its offices chose.
+/// The rooms that an event books, or is about to.
 fn booked<'a>(calendars: &'a CalendarState, subject: &Subject<'_>) -> Vec<Need<'a>> {
-    let Subject { uid, event, offices, .. } = *subject;
+    let Subject { uid, event, .. } = *subject;
     let bookings = calendars.bookings();
     let is_meeting = parts::is_meeting(uid);
     let invited = Invited::of(calendars, uid, event).ids();
 
-    let mut ids: BTreeSet<ResourceId> = BTreeSet::new();
+    let mut ids = BTreeSet::new();
     if is_meeting {
-        let base = base_uid(uid);
-        ids.extend(parts::room(event.object()));
-        ids.extend(offices.iter().flat_map(|office| chosen(calendars, &base, &office.first_key())));
+        ids.extend(rooms_of_meeting(calendars, subject));
     } else {
         ids.extend(bookings.of_event(uid).filter(|id| bookings.is_booked(id, uid)));
         ids.extend(&invited);
@@ -197,53 +201,36 @@ fn booked<'a>(calendars: &'a CalendarState, subject: &Subject<'_>) -> Vec<Need<'
         let booking = if invited.contains(&room.id) {
             Booking::Invited(Invited::of(calendars, uid, event))
         } else {
-            Booking::AllBut(&room.given_up(uid, |_| true) - &room.occurrences(uid, |_| true))
+            Booking::AllBut(canceled_occurrences(room, uid))
         };
         // An event that was booked without a zone is booked in UTC.
-        let zone = if bookings.is_booked(&room.id, uid) {
-            Some(Zone::utc())
-        } else {
-            room_zones::of_room(calendars, room).and_then(Zone::iana)
-        };
+        let is_booked = bookings.is_booked(&room.id, uid);
+        let zone = if is_booked { Some(Zone::utc()) } else { zone_of(calendars, room) };
         needs.push(Need { room, booking: Some(booking), names: BTreeSet::new(), zone });
     }
     needs
 }
 
-/// The room that a location stands for in an office's event: its own with that name, or else the network's only one.
-fn named<'a>(
-    calendars: &'a CalendarState,
-    office: OfficeIdentity,
-    name: &str,
-) -> Option<ResourceBookings<'a>> {
-    let has_name =
-        |room: &ResourceBookings<'_>| is_room(*room) && folded(&room.description().name) == name;
-    let rooms: Vec<_> = calendars.bookings().registers().filter(has_name).collect();
-    match rooms[..] {
-        [only] => Some(only),
-        _ => rooms.iter().copied().find(|room| room.owner() == office.first_key()),
+/// The room that a policy's meeting names, and those that its offices chose.
+fn rooms_of_meeting(calendars: &CalendarState, meeting: &Subject<'_>) -> Vec<ResourceId> {
+    let base = base_uid(meeting.uid);
+    let mut ids = Vec::from_iter(parts::room(meeting.event.object()));
+    for office in meeting.offices {
+        ids.extend(chosen(calendars, &base, &office.first_key()));
     }
+    ids
 }
 
-/// The locations of all occurrences, in lowercase. Empty for a policy and for its meetings, which book the room that they name.
-fn location_names(uid: &str, event: &Event) -> BTreeSet<String> {
-    if parts::is_part(uid) || event.policy().is_some() {
-        return BTreeSet::new();
-    }
-
-    let mut all = places(event.object()).unwrap_or_default();
-    for (id, patch) in overrides::all(event.object()) {
-        let Some(patch) = patch.as_object() else { continue };
-        if patch.keys().any(|path| path.starts_with("locations")) {
-            all.extend(places_of_occurrence(event, id).unwrap_or_default());
-        }
-    }
-    all.iter().map(|place| folded(place)).collect()
+/// The occurrences whose bookings a user canceled, and that no office holds a claim for.
+fn canceled_occurrences(room: ResourceBookings<'_>, uid: &str) -> BTreeSet<String> {
+    let canceled = room.given_up(uid, |_| true);
+    let claimed = room.occurrences(uid, |_| true);
+    &canceled - &claimed
 }
 
-fn places_of_occurrence(event: &Event, recurrence_id: &str) -> Option<Vec<String>> {
-    let series = event.series().ok()?;
-    places(&series.instance(recurrence_id.parse().ok()?))
+/// The time zone of a room's office.
+fn zone_of(calendars: &CalendarState, room: ResourceBookings<'_>) -> Option<Zone> {
+    room_zones::of_room(calendars, room).and_then(Zone::iana)
 }
 
 /// The Unix time in milliseconds at which an event last got a time or a location. A new title does not cost it its rank.

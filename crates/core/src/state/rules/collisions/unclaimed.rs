@@ -14,7 +14,8 @@ use fasti_policy::parts;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
-use super::rooms::{self, edited_at, folded, is_room};
+use super::room_names::{folded, is_room};
+use super::rooms::{self, edited_at};
 use super::{ROOM_HORIZON, Subject, occurrences, offices_of};
 use crate::state::CalendarState;
 use crate::state::calendars::located::{RoomUse, UsedTime};
