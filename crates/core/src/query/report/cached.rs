@@ -2,39 +2,40 @@
 //!
 //! A batch works out only the policies whose text is missing or outdated. The caches hold today's texts for this office,
 //! and none of a private event or of one that awaits a merge.
+//!
+//! A text is current if its policy's [`Stamp`] is the same: the day, and the number of entries about the policy and its
+//! successors. A number suffices because entries are only added. Whatever voids or erases an entry also drops the caches. A row
+//! of the schedule needs the same [`proofs`] too.
+
+mod list;
+mod proofs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_base::actor::Actor;
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
-use fasti_replication::log::graph::{Clock, Index};
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
+use self::list::List;
+use self::proofs::Proofs;
 use super::describe::{Described, Selection, describe};
 use super::planned::stored::{self, StoredPolicies};
 use super::planned::{Batch, is_policy};
-use super::{Cut, look, stands_alone};
+use super::{look, stands_alone};
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
 use crate::model::policy_index::PolicyIndex;
-use crate::model::read_cache::{
-    Basis, CachedText, Caches, Facts, Receipts, SourceEntry, Stamp, TextCache,
-};
+use crate::model::read_cache::{Basis, CachedText, Caches, Facts, Stamp, TextCache};
 use crate::model::read_plan::{PLANNED_POLICIES_MAX, PolicyRange, ReadPlan, ReadScope};
 use crate::model::{
     Act, AsOf, Compliance, DatedPolicy, DatedReport, PolicyReport, ReportDetail, ReportView,
     Viewpoint,
 };
-use crate::query::views;
 use crate::state::CalendarState;
-use crate::state::calendars::acknowledgments::stored_heads;
-use crate::state::present::Access;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::meetings;
 
 /// How a reader turns policies into text, and where it keeps the results.
 #[derive(Clone, Copy)]
@@ -160,24 +161,29 @@ impl ReadPlan {
                 cut = cut.again(log.graph(), heads);
             }
             let proofs = Proofs::new(log, calendars, &cut);
-            if proofs.length < slots.since || !stands_alone(log, &cut) {
+            let predates_cache = proofs.length < slots.since;
+            if predates_cache || !stands_alone(log, &cut) {
                 return Ok(None);
             }
 
             let cache = &**slots.schedule.get_or_init(new_cache);
             let stored = stored_policies(log, calendars, index, range);
             let Batch { uids, next } = self.batch(log, calendars, stored, range, &BTreeSet::new());
+
+            // Take the current rows from the cache. An outdated policy without a stamp must not be cached.
             let mut rows = BTreeMap::new();
             let mut outdated = BTreeMap::new();
             for uid in uids {
                 let stamp = calendars.stamp(log, &uid, proofs.length, |uid| stored.extent(uid));
-                if let Some(text) = stamp.and_then(|stamp| proofs.current_row(cache, &uid, stamp)) {
+                if let Some(text) = stamp.and_then(|stamp| current_row(cache, &proofs, &uid, stamp))
+                {
                     rows.insert(uid, text);
                 } else if is_policy(log, calendars, &cut, &uid) {
                     outdated.insert(uid, stamp);
                 }
             }
 
+            // Make the other rows in one report, and cache them.
             let uids = Vec::from_iter(outdated.keys().cloned());
             let selection = Selection::of(&uids, ReportDetail::Schedule);
             let Described { mut dated, mut sources } =
@@ -186,7 +192,7 @@ impl ReadPlan {
             for (uid, stamp) in outdated {
                 let mut text = fresh.remove(&uid).unwrap_or_default();
                 if let Some(stamp) = stamp {
-                    let receipts = proofs.receipts(sources.remove(&uid).unwrap_or_default());
+                    let receipts = proofs.of_entries(sources.remove(&uid).unwrap_or_default());
                     let basis = Basis { stamp, facts: Facts::Row(receipts) };
                     text = keep(Scope::now(log, calendars), cache, &uid, basis, text);
                 }
@@ -199,116 +205,17 @@ impl ReadPlan {
     }
 }
 
-/// One user's read of a batch of the list.
-struct List<'a> {
-    scope: Scope<'a>,
-    stored: StoredPolicies<'a>,
-    actor: &'a Actor,
-    range: &'a PolicyRange,
-    cache: &'a dyn TextCache,
-    render: &'a dyn Fn(&DatedPolicy) -> String,
-}
-
-impl List<'_> {
-    fn item(&self, uid: &str) -> Option<ListedPolicy> {
-        let Scope { log, calendars, .. } = self.scope;
-        let stamp = match meetings::access(log, calendars, self.actor, uid) {
-            Access::Full => {
-                calendars.stamp(log, uid, log.graph().len(), |uid| self.stored.extent(uid))
-            }
-            _ => None,
-        };
-
-        let cached = stamp.and_then(|stamp| self.cached(uid, stamp));
-        let Item { listed, is_proposed } = cached.or_else(|| self.fresh(uid, stamp))?;
-
-        // The statements alone do not show that a proposed change was discarded.
-        (is_proposed || !self.range.proposed).then_some(listed)
-    }
-
-    fn cached(&self, uid: &str, stamp: Stamp) -> Option<Item> {
-        let CachedText { basis, text } = self.cache.get(uid)?;
-        let Facts::Item { is_proposed, openings } = &basis.facts else { return None };
-        if basis.stamp != stamp || !views::policies::suffice(self.scope, openings, self.actor) {
-            return None;
-        }
-
-        let may = views::policies::actions(self.scope, uid, openings, self.actor);
-        Some(Item { listed: ListedPolicy { text, may }, is_proposed: *is_proposed })
-    }
-
-    fn fresh(&self, uid: &str, stamp: Option<Stamp>) -> Option<Item> {
-        let Scope { log, calendars, .. } = self.scope;
-        let copy = calendars.event(log, uid)?;
-        let record = views::policies::visible(log, calendars, self.actor, copy)?;
-        let is_proposed = !record.view().proposed.is_empty();
-        let openings = views::policies::openings(&record, self.actor);
-        let may = views::policies::actions(self.scope, uid, &openings, self.actor);
-
-        let dated = views::terms::dated(record, &Actor::NODE, &log.origin(), calendars.today());
-        let mut text = (self.render)(&dated);
-        if let Some(stamp) = stamp {
-            let basis = Basis { stamp, facts: Facts::Item { is_proposed, openings } };
-            text = keep(self.scope, self.cache, uid, basis, text);
-        }
-        Some(Item { listed: ListedPolicy { text, may }, is_proposed })
-    }
-}
-
-struct Item {
-    listed: ListedPolicy,
-    is_proposed: bool,
-}
-
-/// Counts the proofs that offices have received or confirmed entries, as far as a report looks.
-struct Proofs<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    /// The report covers the entries before this one, because its heads were once this node's.
-    length: Index,
-    /// The entries that each history's last entry, and each office's last kept acknowledgment, prove it to have.
-    holdings: Vec<Clock>,
-}
-
-impl<'a> Proofs<'a> {
-    fn new(log: &'a Replica, calendars: &'a CalendarState, cut: &Cut) -> Self {
-        let graph = log.graph();
-        let mut holdings =
-            Vec::from_iter(graph.ends(&cut.inside).into_iter().map(|last| graph.clock([last])));
-        let notices =
-            log.roster().offices().filter_map(|key| calendars.acknowledgments().last(key));
-        holdings.extend(notices.map(|notice| graph.clock(stored_heads(graph, &notice))));
-
-        Self { log, calendars, length: cut.inside.values().sum(), holdings }
-    }
-
-    fn current_row(&self, cache: &dyn TextCache, uid: &str, stamp: Stamp) -> Option<String> {
-        let CachedText { basis, text } = cache.get(uid)?;
-        let Facts::Row(receipts) = &basis.facts else { return None };
-        let is_current = basis.stamp == stamp && receipts.count == self.count(&receipts.sources);
-        is_current.then_some(text)
-    }
-
-    fn receipts(&self, entries: Vec<Index>) -> Receipts {
-        let source = |at: Index| {
-            let node = self.log.graph().node(at);
-            SourceEntry { at, branch: node.branch, nth: node.nth }
-        };
-        let sources = Vec::from_iter(entries.into_iter().map(source));
-        Receipts { count: self.count(&sources), sources }
-    }
-
-    fn count(&self, sources: &[SourceEntry]) -> usize {
-        let mut count = 0;
-        for SourceEntry { at, branch, nth } in sources {
-            let has_entry = |clock: &&Clock| clock.get(branch).is_some_and(|length| length > nth);
-            count += self.holdings.iter().filter(has_entry).count();
-
-            let receipts = self.calendars.receipts().naming_at_all(*at);
-            count += receipts.iter().filter(|receipt| **receipt < self.length).count();
-        }
-        count
-    }
+/// A policy's cached row of the schedule, unless it is outdated.
+fn current_row(
+    cache: &dyn TextCache,
+    proofs: &Proofs<'_>,
+    uid: &str,
+    stamp: Stamp,
+) -> Option<String> {
+    let CachedText { basis, text } = cache.get(uid)?;
+    let Facts::Row(receipts) = &basis.facts else { return None };
+    let is_current = basis.stamp == stamp && proofs.are_same(receipts);
+    is_current.then_some(text)
 }
 
 /// The first read of whole batches fills the index. A shorter page would cost less than that scan.
