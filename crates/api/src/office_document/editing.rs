@@ -14,9 +14,7 @@ use std::collections::BTreeSet;
 use automerge::ChangeHash;
 use axum::body::Bytes;
 use fasti_core::CommandError;
-use fasti_core::command::{
-    EditTerms, IdempotencyKey, Once, Outcome, Reason, WithEffects, WithReason, Written,
-};
+use fasti_core::command::{EditTerms, IdempotencyKey, Once, Outcome, Reason, WithEffects, Written};
 use fasti_core::policy::documents::Document;
 use fasti_core::policy::{self, FieldOutcome};
 use fasti_core::query::Viewer;
@@ -300,9 +298,7 @@ impl Writer<'_> {
         let mut decision = match (self.client, edit.problem()) {
             (None, _) => Err(NO_ACCESS.into()),
             (_, Some(problem)) => Err(problem),
-            (Some(client), None) => {
-                send(client, Once { key, request: reason.attach(self.request(edit)) }).await?
-            }
+            (Some(client), None) => send(client, key, reason, self.request(edit)).await?,
         };
         if decision.is_err()
             && let Ok(outcome) = self.replay(key).await?
@@ -326,8 +322,8 @@ impl Writer<'_> {
     ///
     /// It sends an empty edit as the office. The core repeats the outcome for a key that it knows, and otherwise refuses it.
     async fn replay(&self, key: Option<IdempotencyKey>) -> Result<Decision, CommandError> {
-        let empty_edit = Once { key, request: Reason::default().attach(EditTerms::default()) };
-        send(&Client::new(self.node, Viewer::Office), empty_edit).await
+        let office = Client::new(self.node, Viewer::Office);
+        send(&office, key, Reason::default(), EditTerms::default()).await
     }
 
     fn request(&self, edit: &Edit) -> EditTerms {
@@ -366,9 +362,13 @@ fn adapt_to_keystrokes(request: &mut EditTerms) {
 /// Writes an edit, after checking the files that it attaches. Fails only if the node cannot write now.
 async fn send(
     client: &Client,
-    request: Once<WithReason<EditTerms>>,
+    key: Option<IdempotencyKey>,
+    reason: Reason,
+    edit: EditTerms,
 ) -> Result<Decision, CommandError> {
-    let documents = Document::in_payload(&request.request.request.terms);
+    let documents = Document::in_payload(&edit.terms);
+    let request = Once { key, request: reason.attach(edit) };
+
     let written = async {
         named_documents::check(client, documents.clone()).await?;
         let outcome = client.ask(WithEffects(request)).await?;
