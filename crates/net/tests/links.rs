@@ -314,15 +314,13 @@ async fn a_full_queue_drops_and_reports_it_once_drained() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_port_in_use_is_named() {
-    for listen in [TCP, TCP] {
-        let a = Node::start(1, &[listen]).await;
-        let mut taken = a.addresses[0].clone();
-        taken.pop();
-        let error =
-            start(Config { listen: vec![taken.clone()], ..config(2, &[]) }).await.unwrap_err();
-        assert!(matches!(&error, StartError::InUse { address } if *address == taken), "{error}");
-        println!("{error}");
-    }
+    let a = Node::start(1, &[TCP]).await;
+    let mut taken = a.addresses[0].clone();
+    taken.pop();
+
+    let error = start(Config { listen: vec![taken.clone()], ..config(2, &[]) }).await.unwrap_err();
+    assert!(matches!(&error, StartError::InUse { address } if *address == taken), "{error}");
+    println!("{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
