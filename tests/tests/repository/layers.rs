@@ -4,6 +4,7 @@
 
 mod cycles;
 mod imports;
+mod web;
 
 use imports::Crate;
 

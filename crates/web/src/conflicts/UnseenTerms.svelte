@@ -2,7 +2,7 @@
 <script lang="ts">
   import Differences from '../policies/Differences.svelte';
   import Prose from '../policies/Prose.svelte';
-  import type { Unseen } from './unseen';
+  import type { Unseen } from '../policies/differences';
 
   let { changes, text }: Unseen = $props();
 </script>

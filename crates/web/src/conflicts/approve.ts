@@ -7,9 +7,10 @@ import { notices } from '../lib/notices.svelte';
 import { readable } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { Conflict } from '../lib/types';
+import type { Unseen } from '../policies/differences';
 import { attempt, isStale } from '../policies/requests';
 import type { Offer } from './choices';
-import { unseenTerms, type Unseen } from './unseen';
+import { unseenTerms } from './unseen';
 import UnseenTerms from './UnseenTerms.svelte';
 
 interface Options {

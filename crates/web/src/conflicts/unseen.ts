@@ -4,18 +4,12 @@ import type { ChangedTerm, SideApproval } from '../lib/answers';
 import { get } from '../lib/api';
 import type { Policy } from '../lib/types';
 import { contentOn } from '../policies/amendments';
-import { differenceOfTexts, differencesOfTerms, type Difference } from '../policies/differences';
+import { differenceOfTexts, differencesOfTerms, type Unseen } from '../policies/differences';
 import { pathOf } from '../policies/requests';
 import { textOf } from '../policies/text';
 import { loadParser } from '../wording/parser.svelte';
 import type { Card, Offer } from './choices';
 import { readableLabel } from './labels';
-
-export interface Unseen {
-  changes: Difference[];
-  /** A first proposal's whole text. */
-  text?: string;
-}
 
 /** The node's label for a text that no amendment changes. */
 const TEXT_LABEL = 'Text';

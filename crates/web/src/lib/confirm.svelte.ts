@@ -1,7 +1,7 @@
 // Asks before an action that cannot be undone.
 
 import { tick, type Component } from 'svelte';
-import type { Unseen } from '../conflicts/unseen';
+import type { Unseen } from '../policies/differences';
 
 export interface Question {
   title: string;

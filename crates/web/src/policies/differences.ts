@@ -24,6 +24,13 @@ export interface Difference {
   passages: Passage[];
 }
 
+/** The terms that an approver must read before confirming. */
+export interface Unseen {
+  changes: Difference[];
+  /** A first proposal's whole text. */
+  text?: string;
+}
+
 interface Value {
   value: string;
   file?: Attachment | undefined;

@@ -176,22 +176,25 @@ impl Crate {
 
     /// The groups of siblings in which each reaches all others.
     pub(super) fn cycles(&self) -> BTreeSet<String> {
-        let graph = self.sibling_imports();
-        let reachable = |start: &String| {
-            let (mut seen, mut queue) = (BTreeSet::new(), vec![start.clone()]);
-            while let Some(module) = queue.pop() {
-                let imports = graph.get(&module).into_iter().flatten();
-                queue.extend(imports.filter(|next| seen.insert(*next)).cloned());
-            }
-            seen
-        };
-        let groups = graph.keys().map(|module| {
-            let group =
-                reachable(module).into_iter().filter(|next| reachable(next).contains(module));
-            group.cloned().collect::<Vec<_>>().join(", ")
-        });
-        groups.filter(|group| !group.is_empty()).collect()
+        cycles_in(&self.sibling_imports())
     }
+}
+
+/// The groups in which each module reaches all others. `graph` has each module's imports.
+pub(super) fn cycles_in(graph: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<String> {
+    let reachable = |start: &String| {
+        let (mut seen, mut queue) = (BTreeSet::new(), vec![start.clone()]);
+        while let Some(module) = queue.pop() {
+            let imports = graph.get(&module).into_iter().flatten();
+            queue.extend(imports.filter(|next| seen.insert(*next)).cloned());
+        }
+        seen
+    };
+    let groups = graph.keys().map(|module| {
+        let group = reachable(module).into_iter().filter(|next| reachable(next).contains(module));
+        group.cloned().collect::<Vec<_>>().join(", ")
+    });
+    groups.filter(|group| !group.is_empty()).collect()
 }
 
 /// Whether a file is declared for tests alone, in the one above it.
