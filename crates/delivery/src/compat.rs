@@ -1,20 +1,16 @@
 //! Released items that Fasti itself no longer uses.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use fasti_core::command::{CopyOutcome, ImportCopy, ImportEdit, Request as _};
 use fasti_core::outbox::Subscription;
 use fasti_core::{Disk, Reply};
+use fasti_outbound::reach::Reach;
+use fasti_outbound::report::Report;
 use fasti_proxy::Proxy;
-use hyper::{Request, Response};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::deliverer::{Deliverer, Notified};
-use crate::http::Http;
-use crate::reach::Reach;
-use crate::report::Report;
-use crate::target::TargetError;
 
 impl Deliverer {
     /// Like [`Deliverer::with_observations`], but changes in synced calendars arrive as [`Report::Read`]. They then cannot
@@ -83,27 +79,5 @@ impl Notified {
     /// The message of the [`DeliveryError`](crate::DeliveryError).
     pub async fn tell(&self, subject: &str, text: String) -> Result<(), String> {
         self.send(subject, text).await.map_err(|error| error.to_string())
-    }
-}
-
-impl Http {
-    /// Like [`Http::with_proxy`], without a proxy.
-    ///
-    /// # Errors
-    /// If `ca` contains an invalid certificate, or none.
-    pub fn new(reach: Reach, ca: Option<&str>, timeout: Duration) -> Result<Self, TargetError> {
-        Self::with_proxy(reach, &Proxy::default(), ca, timeout)
-    }
-
-    /// Like [`Http::request`], with the error as text.
-    ///
-    /// # Errors
-    /// The message of the [`DeliveryError`](crate::DeliveryError).
-    pub async fn fetch(
-        &self,
-        request: Request<Vec<u8>>,
-        body_max: usize,
-    ) -> Result<Response<Vec<u8>>, String> {
-        self.request(request, body_max).await.map_err(|error| error.to_string())
     }
 }

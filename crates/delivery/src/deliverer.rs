@@ -6,11 +6,20 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use fasti_calendar::Zone;
+use fasti_connectors::Importer;
 use fasti_core::Disk;
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{
     Attempt, AttemptRecord, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried,
 };
+use fasti_mail::Mail;
+use fasti_outbound::attempt_log::AttemptLog;
+use fasti_outbound::error::{CalendarError, DeliveryError};
+use fasti_outbound::oauth::RefreshTokens;
+use fasti_outbound::outcome::{Confirmation, outcome};
+use fasti_outbound::reach::Reach;
+use fasti_outbound::report::Report;
+use fasti_outbound::target::TargetError;
 use fasti_proxy::Proxy;
 use futures::FutureExt as _;
 use tokio::runtime::Handle;
@@ -18,16 +27,7 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tracing::Instrument as _;
 
-use crate::attempt_log::AttemptLog;
-use crate::error::{CalendarError, DeliveryError};
-use crate::mail::Mail;
-use crate::mirror::Importer;
-use crate::oauth::RefreshTokens;
-use crate::outcome::{Confirmation, outcome};
-use crate::reach::Reach;
-use crate::report::Report;
 use crate::system::{System, shown_in};
-use crate::target::TargetError;
 
 /// Runs delivery attempts and imports, and sends their results as [`Report`]s. Clones are cheap and share connections.
 #[derive(Clone)]

@@ -8,18 +8,16 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use fasti_calendar::ical;
 use fasti_core::outbox::{Attempt, Delivery, Target};
+use fasti_outbound::envelope;
+use fasti_outbound::error::{DeliveryError, FolderError};
+use fasti_outbound::file_access::FileAccess;
+use fasti_outbound::outcome::Confirmation;
+use fasti_outbound::reach::Reach;
+use fasti_outbound::target::example::DIRECTORY as EXAMPLE;
+use fasti_outbound::target::{TargetError, Timeout, parse_options};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
-
-use crate::envelope;
-use crate::error::{DeliveryError, FolderError};
-use crate::file_access::FileAccess;
-use crate::outcome::Confirmation;
-use crate::reach::Reach;
-use crate::target::{TargetError, Timeout, parse_options};
-
-pub(crate) const EXAMPLE: &str = "file:///srv/calendars/fasti";
 
 /// The longest part of a file's name that comes from the UID. File systems allow 255 bytes for the whole name.
 const NAME_BYTES_MAX: usize = 120;

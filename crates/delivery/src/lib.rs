@@ -12,61 +12,33 @@
 //! | Module | Job |
 //! |---|---|
 //! | `deliverer` | Runs each attempt in its own task |
-//! | `attempt_log` | Each subscription's recent attempts |
 //! | `system` | Selects a target's connector |
-//! | `webhook`, `brokers`, `mail`, `folder` | Connectors that turn an attempt into a confirmation or an error |
-//! | `published` | Reads iCalendar feeds |
-//! | [`error`], `outcome` | Typed errors, their retry policy, and their conversion for the core |
-//! | `mirror` | Two-way calendar sync, independent of the provider |
-//! | `remote`, `caldav`, `cloud` | The interface to a calendar server, implemented for CalDAV, Microsoft and Google |
-//! | `import`, `report` | Pass imported changes and outcomes to the core |
-//! | `http`, `proxy`, `tls`, `oauth` | The shared HTTP client |
-//! | `target`, `address`, `reach` | Parse and validate targets and their addresses |
-//! | `envelope` | Encodes a delivery as a CloudEvent |
+//! | `webhook`, `brokers`, `folder` | Connectors that turn an attempt into a confirmation or an error |
 //! | `compat` | Wrappers for released items |
+//!
+//! Mail is in `fasti-mail`, and synced calendars and feeds are in `fasti-connectors`. All connectors share the HTTP
+//! client and the errors of `fasti-outbound`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod address;
-mod attempt_log;
 mod brokers;
-mod caldav;
-mod cloud;
 mod compat;
-mod copy_mark;
 mod deliverer;
-mod dial;
-mod envelope;
-pub mod error;
-mod file_access;
 mod folder;
-mod http;
-mod import;
-mod mail;
-mod mirror;
-mod oauth;
-mod outcome;
-mod proxy;
-mod published;
-mod reach;
-mod remote;
-mod report;
-mod resumed;
 mod system;
-mod target;
-#[cfg(feature = "testing")]
-#[doc(hidden)]
-pub mod testing;
-mod tls;
 mod webhook;
 
 pub use deliverer::{Deliverer, Notified};
-pub use error::{DeliveryError, Retry};
-pub use http::Http;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
-pub use mail::apply_mail_reply;
-pub use reach::Reach;
-pub use report::Report;
+pub use fasti_mail::apply_mail_reply;
+pub use fasti_outbound::error;
+pub use fasti_outbound::error::{DeliveryError, Retry};
+pub use fasti_outbound::http::Http;
+pub use fasti_outbound::reach::Reach;
+pub use fasti_outbound::report::Report;
+pub use fasti_outbound::target::TargetError;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub use fasti_outbound::testing;
 pub use system::{body, check, is_read_only, shown};
-pub use target::TargetError;

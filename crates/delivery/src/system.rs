@@ -4,28 +4,24 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use fasti_calendar::Zone;
+use fasti_connectors::{Follower, Importer, Mirror, Published};
 use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
 use fasti_core::{Disk, Memory};
+use fasti_mail::{Mail, Replies};
+use fasti_outbound::address::check_password;
+use fasti_outbound::envelope;
+use fasti_outbound::error::DeliveryError;
+use fasti_outbound::oauth::RefreshTokens;
+use fasti_outbound::outcome::Confirmation;
+use fasti_outbound::reach::Reach;
+use fasti_outbound::report::Report;
+use fasti_outbound::target::{TargetError, common_options, example};
 use fasti_proxy::Proxy;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::address::check_password;
 use crate::brokers::{self, Broker};
-use crate::caldav::{self, CalDav};
-use crate::cloud::{Cloud, Google, Microsoft, google, microsoft};
-use crate::envelope;
-use crate::error::DeliveryError;
 use crate::folder::{self, Folder};
-use crate::mail::{self, Mail, Replies};
-use crate::mirror::{self, Importer, Mirror};
-use crate::oauth::RefreshTokens;
-use crate::outcome::Confirmation;
-use crate::published::{self, Follower, Published};
-use crate::reach::Reach;
-use crate::remote::{Options, Remote};
-use crate::report::Report;
-use crate::target::{TargetError, common_options, example};
 use crate::webhook::Webhook;
 
 /// The connector for one external system, with its open connections.
@@ -59,21 +55,16 @@ impl System {
             Some(Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
                 brokers::open(target, reach).map(Self::Broker)
             }
-            Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
-                let url = &target.url;
-                let mut options = Options::of(target, refresh_tokens)?;
-                options.proxy = proxy.clone();
-                options.office_zone = office_zone.clone();
-                let remote: Box<dyn Remote> = match kind {
-                    Kind::Google => {
-                        Box::new(Cloud::new(Google::new(url, &options, reach)?, &options))
-                    }
-                    Kind::Microsoft => {
-                        Box::new(Cloud::new(Microsoft::new(url, &options, reach)?, &options))
-                    }
-                    _ => Box::new(CalDav::new(url, &options, reach)?),
-                };
-                Ok(Self::Calendar(Arc::new(Mirror::new(remote, options, Arc::clone(disk)))))
+            Some(Kind::CalDav | Kind::Google | Kind::Microsoft) => {
+                let mirror = fasti_connectors::open(
+                    target,
+                    office_zone,
+                    reach,
+                    proxy,
+                    disk,
+                    refresh_tokens,
+                )?;
+                Ok(Self::Calendar(Arc::new(mirror)))
             }
             Some(Kind::Mail) => {
                 let mail = Mail::new(target, reach, proxy, Arc::clone(disk), refresh_tokens)?;
@@ -86,12 +77,12 @@ impl System {
                 example::RABBITMQ,
                 example::NATS,
                 example::KAFKA,
-                caldav::EXAMPLE,
-                microsoft::EXAMPLE,
-                google::EXAMPLE,
-                published::EXAMPLE,
-                mail::EXAMPLE,
-                folder::EXAMPLE
+                example::CALDAV,
+                example::MICROSOFT,
+                example::GOOGLE,
+                example::FEED,
+                example::MAIL,
+                example::DIRECTORY
             ))),
         }
     }
@@ -208,7 +199,7 @@ pub fn is_read_only(target: &Target) -> bool {
 pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
     match target.kind() {
         Some(Kind::CalDav | Kind::Google | Kind::Microsoft) => {
-            ("text/calendar", mirror::written(delivery))
+            ("text/calendar", fasti_connectors::written(delivery))
         }
         Some(Kind::Directory) => ("text/calendar", folder::written(delivery)),
         Some(Kind::Mail) => match offline(target, &Zone::utc(), Reach::Any) {

@@ -13,6 +13,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fasti_core::outbox::{Attempt, Format, Secret, Subscription, Target};
+use fasti_outbound::envelope;
+use fasti_outbound::error::DeliveryError;
+use fasti_outbound::http::{self, Answer, Http};
+use fasti_outbound::oauth::RefreshTokens;
+use fasti_outbound::outcome::Confirmation;
+use fasti_outbound::reach::Reach;
+use fasti_outbound::target::{TargetError, Timeout, parse_options};
 use fasti_proxy::Proxy;
 use fasti_webhook::Secret as Key;
 use http_body_util::Full;
@@ -25,13 +32,6 @@ use serde_json::{Value, json};
 use url::Url;
 
 use self::client::{Authentication, Client};
-use crate::envelope;
-use crate::error::DeliveryError;
-use crate::http::{self, Answer, Http};
-use crate::oauth::RefreshTokens;
-use crate::outcome::Confirmation;
-use crate::reach::Reach;
-use crate::target::{TargetError, Timeout, parse_options};
 
 /// The limit on a response, which normally has one line.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;

@@ -125,21 +125,18 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "delivery",
+        "outbound",
         &[
-            "copy_mark target report envelope resumed testing",
+            "digest envelope report target testing",
             "error",
             "dial file_access reach outcome",
             "address tls import proxy attempt_log",
             "http",
-            "oauth",
-            "remote",
-            "webhook brokers caldav cloud mirror mail published folder",
-            "system",
-            "deliverer",
-            "compat",
+            "oauth compat",
         ],
     ),
+    ("connectors", &["copy_mark resumed", "remote", "caldav cloud mirror published"]),
+    ("delivery", &["webhook brokers folder", "system", "deliverer", "compat"]),
     (
         "api",
         &[
@@ -247,6 +244,17 @@ fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
 
     importers.sort();
     assert_eq!(importers, ["document/operations", "events/document", "fuzz/automerge_changes"]);
+}
+
+/// These crates were part of `fasti_delivery`, which is the name in released filters.
+#[test]
+fn the_crates_below_delivery_log_under_its_name() {
+    for name in ["outbound", "mail", "connectors"] {
+        for (module, code) in Crate::open(name).0 {
+            let logs = code.paths.iter().any(|path| path[0] == "tracing");
+            assert!(!logs || code.defines("LOG_TARGET"), "{name}: {module:?} needs a LOG_TARGET");
+        }
+    }
 }
 
 /// An office has one zone, and every part has the same rules for it.

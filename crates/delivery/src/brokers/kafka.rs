@@ -12,6 +12,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use fasti_core::outbox::{Attempt, Target};
+use fasti_outbound::address::Address;
+use fasti_outbound::envelope::CONTENT_TYPE;
+use fasti_outbound::error::{BrokerError, Cause, DeliveryError};
+use fasti_outbound::outcome::Pending;
+use fasti_outbound::reach::Reach;
+use fasti_outbound::target::example::KAFKA as EXAMPLE;
+use fasti_outbound::target::{TargetError, Timeout, parse_options};
+use fasti_outbound::tls;
 use krafka::auth::{AuthConfig, TlsConfig};
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
@@ -22,14 +30,6 @@ use serde_json::{Value, json};
 use super::Broker;
 use super::link::{Link, Message, within};
 use super::tunnel::Tunnel;
-use crate::address::Address;
-use crate::envelope::CONTENT_TYPE;
-use crate::error::{BrokerError, Cause, DeliveryError};
-use crate::reach::Reach;
-use crate::remote::Pending;
-use crate::target::example::KAFKA as EXAMPLE;
-use crate::target::{Timeout, parse_options};
-use crate::{TargetError, tls};
 
 /// Kafka's limit on a topic's name.
 const TOPIC_BYTES_MAX: usize = 249;

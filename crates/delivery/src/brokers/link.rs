@@ -5,10 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_core::outbox::Delivery;
+use fasti_outbound::envelope;
+use fasti_outbound::error::DeliveryError;
 use tokio::sync::Mutex;
-
-use crate::envelope;
-use crate::error::DeliveryError;
 
 /// A cached connection. The broker's client never reconnects by itself, because the core decides when to retry.
 pub(crate) struct Link<T>(Mutex<Option<Arc<T>>>);

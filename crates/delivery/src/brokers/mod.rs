@@ -14,11 +14,10 @@ mod template;
 mod tunnel;
 
 use fasti_core::outbox::{Attempt, Target, TargetKind};
+use fasti_outbound::outcome::Pending;
+use fasti_outbound::reach::Reach;
+use fasti_outbound::target::TargetError;
 use serde_json::Value;
-
-use crate::reach::Reach;
-use crate::remote::Pending;
-use crate::target::TargetError;
 
 /// A subscription's connector to one broker.
 pub(crate) trait Broker: Send + Sync {

@@ -5,6 +5,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fasti_core::outbox::{Attempt, Target};
+use fasti_outbound::address::Address;
+use fasti_outbound::envelope::CONTENT_TYPE;
+use fasti_outbound::error::{BrokerError, Cause, DeliveryError};
+use fasti_outbound::outcome::Pending;
+use fasti_outbound::reach::Reach;
+use fasti_outbound::target::example::RABBITMQ as EXAMPLE;
+use fasti_outbound::target::{TargetError, Timeout, parse_options};
+use fasti_outbound::{dial, tls};
 use lapin::options::{
     BasicPublishOptions, ConfirmSelectOptions, ExchangeDeclareOptions, QueueDeclareOptions,
 };
@@ -21,14 +29,6 @@ use serde_json::{Value, json};
 use super::Broker;
 use super::link::{Link, Message, within};
 use super::template::Template;
-use crate::address::Address;
-use crate::envelope::CONTENT_TYPE;
-use crate::error::{BrokerError, Cause, DeliveryError};
-use crate::reach::Reach;
-use crate::remote::Pending;
-use crate::target::example::RABBITMQ as EXAMPLE;
-use crate::target::{Timeout, parse_options};
-use crate::{TargetError, dial, tls};
 
 /// The time between heartbeats, in seconds.
 const HEARTBEAT_S: u16 = 10;

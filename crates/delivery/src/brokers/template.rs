@@ -1,9 +1,8 @@
 //! Templates for broker destinations, which each delivery fills in.
 
 use fasti_core::outbox::Delivery;
+use fasti_outbound::target::TargetError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-
-use crate::TargetError;
 
 /// The characters that are percent-encoded in a placeholder's value. `.`, `*`, `#` and `>` are special in brokers' names.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'@');

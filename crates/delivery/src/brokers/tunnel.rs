@@ -6,13 +6,12 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use fasti_outbound::dial;
+use fasti_outbound::error::{Cause, DeliveryError};
+use fasti_outbound::reach::Reach;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
-
-use crate::dial;
-use crate::error::{Cause, DeliveryError};
-use crate::reach::Reach;
 
 /// Limits how long another process that finds the port can hold a connection.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(5);

@@ -3,6 +3,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use fasti_outbound::error::{DeliveryError, OAuthError};
+use fasti_outbound::http::{Answer, Http};
+use fasti_outbound::oauth::{Credentials, RefreshTokens, Service, Tokens};
+use fasti_outbound::target::TargetError;
+use fasti_outbound::tls;
 use http_body_util::Full;
 use hyper::header::AUTHORIZATION;
 use hyper::{HeaderMap, Request, StatusCode, Uri};
@@ -13,12 +18,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-
-use crate::error::{DeliveryError, OAuthError};
-use crate::http::{Answer, Http};
-use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
-use crate::target::TargetError;
-use crate::tls;
 
 /// rustls supports neither renegotiation nor post-handshake authentication, and a server does not say that it tried them.
 const LATE_REQUEST: &str = "the server must request the client certificate in the first TLS handshake; IIS by default, and Apache \

@@ -1,0 +1,86 @@
+//! Passes a guest's proposal (`COUNTER`) or request for the current version (`REFRESH`) to the meeting's organizer.
+//!
+//! Invitations name the polled mailbox as their organizer, so the real one would never see these messages.
+
+use fasti_calendar::{Object, ical};
+use fasti_outbound::error::DeliveryError;
+use jiff::Timestamp;
+use jiff::civil::Date;
+use lettre::message::Mailbox;
+
+use super::Mail;
+use super::audience::{Audience, Guest};
+use super::invitation::describe_times;
+use super::receipt::Receipt;
+use super::rsvp::{Reply, ReplyMethod, unescape};
+
+/// The limit on the guest's own words that are quoted.
+const QUOTE_CHARS_MAX: usize = 4000;
+/// The limit on the proposed times that are listed.
+const TIMES_MAX: usize = 10;
+
+/// Whether the sender was invited, personally or through a mailing list in the `to` option.
+pub(super) fn is_from_guest(mail: &Mail, reply: &Reply, event: &Object, receipt: &Receipt) -> bool {
+    if receipt.invited.values().any(|guests| guests.contains_key(&reply.sender)) {
+        return true;
+    }
+    !mail.to.is_empty() && reply.is_from_list_member(&reply.sender, event, receipt)
+}
+
+/// Mails the organizer. If the organizer has no mail address, it tells the guest that instead.
+pub(super) async fn pass_on(
+    mail: &Mail,
+    reply: &Reply,
+    event: &Object,
+) -> Result<(), DeliveryError> {
+    let guest: Mailbox = reply.sender.parse().map_err(DeliveryError::request)?;
+    let organizer = Audience::attendees(event, &mail.from).organizer;
+    let organizer = organizer.as_ref().and_then(Guest::mailbox);
+    let Some(organizer) = organizer.filter(|organizer| organizer.email != mail.from.email) else {
+        let text = "This calendar cannot pass on your request, because the event has no organizer with an email address. \
+                    The event is unchanged. Please contact the people responsible for it.\n";
+        return mail.send_notice(vec![guest], None, "Request not delivered", text.into()).await;
+    };
+
+    let title = event.get("title").and_then(|title| title.as_str()).unwrap_or("(no title)");
+    let (subject, request) = match reply.method {
+        ReplyMethod::Counter => ("Change proposed", "proposes a change to"),
+        _ => ("Invitation requested", "asks for the current invitation to"),
+    };
+    let mut text = format!("{guest} {request} \"{title}\". The meeting is unchanged.\n");
+    for time in proposed_times(reply) {
+        text += &format!("\nProposed time: {time}\n");
+    }
+
+    let comments = reply.calendar.components.iter().flat_map(|part| part.lines_of("COMMENT"));
+    let comments = comments.map(|line| unescape(&line.value).replace("\\n", "\n"));
+    let words = comments.chain([reply.text.clone()]).collect::<Vec<_>>().join("\n");
+    for line in words.trim().chars().take(QUOTE_CHARS_MAX).collect::<String>().lines() {
+        text += &format!("\n> {line}");
+    }
+    mail.send_notice(vec![organizer], Some(guest), &format!("{subject}: {title}"), text).await
+}
+
+/// The time of each component, with the day that it replaces if it is one occurrence.
+fn proposed_times(reply: &Reply) -> Vec<String> {
+    let parts = reply.calendar.components.iter().filter(|part| part.name != "VTIMEZONE");
+    parts.take(TIMES_MAX).filter_map(|part| proposed_time(&reply.calendar, part)).collect()
+}
+
+fn proposed_time(calendar: &ical::Component, part: &ical::Component) -> Option<String> {
+    // Read the component as an event of its own, with the calendar's time zones.
+    let mut single = part.clone();
+    single.lines.retain(|line| line.name != "RECURRENCE-ID");
+    let mut calendar = calendar.clone();
+    calendar.components.retain(|other| other.name == "VTIMEZONE");
+    calendar.components.push(single);
+    let (_, event) = ical::read_parsed(&[calendar]).events.pop()?;
+
+    let time = describe_times(&event, Timestamp::now(), false)?;
+    let replaced: Option<Date> =
+        part.line("RECURRENCE-ID").and_then(|line| line.value.get(..8)?.parse().ok());
+    Some(match replaced {
+        Some(day) => format!("{time}, instead of the meeting on {day}"),
+        None => time,
+    })
+}

@@ -1,0 +1,359 @@
+//! Parses replies to invitations (RFC 5546, section 3.2.3) and applies them to an event.
+//!
+//! A reply changes only the participation status of its sender. It has a *response* for each *scope* that it answers:
+//! the whole series, or one occurrence by its recurrence ID. The event's [`Receipt`] records who was invited to which
+//! times, and which replies were applied.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fasti_calendar::ical::{self, Component, Line};
+use fasti_calendar::{Object, Series, Zone};
+use fasti_core::domain::Privacy;
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use mail_parser::{MessageParser, MessagePart, MimeHeaders as _, PartType};
+use serde_json::{Value, json};
+
+use super::audience::{
+    OVERRIDES, PARTICIPANTS, SERIES, guests_at, is_excluded, key, without_mailto,
+};
+use super::content::{Content, object_at, patch_mut};
+use super::receipt::Receipt;
+
+/// The name by which released log filters select this module.
+const LOG_TARGET: &str = "fasti_delivery::mail::rsvp";
+
+/// The limit on the responses that one message gives.
+const RESPONSES_MAX: usize = 1000;
+/// The limit on the occurrences that are searched for a recurrence ID, within a day of it.
+const NEARBY_MAX: usize = 5000;
+const STATUSES: [&str; 5] = ["needs-action", "accepted", "declined", "tentative", "delegated"];
+const STATUS: &str = "participationStatus";
+
+/// A message from an attendee.
+pub(super) struct Reply {
+    pub(super) uid: String,
+    pub(super) method: ReplyMethod,
+    /// The lowercase address in the `From` header.
+    pub(super) sender: String,
+    /// The message's own text.
+    pub(super) text: String,
+    pub(super) calendar: Component,
+}
+
+/// The iTIP methods that attendees send (RFC 5546, section 1.4).
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReplyMethod {
+    Reply,
+    Counter,
+    Refresh,
+}
+
+/// What a subscription knows about a reply, besides its content.
+pub(super) struct Context {
+    /// The subscription has a `to` option, whose addresses may be mailing lists.
+    pub(super) is_list: bool,
+    /// The message is marked as read, by a person or by an earlier run.
+    pub(super) is_read: bool,
+}
+
+/// One attendee's response to a series or an occurrence.
+struct Response {
+    address: String,
+    name: Option<String>,
+    status: String,
+    scope: String,
+    sequence: i64,
+    /// `DTSTAMP`, in Unix seconds.
+    stamp: i64,
+}
+
+impl Reply {
+    /// `None` unless the mail has a calendar part with a [`ReplyMethod`] and a UID.
+    pub(super) fn parse(message: &[u8]) -> Option<Self> {
+        let message = MessageParser::default().parse(message)?;
+        let mut calendars =
+            message.parts.iter().filter_map(calendar_text).flat_map(ical::components_of);
+        let (method, calendar) =
+            calendars.find_map(|calendar| Some((method_of(&calendar)?, calendar)))?;
+
+        let uid = unescape(calendar.components.iter().find_map(|part| value(part, "UID"))?);
+        let sender = message.from().and_then(|from| from.first()?.address());
+        let text = message.body_text(0).unwrap_or_default().into_owned();
+        Some(Self { uid, method, text, sender: key(sender.unwrap_or_default()), calendar })
+    }
+
+    /// Applies the responses that count, and records them in the receipt. Returns false if the
+    /// message is only from people who were not invited.
+    pub(super) fn apply(
+        &self,
+        event: &mut Object,
+        receipt: &mut Receipt,
+        context: &Context,
+    ) -> bool {
+        let schedules = Content::of(event).schedules();
+        let mut is_from_guest = false;
+        for response in self.responses(event) {
+            let key = key(&response.address);
+            let invitation = [response.scope.as_str(), SERIES]
+                .into_iter()
+                .find_map(|scope| receipt.invitation(scope, &key));
+            let is_member = || context.is_list && self.is_from_list_member(&key, event, receipt);
+            let sent = match invitation {
+                Some(invitation) => invitation.sequence,
+                None if is_member() => receipt.sequence,
+                None => continue,
+            };
+            is_from_guest = true;
+
+            if response.is_for_other_times(receipt, &schedules, sent) {
+                tracing::debug!(target: LOG_TARGET,event = self.uid, "ignoring a reply to an earlier schedule");
+                continue;
+            }
+            if !response.is_new(receipt, context.is_read) {
+                continue;
+            }
+            let is_applied = response.write(event, context.is_list);
+            if !is_applied {
+                continue;
+            }
+
+            if self.has_comment() {
+                tracing::warn!(target: LOG_TARGET,event = self.uid, "the comment on a response is not stored");
+            }
+            if !context.is_list && response.status != "needs-action" {
+                receipt.answered.insert((response.scope.clone(), key.clone()));
+            }
+            receipt.replies.entry(key).or_default().insert(response.scope, response.stamp);
+        }
+        is_from_guest
+    }
+
+    fn has_comment(&self) -> bool {
+        self.calendar.components.iter().any(|part| {
+            value(part, "COMMENT").is_some_and(|text| !unescape(text).trim().is_empty())
+                || part.lines_of("ATTENDEE").any(|line| line.param("X-RESPONSE-COMMENT").is_some())
+        })
+    }
+
+    /// A list's members are unknown, so anyone in its domain may respond for their own address.
+    pub(super) fn is_from_list_member(&self, key: &str, event: &Object, receipt: &Receipt) -> bool {
+        let domain = |address: &str| address.rsplit_once('@').map(|(_, domain)| domain.to_owned());
+        let mut lists = receipt.invited.get(SERIES).into_iter().flat_map(BTreeMap::keys);
+        key == self.sender
+            && Privacy::of(event) == Privacy::Public
+            && lists.any(|list| domain(list) == domain(key))
+    }
+
+    fn responses(&self, event: &Object) -> Vec<Response> {
+        let ids = ical::recurrence_ids(event, &self.calendar);
+        let parts = self.calendar.components.iter().zip(ids);
+        let is_same_event =
+            |part: &Component| value(part, "UID").is_some_and(|uid| unescape(uid) == self.uid);
+
+        let mut responses = Vec::new();
+        for (part, id) in parts.filter(|(part, _)| is_same_event(part)) {
+            // An unreadable recurrence ID must not count as the series.
+            if id.is_none() && part.line("RECURRENCE-ID").is_some() {
+                continue;
+            }
+            let scope = id.unwrap_or_default();
+            let sequence = value(part, "SEQUENCE").and_then(|text| text.parse().ok()).unwrap_or(0);
+            let stamp = value(part, "DTSTAMP").and_then(unix_time).unwrap_or(0);
+
+            // Some apps repeat the other attendees, with outdated statuses.
+            let is_sender = |line: &Line| key(&line.value) == self.sender;
+            let names_sender = part.lines_of("ATTENDEE").any(is_sender);
+            let lines = part.lines_of("ATTENDEE").filter(|line| !names_sender || is_sender(line));
+            responses.extend(lines.filter_map(|line| {
+                let status = line.param("PARTSTAT")?.to_ascii_lowercase();
+                STATUSES.contains(&status.as_str()).then(|| Response {
+                    address: without_mailto(&line.value).to_owned(),
+                    name: line.param("CN").map(str::to_owned),
+                    status,
+                    scope: scope.clone(),
+                    sequence,
+                    stamp,
+                })
+            }));
+        }
+        responses.truncate(RESPONSES_MAX);
+        responses
+    }
+}
+
+impl Response {
+    /// Whether the attendee answered other times than the event's current `schedules`. `sent` is the `SEQUENCE` of their last
+    /// invitation.
+    ///
+    /// For example, Ann accepts 9:00, and her reply arrives after the meeting has moved to 10:00. It must not count as accepting
+    /// 10:00. A `schedules` entry is a digest of one scope's times.
+    fn is_for_other_times(
+        &self,
+        receipt: &Receipt,
+        schedules: &BTreeMap<String, String>,
+        sent: i64,
+    ) -> bool {
+        // A receipt of Fasti 0.1 does not say which message changed the times.
+        if receipt.schedules.is_empty() {
+            return self.sequence < sent;
+        }
+
+        [SERIES, self.scope.as_str()].into_iter().any(|scope| {
+            let current = schedules.get(scope).map_or("", String::as_str);
+            match receipt.schedules.get(scope) {
+                Some(mailed) => {
+                    let has_moved_since_mail = mailed.digest != current;
+                    let answers_older_mail = self.sequence < mailed.since.min(sent);
+                    has_moved_since_mail || answers_older_mail
+                }
+                // The occurrence has gained times of its own, which no mail has announced yet.
+                None => !current.is_empty(),
+            }
+        })
+    }
+
+    /// Replies can arrive out of order, and read messages are examined again after a restart.
+    fn is_new(&self, receipt: &Receipt, is_read: bool) -> bool {
+        let last = receipt.replies.get(&key(&self.address)).and_then(|all| all.get(&self.scope));
+        if !is_read {
+            // Two replies within one second have the same stamp, and the later message counts.
+            return last.is_none_or(|last| self.stamp >= *last);
+        }
+
+        // A read message with the last stamp was applied before. Fasti 0.1 may also have applied it without a record.
+        let may_be_unrecorded = self.stamp < receipt.unrecorded_until;
+        !may_be_unrecorded && last.is_none_or(|last| self.stamp > *last)
+    }
+
+    /// Returns false if the event has no such occurrence, or no such guest and `may_add` is not set.
+    fn write(&self, event: &mut Object, may_add: bool) -> bool {
+        if self.scope != SERIES && !has_occurrence(event, &self.scope) {
+            return false;
+        }
+        match guests_at(event, &self.scope).get(&key(&self.address)) {
+            Some(guest) => self.set(event, &[&guest.id, STATUS], json!(self.status)),
+            None if may_add => {
+                let uri = format!("mailto:{}", self.address);
+                let mut participant = json!({
+                    "@type": "Participant",
+                    "sendTo": { "imip": uri },
+                    "roles": { "attendee": true },
+                    // The list already gets every update.
+                    "scheduleAgent": "none",
+                    STATUS: self.status,
+                });
+                if let Some(name) = &self.name {
+                    participant["name"] = json!(name);
+                }
+                self.set(event, &[&ical::participant_id(&uri)], participant);
+            }
+            None => return false,
+        }
+        true
+    }
+
+    /// Sets a value under `participants`, in the series or in the occurrence's patch.
+    fn set(&self, event: &mut Object, path: &[&str], value: Value) {
+        if self.scope == SERIES {
+            set_at(event.entry(PARTICIPANTS).or_insert(Value::Null), path, value);
+            return;
+        }
+
+        // The paths of a patch must not overlap, and each needs its parent in the series. If the patch already sets
+        // `participants/ann`, her status goes inside that value. Otherwise it gets `participants/ann/participationStatus`.
+        let has_participants = event.contains_key(PARTICIPANTS);
+        let patch = patch_mut(event, &self.scope);
+        let existing =
+            (0..path.len()).find(|length| patch.get(pointer(&path[..*length])).is_some());
+        let length = existing.unwrap_or(if has_participants { path.len() } else { 0 });
+        let (outer, inner) = path.split_at(length);
+        set_at(&mut patch[pointer(outer)], inner, value);
+    }
+}
+
+/// Parses a mail message and applies it to an event. Returns `None` if it is not an iMIP reply.
+#[cfg(feature = "fuzzing")]
+pub fn apply_mail_reply(
+    event: &Object,
+    message: &[u8],
+    invited: &std::collections::BTreeSet<String>,
+) -> Option<Object> {
+    let mut receipt = Receipt::default();
+    let invited = invited.iter().map(|address| (key(address), Default::default()));
+    receipt.invited.insert(SERIES.into(), invited.collect());
+    let mut event = event.clone();
+    let context = Context { is_list: false, is_read: false };
+    let reply = Reply::parse(message).filter(|reply| reply.method == ReplyMethod::Reply)?;
+    reply.apply(&mut event, &mut receipt, &context);
+    Some(event)
+}
+
+/// The content of a MIME part, if it is iCalendar.
+fn calendar_text<'a>(part: &'a MessagePart<'_>) -> Option<&'a [u8]> {
+    let kind = part.content_type()?;
+    let kind = format!("{}/{}", kind.ctype(), kind.subtype()?).to_ascii_lowercase();
+    if !matches!(kind.as_str(), "text/calendar" | "application/ics") {
+        return None;
+    }
+    match &part.body {
+        PartType::Text(text) => Some(text.as_bytes()),
+        PartType::Binary(bytes) | PartType::InlineBinary(bytes) => Some(bytes),
+        _ => None,
+    }
+}
+
+fn method_of(calendar: &Component) -> Option<ReplyMethod> {
+    match value(calendar, "METHOD")?.to_ascii_uppercase().as_str() {
+        "REPLY" => Some(ReplyMethod::Reply),
+        "COUNTER" => Some(ReplyMethod::Counter),
+        "REFRESH" => Some(ReplyMethod::Refresh),
+        _ => None,
+    }
+}
+
+/// The key in a patch for a path under `participants`, escaped as a JSON Pointer.
+fn pointer(path: &[&str]) -> String {
+    let escaped = path.iter().map(|key| key.replace('~', "~0").replace('/', "~1"));
+    [PARTICIPANTS.to_owned()].into_iter().chain(escaped).collect::<Vec<_>>().join("/")
+}
+
+/// Sets a nested value, and creates the objects above it.
+fn set_at(root: &mut Value, path: &[&str], value: Value) {
+    let target = path.iter().fold(root, |parent, key| &mut object_at(parent)[*key]);
+    *target = value;
+}
+
+/// Whether the event has an occurrence with this recurrence ID. An override for any other ID would add one.
+fn has_occurrence(event: &Object, id: &str) -> bool {
+    if let Some(patch) = event.get(OVERRIDES).and_then(|all| all.get(id)?.as_object()) {
+        return !is_excluded(patch);
+    }
+    let search = || {
+        let local = id.parse::<DateTime>().ok()?;
+        let day = SignedDuration::from_hours(24);
+        let time = TimeZone::UTC.to_timestamp(local).ok()?;
+        let range = time.checked_sub(day).ok()?..time.checked_add(day).ok()?;
+        let series = Series::new(Arc::new(event.clone())).ok().filter(Series::is_recurring)?;
+        let nearby = series.occurrences(range, &Zone::utc(), NEARBY_MAX).occurrences;
+        Some(nearby.iter().any(|occurrence| occurrence.recurrence_id == local))
+    };
+    search().unwrap_or(false)
+}
+
+fn value<'a>(component: &'a Component, name: &str) -> Option<&'a str> {
+    component.line(name).map(|line| line.value.trim())
+}
+
+fn unix_time(text: &str) -> Option<i64> {
+    let time = DateTime::strptime("%Y%m%dT%H%M%S", text.trim_end_matches(['Z', 'z'])).ok()?;
+    Some(TimeZone::UTC.to_timestamp(time).ok()?.as_second())
+}
+
+/// A UID is a TEXT value without line breaks (RFC 5545, section 3.3.11).
+pub(super) fn unescape(text: &str) -> String {
+    let parts = text.split("\\\\").map(|part| part.replace("\\,", ",").replace("\\;", ";"));
+    parts.collect::<Vec<_>>().join("\\")
+}

@@ -1,0 +1,29 @@
+//! Messages to the core: outcomes of attempts, and edits that were made in external systems.
+
+use fasti_core::Reply;
+use fasti_core::command::{
+    ImportCopy, ImportEdit, SaveMailReceipt, SaveRefreshToken, SaveSyncToken,
+};
+use fasti_core::outbox::Tried;
+use tokio::sync::oneshot;
+
+/// A message from a `Deliverer` to the core.
+///
+/// If a variant has a channel, send the core's reply on it once the request is durable.
+#[derive(Debug)]
+pub enum Report {
+    /// The outcome of an attempt.
+    Tried(Tried),
+    /// An external system's version of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit).
+    Read(ImportEdit, oneshot::Sender<Reply>),
+    /// A change in a synced calendar. Sent only by a deliverer from
+    /// `Deliverer::with_observations`.
+    Observed(Box<ImportCopy>, oneshot::Sender<Reply>),
+    /// A synced calendar's sync token to store. Sent only by a deliverer from
+    /// `Deliverer::with_observations`.
+    Synced(SaveSyncToken, oneshot::Sender<Reply>),
+    /// A new OAuth refresh token to store.
+    Rotated(SaveRefreshToken, oneshot::Sender<Reply>),
+    /// The progress of an incomplete mail delivery, to store for its retry.
+    Mailing(SaveMailReceipt, oneshot::Sender<Reply>),
+}
