@@ -133,6 +133,13 @@ fn a_room_is_booked_for_its_own_day() {
 }
 
 #[test]
+#[ignore = "needs Node.js, Chromium and the build without add-ons: .ci/center has them"]
+fn the_center_build_hides_the_add_ons() {
+    let cluster = Cluster::of(&crate::compatibility::center_build::center(), &["Core"]).unwrap();
+    run_against(&mut tests("center"), &cluster.nodes);
+}
+
+#[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn an_integration_lists_its_attempts() {
     tell("chromium", "attempts", &["Core"]);

@@ -17,7 +17,9 @@ use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, V
 use fasti_core::{CommandError, Disk};
 use tokio::task::JoinSet;
 
-pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME, Rest, json_page};
+#[cfg(feature = "add-ons")]
+pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME};
+pub(crate) use self::stream::{Rest, json_page};
 use crate::handle::Handle;
 use crate::readers::Pool;
 use crate::services::Storage;

@@ -20,6 +20,7 @@
 //! | `server`, `routes` | Connection limits, routing, and each route's required permissions |
 //! | `guard`, `access` | Authentication, cross-origin checks, users, sessions and feeds |
 //! | `v1`, `caldav`, `page` | The JSON API, CalDAV and the web UI |
+//! | `absent` | Without the feature `add-ons`, the errors that replace CalDAV, imports and the export |
 //! | `demo` | The controls that only the nodes of `fasti demo` have |
 //! | `http`, `listing`, `openapi` | Errors, preconditions, long responses and the OpenAPI description |
 //! | `client`, `handle`, `readers`, `state` | Access to the node |
@@ -34,7 +35,15 @@
 //! | [`services`] | The traits that the node implements, one per job |
 //! | `compat` | The combined trait of release 0.1 |
 
+#![cfg_attr(
+    not(feature = "add-ons"),
+    allow(dead_code, reason = "helpers that only the add-ons call")
+)]
+
+#[cfg(not(feature = "add-ons"))]
+mod absent;
 mod access;
+#[cfg(feature = "add-ons")]
 mod caldav;
 mod client;
 mod compat;

@@ -81,8 +81,9 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// All files, prepared at the first request.
-static PAGE: LazyLock<io::Result<Vec<Prepared>>> =
-    LazyLock::new(|| files().map(|file| Prepared::new(file, with_versions(file))).collect());
+static PAGE: LazyLock<io::Result<Vec<Prepared>>> = LazyLock::new(|| {
+    files().map(|file| Prepared::new(file, with_build_mark(file, with_versions(file)))).collect()
+});
 
 fn files() -> impl Iterator<Item = File> {
     [INDEX].into_iter().chain(ASSETS).chain(LAZY)
@@ -96,6 +97,15 @@ fn with_versions(file: File) -> Vec<u8> {
         text = text.replace(&format!("{prefix}{name}"), &format!("{prefix}{name}?v={}", *VERSION));
     }
     text.into_bytes()
+}
+
+/// Marks the page in a build without the add-ons, so that the web UI hides them.
+fn with_build_mark(file: File, bytes: Vec<u8>) -> Vec<u8> {
+    if cfg!(feature = "add-ons") || file.name != INDEX.name {
+        return bytes;
+    }
+    let marked_head = r#"<head><meta name="fasti-add-ons" content="none" />"#;
+    String::from_utf8_lossy(&bytes).replacen("<head>", marked_head, 1).into_bytes()
 }
 
 impl Prepared {

@@ -3,14 +3,16 @@
 //! Both the server's [`router`] and the OpenAPI description are built from the table. CalDAV, the web UI's files and the
 //! demo's controls are not in the description, so the router adds them separately.
 
+#[cfg(feature = "add-ons")]
+mod calendar_apps;
+
 use std::sync::LazyLock;
 
 use axum::Router;
-use axum::extract::{Request, State};
 use axum::http::{StatusCode, Uri, header};
-use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodRouter, any, get};
+use axum::routing::{MethodRouter, get};
 use fasti_core::UserRole;
 use fasti_core::command::Object;
 
@@ -25,13 +27,14 @@ use crate::state::ServerState;
 use crate::v1::{attempts, automerge, documents, drafts, duties, people, policy_spans, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
-    events, export, faults, feeds, idempotency, import, level, login, me, members, offices,
-    passwords, peer_addresses, person_erasures, policies, privacy, probes, publish, records,
-    report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo,
-    users,
+    events, faults, feeds, idempotency, level, login, me, members, offices, passwords,
+    peer_addresses, person_erasures, policies, privacy, probes, publish, records, report,
+    retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo, users,
 };
 use crate::v1::{compare, credentials, hand_over, merge, plans, tickets};
-use crate::{caldav, demo, openapi, page};
+#[cfg(feature = "add-ons")]
+use crate::{caldav, v1::export, v1::import};
+use crate::{demo, openapi, page};
 
 /// The OpenAPI 3.1 description that every node serves at `/v1/openapi.json`.
 ///
@@ -57,9 +60,9 @@ const OPERATOR: Option<UserRole> = Some(UserRole::Operator);
 ///
 /// It defines two lists in the same order. They are separate so that the unit tests need no code for the handlers.
 macro_rules! routes {
-    ($($role:ident $method:ident $path:literal $module:ident::{$handler:ident, $doc:ident};)*) => {
+    ($($(#[$condition:meta])? $role:ident $method:ident $path:literal $module:ident::{$handler:ident, $doc:ident};)*) => {
         fn declared_endpoints() -> Vec<Endpoint> {
-            vec![$(Endpoint {
+            vec![$($(#[$condition])? Endpoint {
                 method: stringify!($method).to_uppercase(),
                 path: $path,
                 role: $role,
@@ -69,7 +72,7 @@ macro_rules! routes {
         }
 
         fn handlers() -> Vec<MethodRouter<ServerState>> {
-            vec![$(axum::routing::$method($module::$handler)),*]
+            vec![$($(#[$condition])? axum::routing::$method($module::$handler)),*]
         }
     };
 }
@@ -90,11 +93,17 @@ routes! {
 
     EDITOR   post   "/v1/publish"                      publish::{publish, PUBLISH};
     ANYONE   options "/v1/publish"                     publish::{handshake, HANDSHAKE};
+    #[cfg(feature = "add-ons")]
     EDITOR   post   "/v1/import/events"                import::{events, EVENTS};
+    #[cfg(feature = "add-ons")]
     EDITOR   post   "/v1/import/policies"              import::{policies, POLICIES};
+    #[cfg(feature = "add-ons")]
     EDITOR   post   "/v1/import/items"                 import::{items, ITEMS};
+    #[cfg(feature = "add-ons")]
     EDITOR   get    "/v1/import/source"                import::{source, SOURCE};
+    #[cfg(feature = "add-ons")]
     EDITOR   post   "/v1/import/finish"                import::{finish, FINISH};
+    #[cfg(feature = "add-ons")]
     READER   get    "/v1/export/policies"              export::{policies, POLICIES};
     READER   get    "/v1/events"                       events::{list, LIST};
     STAFF    post   "/v1/events"                       events::{create, CREATE};
@@ -162,6 +171,7 @@ routes! {
     STAFF    delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};
 
     READER   get    "/v1/people"                       people::{list, LIST};
+    #[cfg(feature = "add-ons")]
     READER   get    "/v1/people/busy"                  caldav::{free_busy, FREE_BUSY};
     READER   get    "/v1/me"                           me::{read, READ};
     READER   patch  "/v1/me"                           me::{edit, EDIT};
@@ -275,16 +285,6 @@ impl Output for Description {
     }
 }
 
-/// Middleware that admits a calendar app whose user has the role that the request's method requires.
-async fn require_for_apps(
-    State(app): State<ServerState>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let role = caldav::role_for(request.method());
-    caldav::as_webdav_error(role, auth::pass(&app, role, &[], request, next).await)
-}
-
 /// Empty on an ordinary node. The controls use the token of every node of the demo, so they are for operators.
 fn demo_routes(app: &ServerState) -> Router<ServerState> {
     let Some(controls) = app.node.services().demo.clone() else { return Router::new() };
@@ -297,23 +297,16 @@ fn demo_routes(app: &ServerState) -> Router<ServerState> {
 
 /// All routes, with their middleware. Here and below, a later layer wraps the earlier ones, and so sees a request first.
 pub(crate) fn router(app: ServerState) -> Router {
-    // On `/`, a browser's GET loads the web UI, and other methods are a calendar app's discovery.
-    let discovery_at_root = any(caldav::elsewhere)
-        .layer(from_fn_with_state(app.clone(), require_for_apps))
-        .layer(from_fn(caldav::introduce))
-        .with_state(app.clone());
+    #[cfg(feature = "add-ons")]
+    let add_on_routes = calendar_apps::routes(&app);
+    #[cfg(not(feature = "add-ons"))]
+    let add_on_routes = crate::absent::routes().route("/", get(page::index));
 
     api_routes(&app)
         .merge(demo_routes(&app))
-        .merge(caldav_routes(&app, &["/dav", "/dav/", "/dav/{*path}"], || any(caldav::serve)))
-        // iOS sends discovery requests here, regardless of the configured URL.
-        .merge(caldav_routes(&app, &["/principals", "/principals/"], || any(caldav::elsewhere)))
-        // Apps that know only the host name start here (RFC 6764, section 5), before they log in.
-        .route("/.well-known/caldav", any(caldav::well_known))
-        .route("/.well-known/caldav/", any(caldav::well_known))
+        .merge(add_on_routes)
         // The web UI's files need no credentials, because it gets all calendar data from the API.
         .route("/assets/{name}", get(page::asset))
-        .route("/", get(page::index).fallback_service(discovery_at_root))
         .fallback(unknown_path)
         .method_not_allowed_fallback(method_not_allowed)
         .layer(from_fn(attachments::omit_on_request))
@@ -359,22 +352,6 @@ fn with_middleware(
     let Some(role) = endpoint.role else { return handler };
     let scopes = scopes::of_route(&endpoint.method, path);
     handler.route_layer(from_fn_with_state((app.clone(), role, scopes), auth::require))
-}
-
-/// Serves calendar apps at these paths.
-fn caldav_routes(
-    app: &ServerState,
-    paths: &[&str],
-    handler: fn() -> MethodRouter<ServerState>,
-) -> Router<ServerState> {
-    let mut router = Router::new();
-    for path in paths {
-        router = router.route(path, handler());
-    }
-    router
-        .route_layer(from_fn_with_state(dry_run::Rule::undescribed(), dry_run::guard))
-        .route_layer(from_fn_with_state(app.clone(), require_for_apps))
-        .route_layer(from_fn(caldav::introduce))
 }
 
 async fn unknown_path(uri: Uri) -> Problem {

@@ -28,11 +28,13 @@ pub(crate) mod duties;
 pub(crate) mod effects;
 pub(crate) mod erasures;
 pub(crate) mod events;
+#[cfg(feature = "add-ons")]
 pub(crate) mod export;
 pub(crate) mod faults;
 pub(crate) mod feeds;
 pub(crate) mod hand_over;
 pub(crate) mod idempotency;
+#[cfg(feature = "add-ons")]
 pub(crate) mod import;
 pub(crate) mod level;
 pub(crate) mod login;

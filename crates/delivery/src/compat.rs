@@ -10,7 +10,9 @@ use fasti_outbound::report::Report;
 use fasti_proxy::Proxy;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::deliverer::{Deliverer, Notified};
+#[cfg(feature = "add-ons")]
+use crate::add_ons::Notified;
+use crate::deliverer::Deliverer;
 
 impl Deliverer {
     /// Like [`Deliverer::with_observations`], but changes in synced calendars arrive as [`Report::Read`]. They then cannot
@@ -72,6 +74,7 @@ fn as_released(report: Report) -> Report {
     Report::Read((*copy).into(), sender)
 }
 
+#[cfg(feature = "add-ons")]
 impl Notified {
     /// Like [`Notified::send`], with the error as text.
     ///

@@ -6,13 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use fasti_calendar::Zone;
-use fasti_connectors::Importer;
 use fasti_core::Disk;
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{
     Attempt, AttemptRecord, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried,
 };
-use fasti_mail::Mail;
 use fasti_outbound::attempt_log::AttemptLog;
 use fasti_outbound::error::{CalendarError, DeliveryError};
 use fasti_outbound::oauth::RefreshTokens;
@@ -27,6 +25,8 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tracing::Instrument as _;
 
+#[cfg(feature = "add-ons")]
+use crate::add_ons::{AddOn, Notified};
 use crate::system::{System, shown_in};
 
 /// Runs delivery attempts and imports, and sends their results as [`Report`]s. Clones are cheap and share connections.
@@ -55,6 +55,15 @@ struct CachedSystem {
 }
 
 impl CachedSystem {
+    /// `None` for other connectors, and for a paused subscription, which has no importer.
+    #[cfg(feature = "add-ons")]
+    fn active_add_on(&self) -> Option<&AddOn> {
+        match &*self.system {
+            System::AddOn(add_on) if self.importer.is_some() => Some(add_on),
+            _ => None,
+        }
+    }
+
     fn stop_import(&mut self) {
         if let Some(task) = self.importer.take() {
             task.abort();
@@ -65,38 +74,6 @@ impl CachedSystem {
 impl Drop for CachedSystem {
     fn drop(&mut self) {
         self.stop_import();
-    }
-}
-
-/// A sender of email notices about items that await a decision. Get one from [`Deliverer::notified`] or
-/// [`Deliverer::user_notices`].
-pub struct Notified {
-    /// The mail subscription that sends the notices.
-    pub system: SubscriptionId,
-    mail: Arc<Mail>,
-    /// A user's address, instead of the subscription's `notices`.
-    address: Option<String>,
-}
-
-impl Notified {
-    /// Whether the recipients get a daily digest instead of immediate notices.
-    pub fn is_daily(&self) -> bool {
-        self.mail.notifies_daily()
-    }
-
-    /// Returns a sender that mails `address` instead of the recipients in the subscription's `notices` option.
-    #[must_use]
-    pub fn to(&self, address: String) -> Self {
-        Self { system: self.system, mail: Arc::clone(&self.mail), address: Some(address) }
-    }
-
-    /// Sends a notice to the recipients.
-    ///
-    /// # Errors
-    /// If the mail server accepts the notice for no recipient. A partial failure is not an error, because a retry would
-    /// repeat the notice for the other recipients.
-    pub async fn send(&self, subject: &str, text: String) -> Result<(), DeliveryError> {
-        self.mail.notify(self.address.as_deref(), subject, text).await
     }
 }
 
@@ -211,7 +188,7 @@ impl Deliverer {
         deliveries: mpsc::Receiver<Vec<Delivery>>,
     ) -> Result<SyncPreview, DeliveryError> {
         match self.open(target)? {
-            System::Calendar(mirror) => mirror.preview(deliveries).await,
+            System::AddOn(add_on) => add_on.preview_sync(deliveries).await,
             _ => Err(CalendarError::NoPreview.into()),
         }
     }
@@ -229,9 +206,8 @@ impl Deliverer {
         accept: Option<bool>,
     ) -> Result<Vec<String>, DeliveryError> {
         let system = self.system(&subscription)?;
-        let System::Calendar(mirror) = &*system else { return Ok(Vec::new()) };
-        let importer = Importer::new(Arc::clone(mirror), subscription, self.0.reports.clone());
-        importer.resolve_held(accept).await
+        let System::AddOn(add_on) = &*system else { return Ok(Vec::new()) };
+        add_on.resolve_held(subscription, &self.0.reports, accept).await
     }
 
     /// Replaces the list of subscriptions. Starts imports for active ones, stops imports for paused ones, and drops the
@@ -259,30 +235,22 @@ impl Deliverer {
     }
 
     /// A sender for each active mail subscription that sends notices about pending decisions.
+    #[cfg(feature = "add-ons")]
     pub fn notified(&self) -> Vec<Notified> {
-        let mut all = Vec::new();
-        for (id, known) in &*self.systems() {
-            // A paused subscription has no importer.
-            let is_active = known.importer.is_some();
-            if let System::Mail(mail) = &*known.system
-                && is_active
-                && mail.notifies_of_decisions()
-            {
-                all.push(Notified { system: *id, mail: Arc::clone(mail), address: None });
-            }
-        }
-        all
+        let systems = self.systems();
+        let senders = systems
+            .iter()
+            .filter_map(|(id, known)| Notified::of_decisions(*id, known.active_add_on()?));
+        senders.collect()
     }
 
     /// A sender for the first active mail subscription with the option `duties`. Set its recipient with
     /// [`Notified::to`].
+    #[cfg(feature = "add-ons")]
     pub fn user_notices(&self) -> Option<Notified> {
-        self.systems().iter().find_map(|(id, known)| match &*known.system {
-            System::Mail(mail) if known.importer.is_some() && mail.notifies_users() => {
-                Some(Notified { system: *id, mail: Arc::clone(mail), address: None })
-            }
-            _ => None,
-        })
+        self.systems()
+            .iter()
+            .find_map(|(id, known)| Notified::of_duties(*id, known.active_add_on()?))
     }
 
     /// The current error in importing from a subscription's system, if any. For email, this can also be a warning about

@@ -14,6 +14,7 @@
 //! | `deliverer` | Runs each attempt in its own task |
 //! | `system` | Selects a target's connector |
 //! | `webhook`, `brokers`, `folder` | Connectors that turn an attempt into a confirmation or an error |
+//! | `add_ons` | Mail, synced calendars and feeds, which need the default feature `add-ons` |
 //! | `compat` | Wrappers for released items |
 //!
 //! Mail is in `fasti-mail`, and synced calendars and feeds are in `fasti-connectors`. All connectors share the HTTP
@@ -21,6 +22,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod add_ons;
 mod brokers;
 mod compat;
 mod deliverer;
@@ -28,10 +30,12 @@ mod folder;
 mod system;
 mod webhook;
 
-pub use deliverer::{Deliverer, Notified};
-#[cfg(feature = "fuzzing")]
+#[cfg(feature = "add-ons")]
+pub use add_ons::Notified;
+#[cfg(all(feature = "add-ons", feature = "fuzzing"))]
 #[doc(hidden)]
-pub use fasti_mail::apply_mail_reply;
+pub use add_ons::apply_mail_reply;
+pub use deliverer::Deliverer;
 pub use fasti_outbound::error;
 pub use fasti_outbound::error::{DeliveryError, Retry};
 pub use fasti_outbound::http::Http;

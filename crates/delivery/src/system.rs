@@ -1,13 +1,10 @@
 //! Dispatches each operation to the connector for a target's kind. A *target* is a subscription's URL and options.
 
-use std::pin::Pin;
 use std::sync::Arc;
 
 use fasti_calendar::Zone;
-use fasti_connectors::{Follower, Importer, Mirror, Published};
 use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
 use fasti_core::{Disk, Memory};
-use fasti_mail::{Mail, Replies};
 use fasti_outbound::address::check_password;
 use fasti_outbound::envelope;
 use fasti_outbound::error::DeliveryError;
@@ -17,21 +14,21 @@ use fasti_outbound::reach::Reach;
 use fasti_outbound::report::Report;
 use fasti_outbound::target::{TargetError, common_options, example};
 use fasti_proxy::Proxy;
+use futures::future::BoxFuture;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
+use crate::add_ons::{self, AddOn};
 use crate::brokers::{self, Broker};
 use crate::folder::{self, Folder};
 use crate::webhook::Webhook;
 
 /// The connector for one external system, with its open connections.
 pub(crate) enum System {
-    Calendar(Arc<Mirror>),
-    Mail(Arc<Mail>),
-    Published(Arc<Published>),
     Webhook(Box<Webhook>),
     Broker(Box<dyn Broker>),
     Folder(Folder),
+    AddOn(AddOn),
 }
 
 impl System {
@@ -44,10 +41,6 @@ impl System {
         refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
         match target.kind() {
-            Some(Kind::Feed) => {
-                let feed = Published::new(target, reach, proxy, Arc::clone(disk))?;
-                Ok(Self::Published(Arc::new(feed)))
-            }
             Some(Kind::Webhook) => {
                 let webhook = Webhook::new(target, reach, proxy, refresh_tokens)?;
                 Ok(Self::Webhook(Box::new(webhook)))
@@ -55,20 +48,8 @@ impl System {
             Some(Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
                 brokers::open(target, reach).map(Self::Broker)
             }
-            Some(Kind::CalDav | Kind::Google | Kind::Microsoft) => {
-                let mirror = fasti_connectors::open(
-                    target,
-                    office_zone,
-                    reach,
-                    proxy,
-                    disk,
-                    refresh_tokens,
-                )?;
-                Ok(Self::Calendar(Arc::new(mirror)))
-            }
-            Some(Kind::Mail) => {
-                let mail = Mail::new(target, reach, proxy, Arc::clone(disk), refresh_tokens)?;
-                Ok(Self::Mail(Arc::new(mail)))
+            Some(Kind::CalDav | Kind::Google | Kind::Microsoft | Kind::Feed | Kind::Mail) => {
+                AddOn::new(target, office_zone, reach, proxy, disk, refresh_tokens).map(Self::AddOn)
             }
             Some(Kind::Directory) => Folder::new(target, reach).map(Self::Folder),
             None => Err(TargetError::url(format!(
@@ -95,10 +76,7 @@ impl System {
         match self {
             Self::Webhook(webhook) => webhook.deliver(attempt).await,
             Self::Broker(broker) => broker.deliver(attempt).await.map(|()| Confirmation::default()),
-            Self::Calendar(mirror) => mirror.deliver(attempt).await,
-            Self::Mail(mail) => mail.deliver(attempt, reports).await,
-            // A feed gets no deliveries.
-            Self::Published(_) => Ok(Confirmation { is_skipped: true, ..Confirmation::default() }),
+            Self::AddOn(add_on) => add_on.deliver(attempt, reports).await,
             Self::Folder(folder) => folder.deliver(attempt).await,
         }
     }
@@ -107,9 +85,7 @@ impl System {
         match self {
             Self::Webhook(webhook) => webhook.test(subscription).await,
             Self::Broker(broker) => broker.test().await,
-            Self::Calendar(mirror) => mirror.test(subscription.id).await,
-            Self::Mail(mail) => mail.test().await,
-            Self::Published(feed) => feed.test().await,
+            Self::AddOn(add_on) => add_on.test(subscription).await,
             Self::Folder(folder) => folder.test().await,
         }
     }
@@ -123,8 +99,8 @@ impl System {
         let is_reachable = result.is_ok();
         let mut steps =
             vec![("it is reachable and accepts this node's credentials".to_owned(), result)];
-        if is_reachable && let Self::Calendar(mirror) = self {
-            steps.extend(mirror.check().await);
+        if is_reachable && let Self::AddOn(add_on) = self {
+            steps.extend(add_on.check().await);
         }
         steps
     }
@@ -134,20 +110,9 @@ impl System {
         &self,
         subscription: &Arc<Subscription>,
         reports: &mpsc::UnboundedSender<Report>,
-    ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-        let subscription = Arc::clone(subscription);
-        let reports = reports.clone();
+    ) -> Option<BoxFuture<'static, ()>> {
         match self {
-            Self::Calendar(mirror) if !mirror.is_read() => None,
-            Self::Calendar(mirror) => {
-                Some(Box::pin(Importer::new(Arc::clone(mirror), subscription, reports).run()))
-            }
-            Self::Mail(mail) => {
-                Some(Box::pin(Replies::new(Arc::clone(mail), subscription, reports).run()))
-            }
-            Self::Published(feed) => {
-                Some(Box::pin(Follower::new(Arc::clone(feed), subscription, reports).run()))
-            }
+            Self::AddOn(add_on) => add_on.importer(subscription, reports),
             Self::Webhook(_) | Self::Broker(_) | Self::Folder(_) => None,
         }
     }
@@ -155,9 +120,7 @@ impl System {
     /// The current error or warning from importing or mailing.
     pub(crate) fn problem(&self) -> Option<String> {
         match self {
-            Self::Calendar(mirror) => mirror.problem(),
-            Self::Mail(mail) => mail.problem(),
-            Self::Published(feed) => feed.problem(),
+            Self::AddOn(add_on) => add_on.problem(),
             Self::Webhook(_) | Self::Broker(_) | Self::Folder(_) => None,
         }
     }
@@ -166,9 +129,7 @@ impl System {
         match self {
             Self::Webhook(webhook) => webhook.shown(),
             Self::Broker(broker) => broker.shown(),
-            Self::Calendar(mirror) => mirror.shown(),
-            Self::Mail(mail) => mail.shown(),
-            Self::Published(feed) => feed.shown(),
+            Self::AddOn(add_on) => add_on.shown(),
             Self::Folder(_) => json!({}),
         }
     }
@@ -184,6 +145,7 @@ pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
     for name in ["replies", "api"] {
         check_password(name, options[name].as_str().unwrap_or_default())?;
     }
+    add_ons::require(target)?;
     offline(target, &Zone::utc(), reach).map(drop)
 }
 
@@ -198,17 +160,10 @@ pub fn is_read_only(target: &Target) -> bool {
 /// Microsoft and Google receive JSON. If the target is a feed or no mail would be sent, it is a plain-text explanation.
 pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
     match target.kind() {
-        Some(Kind::CalDav | Kind::Google | Kind::Microsoft) => {
-            ("text/calendar", fasti_connectors::written(delivery))
+        Some(Kind::CalDav | Kind::Google | Kind::Microsoft | Kind::Mail) => {
+            add_ons::body(target, delivery)
         }
         Some(Kind::Directory) => ("text/calendar", folder::written(delivery)),
-        Some(Kind::Mail) => match offline(target, &Zone::utc(), Reach::Any) {
-            Ok(System::Mail(mail)) if let Some(calendar) = mail.preview(delivery) => {
-                ("text/calendar", calendar)
-            }
-            Ok(_) => ("text/plain", "nothing is sent for this event".into()),
-            Err(error) => ("text/plain", format!("nothing is sent: {error}")),
-        },
         Some(Kind::Webhook | Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
             (envelope::content_type(target.format()), envelope::body(target.format(), delivery))
         }

@@ -18,6 +18,11 @@
 //! The crate logs through `tracing`, with targets such as `fasti_node::runtime::engine`. The filter `fasti=info` covers
 //! all of Fasti's crates.
 
+#![cfg_attr(
+    not(feature = "add-ons"),
+    allow(dead_code, reason = "helpers that only the add-ons call")
+)]
+
 pub mod embed;
 #[doc(hidden)]
 pub mod folder;

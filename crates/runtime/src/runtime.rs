@@ -22,6 +22,7 @@ mod joins;
 mod keeper;
 mod network_file;
 mod node;
+#[cfg(feature = "add-ons")]
 mod notices;
 mod office_file;
 mod office_zone;

@@ -1,5 +1,6 @@
-//! The data, interfaces and binaries of earlier releases, and feature levels.
+//! The data, interfaces and binaries of earlier releases, feature levels, and the build without add-ons.
 
+pub(crate) mod center_build;
 pub(crate) mod compat;
 mod level_three;
 mod level_two;

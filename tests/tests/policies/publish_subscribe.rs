@@ -35,7 +35,8 @@ pub(crate) fn isolated(command: &mut Command) -> &mut Command {
 fn the_quick_start_prints_what_it_documents() {
     let (root, scratch) = (tests_dir().join(".."), tempfile::tempdir().unwrap());
     let page = fs::read_to_string(root.join("docs/quickstart.md")).unwrap();
-    let binaries = Path::new(env!("CARGO_BIN_EXE_fasti")).parent().unwrap();
+    let program = std::env::var("FASTI_INSTALLED").unwrap_or(env!("CARGO_BIN_EXE_fasti").into());
+    let binaries = Path::new(&program).parent().unwrap();
     let [log, errors] = ["output", "errors"].map(|name| scratch.path().join(name));
     let script = isolated(&mut Command::new("timeout"))
         .args(["170", "bash", "-ec", &code_blocks(&page, "sh").concat()])

@@ -2,6 +2,7 @@
 //! above. Between crates Cargo sees to that.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod center;
 mod cycles;
 mod imports;
 mod web;
@@ -136,7 +137,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("connectors", &["copy_mark resumed", "remote", "caldav cloud mirror published"]),
-    ("delivery", &["webhook brokers folder", "system", "deliverer", "compat"]),
+    ("delivery", &["add_ons webhook brokers folder", "system", "deliverer", "compat"]),
     (
         "api",
         &[
@@ -150,7 +151,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "state",
             "guard",
             "office_document",
-            "v1 caldav page openapi demo",
+            "v1 caldav absent page openapi demo",
             "routes",
             "server",
             "compat",

@@ -12,7 +12,6 @@ use axum::Extension;
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use quick_xml::escape::escape;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -241,9 +240,19 @@ impl IntoResponse for ErrorPage {
     }
 }
 
+/// Text for an HTML element or attribute.
+fn escaped(text: &str) -> String {
+    text.replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('\'', "&apos;")
+        .replace('"', "&quot;")
+        .replace('\r', "&#13;")
+}
+
 /// A problem's response, with a web page as its body.
 fn error_page(problem: Problem) -> Response {
-    let mut message = escape(problem.detail()).into_owned();
+    let mut message = escaped(problem.detail());
     if let Some(first) = message.get_mut(..1) {
         first.make_ascii_uppercase();
     }

@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use fasti_dates::DateOrder;
+#[cfg(feature = "add-ons")]
 use fasti_import::Status;
-use fasti_import::dates::DateOrder;
 
 use super::times::Zone;
 
@@ -81,8 +82,13 @@ pub struct PolicyImportArgs {
     #[arg(long, value_name = "TEXT")]
     pub id_prefix: Option<String>,
     /// Give a value in the status column a meaning: current, draft, ended or skip (repeatable)
+    #[cfg(feature = "add-ons")]
     #[arg(long, value_name = "VALUE=MEANING", value_parser = status)]
     pub status: Vec<(String, Status)>,
+    /// Accepted so that the command can say what this build lacks
+    #[cfg(not(feature = "add-ons"))]
+    #[arg(long, hide = true)]
+    status: Vec<String>,
     /// The source.
     #[command(flatten)]
     pub source: SourceArgs,
@@ -117,6 +123,7 @@ fn header_row(text: &str) -> Result<usize, &'static str> {
     number.parse().map_err(|_| "expected the number of a row, or none")
 }
 
+#[cfg(feature = "add-ons")]
 fn status(text: &str) -> Result<(String, Status), &'static str> {
     let pair = text
         .rsplit_once('=')

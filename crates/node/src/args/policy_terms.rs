@@ -2,7 +2,7 @@
 
 use clap::Args;
 use fasti_core::command::Object;
-use fasti_import::dates::Written;
+use fasti_dates::Written;
 use jiff::civil::{Date, Time};
 use serde_json::{Value, json};
 

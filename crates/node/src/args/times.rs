@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use fasti_import::dates::Written;
+use fasti_dates::Written;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::friendly::{Spacing, SpanPrinter};
 use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};

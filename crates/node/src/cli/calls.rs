@@ -1,5 +1,7 @@
 //! One file for each command. Its function runs the command and returns the text to print.
 
+#[cfg(not(feature = "add-ons"))]
+mod absent;
 pub(crate) mod agenda;
 mod attempts;
 pub(crate) mod audit;
@@ -12,6 +14,7 @@ mod documents;
 pub(crate) mod duties;
 pub(crate) mod event;
 pub(crate) mod feed;
+#[cfg(feature = "add-ons")]
 pub(crate) mod import;
 pub(crate) mod join;
 pub(crate) mod keep;

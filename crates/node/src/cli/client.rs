@@ -44,6 +44,7 @@ pub(crate) enum NotRunning {
 /// The body of an error response (RFC 9457).
 #[derive(Deserialize)]
 pub(crate) struct Problem {
+    #[cfg(feature = "add-ons")]
     pub(crate) status: Option<u16>,
     #[serde(rename = "type")]
     kind: Option<String>,

@@ -44,7 +44,7 @@ use super::search::Search;
 use super::services::{Host, NodeServices};
 use super::system_log::SystemLog;
 use super::transfers::Transfers;
-use super::{keeper, notices, preflight, successor};
+use super::{keeper, preflight, successor};
 use crate::folder::audit::AuditLog;
 use crate::folder::{self, documents, settings, startup};
 use crate::logging;
@@ -319,8 +319,14 @@ impl Parts {
             );
         }
         let http = http.as_deref();
-        let web_url = http.map(HttpServer::web_url);
-        notices::start(handle, self.deliverer.clone(), Arc::clone(store), web_url, zone.zone());
+        #[cfg(feature = "add-ons")]
+        super::notices::start(
+            handle,
+            self.deliverer.clone(),
+            Arc::clone(store),
+            http.map(HttpServer::web_url),
+            zone.zone(),
+        );
         let fingerprint = http.and_then(HttpServer::fingerprint);
         let time_zone = zone.zone().name().to_owned();
         logging::info!(

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { SyncPreview } from '../lib/answers';
   import { ask, explain, post } from '../lib/api';
+  import { hasAddOns } from '../lib/build';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { t } from './texts';
@@ -13,6 +14,7 @@
   const id = $props.id();
   /** Reading a large calendar takes longer than other requests. */
   const PREVIEW_MS = 300_000;
+  const offered: readonly Service[] = hasAddOns ? SERVICES : ['webhook'];
 
   let service = $state<Service | null>(null);
   let setup = $state(emptySetup());
@@ -77,7 +79,7 @@
 {/snippet}
 
 <div class="services" role="group" aria-label={t.systems.add}>
-  {#each SERVICES as name (name)}
+  {#each offered as name (name)}
     <button type="button" aria-pressed={name === service} disabled={isBusy} onclick={() => choose(name)}><strong>{t.setup.services[name]}</strong> <span class="quiet">{t.setup.purposes[name]}</span></button>
   {/each}
 </div>

@@ -1,6 +1,7 @@
 <!-- Calendar apps: where they find the calendar, and the passwords of one's own. -->
 <script lang="ts">
   import { ask, explain, get, post, segment } from '../lib/api';
+  import { hasAddOns } from '../lib/build';
   import { notices, undoably } from '../lib/notices.svelte';
   import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
@@ -73,12 +74,14 @@
 </script>
 
 <h1>{t.menu.apps}</h1>
-<p>{t.apps.intro}</p>
-<DeviceSetup>
-  {#if hasAppPasswords}<p>{t.password.useAppPassword}</p>
-  {:else if me}<p>{t.apps.sameAsHere} {t.password.chooseFirst} <a href={href('password')}>{t.menu.password}</a></p>
-  {:else if !login.isUser}<p>{t.apps.operators} <a href={href('users')}>{t.menu.users}</a></p>{/if}
-</DeviceSetup>
+{#if hasAddOns}
+  <p>{t.apps.intro}</p>
+  <DeviceSetup>
+    {#if hasAppPasswords}<p>{t.password.useAppPassword}</p>
+    {:else if me}<p>{t.apps.sameAsHere} {t.password.chooseFirst} <a href={href('password')}>{t.menu.password}</a></p>
+    {:else if !login.isUser}<p>{t.apps.operators} <a href={href('users')}>{t.menu.users}</a></p>{/if}
+  </DeviceSetup>
+{/if}
 {#if hasAppPasswords}
   <section class="card" aria-labelledby="new-title">
     <h2 id="new-title">{t.apps.new}</h2>
@@ -115,7 +118,7 @@
   {/if}
   {#if signedOn}<p class="quiet">{t.apps.lapse}</p>{/if}
 {/if}
-{#if me}
+{#if me && hasAddOns}
   <p><label><input type="checkbox" checked={me.sync_only_mine} onchange={({ currentTarget }) => syncOnlyMine(currentTarget)} /> {t.apps.onlyMine}</label></p>
 {/if}
 {#if login.isUser || login.isOperator}<FeedLink />{/if}

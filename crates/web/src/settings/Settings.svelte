@@ -1,5 +1,6 @@
 <!-- The entry point of the settings views, which are loaded on demand. -->
 <script lang="ts">
+  import { hasAddOns } from '../lib/build';
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -16,7 +17,7 @@
   import Tokens from './Tokens.svelte';
   import Users from './Users.svelte';
 
-  const sections = $derived([
+  const all = $derived([
     { view: 'users', Section: Users, isAllowed: login.isOperator },
     { view: 'apps', Section: Apps, isAllowed: true },
     { view: 'password', Section: Password, isAllowed: login.now?.by === 'password' },
@@ -30,6 +31,8 @@
     { view: 'health', Section: Health, isAllowed: login.isOperator },
     { view: 'start', Section: Start, isAllowed: login.isOperator },
   ] as const);
+  const ADD_ONS = ['import', 'mail'];
+  const sections = $derived(all.filter(({ view }) => hasAddOns || !ADD_ONS.includes(view)));
   const allowed = $derived(sections.filter(({ isAllowed }) => isAllowed));
   const current = $derived((route.view === 'password' ? allowed : sections).find(({ view }) => view === route.view) ?? allowed[0]!);
   /** `current` is a new object whenever the session is read again, which must not scroll the tabs. */

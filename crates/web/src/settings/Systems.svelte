@@ -1,6 +1,7 @@
 <!-- External systems: how each fares, what it waits for, and how it gets that. -->
 <script lang="ts">
   import { ask, post, segment } from '../lib/api';
+  import { hasAddOns } from '../lib/build';
   import { notices, undoably } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
@@ -11,6 +12,7 @@
   import AddIntegration from './AddIntegration.svelte';
   import Attempts from './Attempts.svelte';
   import EditIntegration from './EditIntegration.svelte';
+  import { serviceOf } from './integration';
   import Owed from './Owed.svelte';
   import Replay from './Replay.svelte';
   import { confirmRemoval } from './removal';
@@ -42,6 +44,8 @@
   }
 
   const to = (system: Subscription) => `/v1/subscriptions/${segment(system.name)}`;
+  /** Without the add-ons, the node cannot change the target of a calendar or a feed. */
+  const isEditable = (system: Subscription) => hasAddOns || [null, 'webhook'].includes(serviceOf(system));
   const isOff = ({ state }: Subscription) => state === 'paused' || state === 'gone';
 
   /** Whatever it waits for is tried at once when it is told not to pause. */
@@ -92,7 +96,7 @@
     {#if system.problem}<p class="url">{system.problem}</p>{/if}
     {#if login.isOperator}
       <div class="buttons">
-        <button type="button" class="small" onclick={() => (edited = system)}>{t.event.edit}</button>
+        {#if isEditable(system)}<button type="button" class="small" onclick={() => (edited = system)}>{t.event.edit}</button>{/if}
         <button type="button" class="small" onclick={() => (replayed = system)}>{t.systems.again}</button>
         <button type="button" class="small" onclick={() => test(system)}>{t.systems.test}</button>
         {#if !isOff(system)}<button type="button" class="small" onclick={() => pause(system)}>{t.systems.pause}</button>{/if}

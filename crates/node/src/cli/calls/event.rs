@@ -130,7 +130,10 @@ pub(crate) fn call(
                 erase::erase(&client()?, &uids, past, erase::Options { yes, dry_run, csv, json })
             }
         },
+        #[cfg(feature = "add-ons")]
         EventCall::Import(args) => super::import::events(client, &args, json),
+        #[cfg(not(feature = "add-ons"))]
+        EventCall::Import(_) => Err(super::absent::error("import files")),
         EventCall::Check(args) => check::check(&client()?, &args, json),
         EventCall::Export(args) => files::export(&client()?, &args, json),
     }

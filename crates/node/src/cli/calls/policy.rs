@@ -30,8 +30,14 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
     };
     match call {
         PolicyCall::Publish(args) => publish::publish(client, args, json),
+        #[cfg(feature = "add-ons")]
         PolicyCall::Export(args) => super::import::export_policies(client, &args.output, json),
+        #[cfg(not(feature = "add-ons"))]
+        PolicyCall::Export(_) => Err(super::absent::error("export workbooks")),
+        #[cfg(feature = "add-ons")]
         PolicyCall::Import(args) => super::import::policies(|| Ok(client.clone()), &args, json),
+        #[cfg(not(feature = "add-ons"))]
+        PolicyCall::Import(_) => Err(super::absent::error("import files")),
         PolicyCall::Document(call) => super::documents::call(client, call, json),
         PolicyCall::ListOn(args) => list(client, args, json),
         PolicyCall::List => list(client, PolicyListArgs::default(), json),
