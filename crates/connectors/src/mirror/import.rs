@@ -14,10 +14,13 @@
 mod added_rooms;
 mod deletions;
 mod held;
+mod holds;
 mod items;
+mod queue;
 mod resume;
 mod submit;
 mod versions;
+mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -36,9 +39,12 @@ use fasti_outbound::report::Report;
 use tokio::sync::mpsc;
 
 use self::added_rooms::AddedRooms;
-use super::guard::{self, Burst, Deletion};
-use super::{KnownResource, Mirror, SyncRecord, lock, room, shorten};
-use crate::remote::{Changes, LISTING_INTERVAL, Resource};
+use self::deletions::Deletions;
+use self::holds::Holds;
+use self::queue::Queue;
+use self::resume::SyncToken;
+use super::{KnownResource, Mirror, SyncRecord, guard, room, shorten};
+use crate::remote::LISTING_INTERVAL;
 
 /// The most items that are fetched at once, and imported in one step of the core.
 pub(super) const FETCHED_MAX: usize = 100;
@@ -48,20 +54,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 /// Deletions wait until half the polling interval passes without new ones, or this long.
 const QUIET_MAX: Duration = Duration::from_secs(30);
-
-/// The latest news of a pending item.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Change {
-    /// It is new, has changed, or must be fetched to find out.
-    Modified,
-    Deleted,
-}
-
-/// An item that cannot be imported until it changes again.
-struct RefusedItem {
-    change: Change,
-    reason: DeliveryError,
-}
 
 /// The version that an item is compared with. Any difference counts as a user's edit.
 struct Baseline {
@@ -78,61 +70,38 @@ struct Suspects {
     revived: Vec<String>,
 }
 
-/// An item that is marked as an office's copy of an event. This still applies if an app drops the mark before the import.
-struct FoundCopy {
-    uid: String,
-    /// The start of that office's ID.
-    writer: String,
-    /// Whether the event has yet to reach this office.
-    is_early: bool,
-}
-
 /// An item that Fasti knew, and that the server no longer has.
 struct Missing {
     href: String,
     known: KnownResource,
 }
 
+/// How far an importer has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// It has yet to read the stored records.
+    Unloaded,
+    /// The subscription began without records, and has yet to finish a poll.
+    FirstSync,
+    /// It polls a calendar that has been synced before.
+    Following,
+    /// It applies an operator's decision on held changes, and does not poll.
+    Resolving,
+}
+
 /// Reads one calendar, until it is dropped.
+///
+/// Each part of its state is a type with private fields, so only that type's module can change it.
 pub struct Importer {
     mirror: Arc<Mirror>,
     subscription: Arc<Subscription>,
     reports: mpsc::UnboundedSender<Report>,
-    /// Whether [`Self::load_known`] has read the stored records.
-    is_loaded: bool,
-    /// Whether the subscription began without records, and has yet to finish a poll.
-    is_first_sync: bool,
-    /// Where the last list of changes ended.
-    token: Option<String>,
-    /// The token in the store, or empty for none. `None` before the first listing.
-    saved_token: Option<String>,
-    /// Whether it imports held changes that an operator has accepted.
-    is_resolving: bool,
-    /// The items to import, by href.
-    pending: BTreeMap<String, Change>,
-    /// By href.
-    refused: BTreeMap<String, RefusedItem>,
-    /// The UIDs of events whose remote change awaits a decision.
-    held: BTreeSet<String>,
-    /// Recently imported deletions, as of the last check.
-    deletions: Vec<Deletion>,
-    /// Pending hrefs to hold. On a retry, each alone would look harmless.
-    to_hold: BTreeSet<String>,
-    /// The hrefs that the server failed to return. The next poll tries them again.
-    failed_fetches: Vec<String>,
-    /// Events that came in full with this poll's list.
-    listed: BTreeMap<String, Resource>,
-    /// Pending hrefs to import even if they are unchanged.
-    rereads: BTreeSet<String>,
-    /// Marked copies that are yet to be imported, by href.
-    found_copies: BTreeMap<String, FoundCopy>,
+    phase: Phase,
+    token: SyncToken,
+    queue: Queue,
+    holds: Holds,
+    deletions: Deletions,
     added_rooms: AddedRooms,
-    /// Deletions that wait until no more follow.
-    burst: Burst,
-    /// Whether only the burst's deletions are pending.
-    is_waiting: bool,
-    /// The reason for an item that this poll had to leave pending.
-    blocked: Option<DeliveryError>,
 }
 
 impl Importer {
@@ -146,24 +115,12 @@ impl Importer {
             mirror,
             subscription,
             reports,
-            is_loaded: false,
-            is_first_sync: false,
-            token: None,
-            saved_token: None,
-            is_resolving: false,
-            pending: BTreeMap::new(),
-            refused: BTreeMap::new(),
-            held: BTreeSet::new(),
-            deletions: Vec::new(),
-            to_hold: BTreeSet::new(),
-            failed_fetches: Vec::new(),
-            listed: BTreeMap::new(),
-            rereads: BTreeSet::new(),
-            found_copies: BTreeMap::new(),
+            phase: Phase::Unloaded,
+            token: SyncToken::default(),
+            queue: Queue::default(),
+            holds: Holds::default(),
+            deletions: Deletions::default(),
             added_rooms: AddedRooms::default(),
-            burst: Burst::default(),
-            is_waiting: false,
-            blocked: None,
         }
     }
 
@@ -171,7 +128,7 @@ impl Importer {
     pub async fn run(mut self) {
         loop {
             let polled = self.poll().await;
-            let blocked = self.blocked.take();
+            let blocked = self.queue.end_poll();
             let error = polled.err().or(blocked);
 
             let pause = self.pause_after(error.as_ref());
@@ -179,7 +136,6 @@ impl Importer {
                 Some(error) => Some(error.to_string()),
                 None => self.warning(),
             };
-            self.listed.clear();
             self.mirror.import_problem.set(&self.subscription.name, problem);
 
             tokio::select! {
@@ -200,10 +156,10 @@ impl Importer {
             };
         }
 
-        let interval = options.interval_or(self.mirror.remote.interval(self.token.as_deref()));
-        if self.pending.is_empty() {
+        let interval = options.interval_or(self.mirror.remote.interval(self.token.current()));
+        if self.queue.is_empty() {
             interval
-        } else if self.is_waiting {
+        } else if self.deletions.is_waiting() {
             self.quiet_period().min(interval)
         } else {
             RETRY_PAUSE
@@ -224,7 +180,7 @@ impl Importer {
             if record.is_held() {
                 held.insert(uid.to_owned());
             } else if record.is_busy_policy(uid) {
-                self.rereads.insert(record.href.clone());
+                self.queue.request_reread(record.href.clone());
             }
             self.added_rooms.watch(uid, &record);
 
@@ -235,11 +191,11 @@ impl Importer {
             }
         })?;
 
-        self.held = held;
-        self.is_first_sync = stored.is_empty();
-        if !self.held.is_empty() {
-            self.load_deletions()?;
+        if !held.is_empty() {
+            self.deletions.load(&self.mirror, self.subscription.id)?;
         }
+        self.holds = Holds::of(held);
+        self.phase = if stored.is_empty() { Phase::FirstSync } else { Phase::Following };
 
         // An entry from a delivery in the meantime is newer.
         let mut known = self.mirror.known();
@@ -252,22 +208,22 @@ impl Importer {
     /// Lists the server's changes, and imports them. The lock keeps deliveries out while items are compared with records.
     async fn poll(&mut self) -> Result<(), DeliveryError> {
         let mirror = Arc::clone(&self.mirror);
-        if !self.is_loaded {
+        if self.phase == Phase::Unloaded {
             mirror.open(self.subscription.id).await?;
             self.load_known()?;
-            self.is_loaded = true;
         }
 
-        let changes = mirror.remote.changes(self.token.as_deref()).await?;
+        let mut changes = mirror.remote.changes(self.token.current()).await?;
         {
             let _guard = mirror.sync_lock.write().await;
-            self.queue_changes(changes);
+            self.token.advance(changes.token.take());
+            self.queue.add_changes(changes, &mirror.known());
         }
         // The first poll checks whether the server was restored while the node was down.
-        if self.saved_token.is_none() {
-            self.resume().await?;
+        if !self.token.is_resumed() {
+            self.token.resume(&mirror, &self.subscription, &mut self.queue).await?;
         }
-        self.queue_rereads()?;
+        self.queue.add_rereads(&mirror)?;
 
         let missing = self.import_pending().await?;
         {
@@ -275,25 +231,9 @@ impl Importer {
             self.import_deletions(missing).await?;
         }
 
-        self.save_token().await;
-        self.is_first_sync = false;
+        self.token.save(&self.subscription, &self.queue, &self.reports).await;
+        self.phase = Phase::Following;
         self.added_rooms.review(&mirror, &self.subscription).await;
-        Ok(())
-    }
-
-    /// Queues unchanged items that need another import: copies whose event has now arrived, and requested rereads.
-    fn queue_rereads(&mut self) -> Result<(), DeliveryError> {
-        for (href, copy) in &mut self.found_copies {
-            if copy.is_early && Reader::office(&*self.mirror.disk).event(&copy.uid)?.is_some() {
-                copy.is_early = false;
-                self.pending.entry(href.clone()).or_insert(Change::Modified);
-            }
-        }
-
-        self.rereads.append(&mut lock(&self.mirror.rereads));
-        for href in &self.rereads {
-            self.pending.entry(href.clone()).or_insert(Change::Modified);
-        }
         Ok(())
     }
 
@@ -304,10 +244,10 @@ impl Importer {
     async fn import_pending(&mut self) -> Result<Vec<Missing>, DeliveryError> {
         let mirror = Arc::clone(&self.mirror);
         // Items that were listed as deleted are fetched too, because a delivery may have written them since.
-        let mut pending = Vec::from_iter(self.pending.keys().cloned());
+        let mut pending = self.queue.pending().map(|(href, _)| href.clone()).collect::<Vec<_>>();
         // Known items go first: a shortened series must reach the core before the new one that continues it.
         pending.sort_by_cached_key(|href| !mirror.known().contains_key(href));
-        self.to_hold.retain(|href| self.pending.contains_key(href));
+        self.queue.forget_settled_holds();
 
         let mut missing = Vec::new();
         let mut suspects = Suspects::default();
@@ -331,58 +271,17 @@ impl Importer {
     fn hold_rollback(&mut self, suspects: &Suspects, missing: &[Missing]) {
         let Suspects { reverted, revived } = suspects;
         let is_rollback = guard::is_rollback(reverted.len(), revived.len() + missing.len());
-        let mut held = self.refresh_held();
+        let mut held = self.holds.refresh(&self.mirror, self.subscription.id);
         held.retain(|record| !record.trail.is_held_alone);
 
         if is_rollback || !held.is_empty() {
-            self.to_hold.extend(reverted.iter().cloned());
-            self.to_hold.extend(missing.iter().map(|item| item.href.clone()));
+            self.queue.hold(reverted.iter().cloned());
+            self.queue.hold(missing.iter().map(|item| item.href.clone()));
         }
         // Refilling an emptied calendar needs no decision.
         if is_rollback || held.iter().any(|record| record.trail.is_change_held) {
-            self.to_hold.extend(revived.iter().cloned());
+            self.queue.hold(revived.iter().cloned());
         }
-    }
-
-    /// Queues the listed items whose ETags differ from the known ones.
-    fn queue_changes(&mut self, changes: Changes) {
-        let Changes { changed, mut deleted, token, is_full_list, may_be_restored, listed } =
-            changes;
-        self.listed = listed;
-        let known = self.mirror.known();
-        self.pending.extend(self.failed_fetches.drain(..).map(|href| (href, Change::Modified)));
-
-        // A full list reports a deletion by omitting the item.
-        if is_full_list {
-            let live = known.iter().filter(|(_, item)| item.etag.is_some()).map(|(href, _)| href);
-            let expected = live.chain(self.pending.keys()).chain(self.refused.keys());
-            deleted.extend(expected.filter(|href| !changed.contains_key(*href)).cloned());
-        }
-        if !deleted.is_empty() {
-            // An item may have been refused only because a deleted one had the same UID.
-            let refused = std::mem::take(&mut self.refused).into_iter();
-            self.pending.extend(refused.map(|(href, item)| (href, item.change)));
-        }
-
-        let changed = changed.into_iter().map(|(href, etag)| (href, Some(etag)));
-        for (href, etag) in changed.chain(deleted.into_iter().map(|href| (href, None))) {
-            if etag.is_none() {
-                self.found_copies.remove(&href);
-            }
-            let known_etag = known.get(&href).and_then(|item| item.etag.as_ref());
-            if known_etag == etag.as_ref() {
-                self.pending.remove(&href);
-            } else {
-                let change = if etag.is_some() { Change::Modified } else { Change::Deleted };
-                self.pending.insert(href, change);
-            }
-        }
-
-        if may_be_restored {
-            // Only missing items and earlier versions stay held.
-            self.to_hold.extend(self.pending.keys().cloned());
-        }
-        self.token = token;
     }
 
     /// Whether Fasti's event is canceled or unknown.
@@ -401,28 +300,15 @@ impl Importer {
             Ok(CopyOutcome::Deferred) => {}
             Ok(outcome) => {
                 if outcome == CopyOutcome::Held {
-                    self.held.extend(self.mirror.known().get(&href).map(|item| item.uid.clone()));
+                    self.holds.add(&self.mirror, &href);
                 }
-                self.pending.remove(&href);
-                self.refused.remove(&href);
-                self.found_copies.remove(&href);
-                self.to_hold.remove(&href);
-                self.rereads.remove(&href);
+                self.queue.finish(&href);
             }
-            Err(Refusal::Permanent(reason)) => {
-                self.rereads.remove(&href);
-                let change = self.pending.remove(&href).unwrap_or(Change::Deleted);
-                self.refused.insert(href, RefusedItem { change, reason });
-            }
-            Err(Refusal::Blocked(reason)) => self.blocked = Some(reason),
+            Err(Refusal::Permanent(reason)) => self.queue.refuse(href, reason),
+            Err(Refusal::Blocked(reason)) => self.queue.block(reason),
             Err(Refusal::Temporary(reason)) => return Err(reason),
         }
         Ok(())
-    }
-
-    /// The office that marked a pending item as its copy of this event.
-    fn writer_of(&self, href: &str, uid: &str) -> Option<&String> {
-        self.found_copies.get(href).filter(|copy| copy.uid == uid).map(|copy| &copy.writer)
     }
 
     /// The version that both sides last had. Of an erased event, only its cancellation is known.

@@ -9,15 +9,16 @@
 use std::collections::BTreeSet;
 
 use fasti_core::command::CopyOutcome;
-use fasti_core::outbox::all_agreed;
+use fasti_core::outbox::{SubscriptionId, all_agreed};
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
 use tokio::time::Instant;
 
+use super::queue::Change;
 use super::submit::{HoldScope, Redelivery};
-use super::{Baseline, Change, Importer, Missing};
-use crate::mirror::guard::{self, Deletion};
-use crate::mirror::{LastSync, SyncRecord, lock};
+use super::{Baseline, Importer, Missing};
+use crate::mirror::guard::{self, Burst, Deletion};
+use crate::mirror::{LastSync, Mirror, SyncRecord, lock};
 
 /// The hrefs of missing items, by how much their loss matters. Items that were canceled at their last sync are in neither set.
 #[derive(Default)]
@@ -26,6 +27,46 @@ struct Losses {
     active: BTreeSet<String>,
     /// Invitations to meetings that are canceled in Fasti. Their deletion is never held.
     canceled_invitations: BTreeSet<String>,
+}
+
+/// The state by which deletions are counted and postponed.
+#[derive(Default)]
+pub(super) struct Deletions {
+    /// Recently imported deletions, as of the last [`Self::load`].
+    recent: Vec<Deletion>,
+    /// Deletions that wait until no more follow.
+    burst: Burst,
+    /// Whether only the burst's deletions are pending.
+    is_waiting: bool,
+}
+
+impl Deletions {
+    /// Loads the deletions that count toward the limits: the recent ones since a hold last ended.
+    pub(super) fn load(
+        &mut self,
+        mirror: &Mirror,
+        subscription: SubscriptionId,
+    ) -> Result<(), DeliveryError> {
+        let mut deletions = Vec::new();
+        let mut since = guard::now() - guard::LONGEST_WINDOW_MS;
+        all_agreed(&*mirror.disk, subscription, |_, agreed| {
+            if let Some(SyncRecord { trail, .. }) = mirror.decode_record(&agreed.receipt) {
+                deletions.extend(trail.deletion);
+                since = since.max(trail.resolved_at.unwrap_or(since));
+            }
+        })?;
+        deletions.retain(|deletion| deletion.at > since);
+        self.recent = deletions;
+        Ok(())
+    }
+
+    pub(super) fn recent_count(&self) -> usize {
+        self.recent.len()
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        self.is_waiting
+    }
 }
 
 impl Importer {
@@ -44,16 +85,17 @@ impl Importer {
         let Losses { mut active, canceled_invitations } = self.classify_losses(&missing)?;
         let now = guard::now();
         if !active.is_empty() {
-            self.load_deletions()?;
-            if guard::is_emptying(&self.deletions, active.len(), calendar_size, now) {
-                self.to_hold.extend(missing.iter().map(|item| item.href.clone()));
+            self.deletions.load(&self.mirror, self.subscription.id)?;
+            if guard::is_emptying(&self.deletions.recent, active.len(), calendar_size, now) {
+                self.queue.hold(missing.iter().map(|item| item.href.clone()));
             }
         }
-        active.retain(|href| !self.to_hold.contains(href));
-        let must_wait = self.burst.continues(active, self.quiet_period(), Instant::now());
+        active.retain(|href| !self.queue.must_hold(href));
+        let quiet_period = self.quiet_period();
+        let must_wait = self.deletions.burst.continues(active, quiet_period, Instant::now());
 
         for Missing { href, known } in missing {
-            let is_postponed = must_wait && self.burst.hrefs.contains(&href);
+            let is_postponed = must_wait && self.deletions.burst.hrefs.contains(&href);
             if is_postponed || self.follow_survivor(&href, &known.uid).await? {
                 continue;
             }
@@ -63,8 +105,9 @@ impl Importer {
             self.record_outcome(href, outcome)?;
         }
 
-        self.is_waiting =
-            must_wait && self.pending.keys().all(|href| self.burst.hrefs.contains(href));
+        let burst = &self.deletions.burst.hrefs;
+        let is_only_burst_pending = self.queue.pending().all(|(href, _)| burst.contains(href));
+        self.deletions.is_waiting = must_wait && is_only_burst_pending;
         Ok(())
     }
 
@@ -110,7 +153,7 @@ impl Importer {
             return self.store_record(uid, before, record.deleted(), Redelivery::Needed).await;
         } else if record.is_canceled() {
             record.deleted()
-        } else if deletion.is_some() && self.to_hold.contains(href) {
+        } else if deletion.is_some() && self.queue.must_hold(href) {
             return self.hold(uid, record.href, None, HoldScope::Calendar).await;
         } else {
             let mut record = record.deleted();
@@ -122,43 +165,27 @@ impl Importer {
         self.import(uid, None, Some(before), record, observed).await
     }
 
-    /// Loads the deletions that count toward the limits: the recent ones since a hold last ended.
-    pub(super) fn load_deletions(&mut self) -> Result<(), DeliveryError> {
-        let mut deletions = Vec::new();
-        let mut since = guard::now() - guard::LONGEST_WINDOW_MS;
-        all_agreed(&*self.mirror.disk, self.subscription.id, |_, agreed| {
-            if let Some(SyncRecord { trail, .. }) = self.mirror.decode_record(&agreed.receipt) {
-                deletions.extend(trail.deletion);
-                since = since.max(trail.resolved_at.unwrap_or(since));
-            }
-        })?;
-        deletions.retain(|deletion| deletion.at > since);
-        self.deletions = deletions;
-        Ok(())
-    }
-
     /// Whether only a duplicate was deleted. If so, queues the remaining item for import.
     async fn follow_survivor(&mut self, href: &str, uid: &str) -> Result<bool, DeliveryError> {
         let record = self.mirror.last_record(self.subscription.id, uid)?;
         let has_creation_id = record.is_some_and(|record| record.creation.is_some());
         // A series' replacement is refused for as long as the series exists.
         let has_blocked_another =
-            self.refused.values().any(|item| is_duplicate_of(&item.reason, href));
+            self.queue.refusals().any(|(_, reason)| is_duplicate_of(reason, href));
         if !has_creation_id && !has_blocked_another {
             return Ok(false);
         }
 
         let Some(survivor) = self.mirror.survivor(uid, href).await? else { return Ok(false) };
         // An item that is refused for a reason of its own cannot stand in for the deleted one. A failed fetch is only retried.
-        let refusal = self.refused.get(&survivor);
-        let is_unusable = refusal.is_some_and(|item| !is_duplicate_of(&item.reason, href))
-            && !self.failed_fetches.contains(&survivor);
+        let refusal = self.queue.lasting_refusal(&survivor);
+        let is_unusable = refusal.is_some_and(|reason| !is_duplicate_of(reason, href));
         if self.mirror.has_event_at(&survivor, uid) {
             self.mirror.known().remove(href);
         } else if is_unusable {
             return Ok(false);
         }
-        self.pending.insert(survivor, Change::Modified);
+        self.queue.add(survivor, Change::Modified);
         Ok(true)
     }
 }

@@ -1,4 +1,4 @@
-//! Reports held changes and other import problems, and applies an operator's decision on the held ones.
+//! Applies an operator's decision on held changes.
 //!
 //! A remote change is *held* if it looks like an accident, such as a restored backup or an emptied calendar. The hold is
 //! noted in the event's *sync record*, which describes the remote item as it was at its last sync.
@@ -6,20 +6,16 @@
 use std::sync::Arc;
 
 use fasti_core::command::{CopyOutcome, CopyOwner};
-use fasti_core::outbox::{Direction, edit_notes};
 use fasti_core::query::Reader;
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
 
 use super::submit::Redelivery;
-use super::{Baseline, Importer, RefusedItem, uid_of};
+use super::{Baseline, Importer, Phase, uid_of};
 use crate::mirror::guard;
 use crate::mirror::identity::Claim;
-use crate::mirror::{LastSync, SyncRecord, lock};
+use crate::mirror::{LastSync, SyncRecord};
 use crate::remote::{Resource, is_same};
-
-/// How many events a warning names.
-const EXAMPLES_MAX: usize = 5;
 
 impl Importer {
     /// Accepts or rejects all held changes, or with `None` only lists them. Returns their UIDs. See
@@ -32,11 +28,11 @@ impl Importer {
         mirror.open(self.subscription.id).await?;
         let _guard = mirror.sync_lock.write().await;
         self.load_known()?;
-        self.is_resolving = true;
+        self.phase = Phase::Resolving;
 
         let mut failure = None;
         if let Some(accept) = accept {
-            for uid in &self.held {
+            for uid in self.holds.uids() {
                 let outcome = if accept { self.accept(uid).await } else { self.reject(uid).await };
                 let error = match outcome {
                     Ok(CopyOutcome::Deferred) => ImportError::DeliveryInProgress.into(),
@@ -50,7 +46,7 @@ impl Importer {
         }
         match failure {
             Some(error) => Err(error.into()),
-            None => Ok(self.held.into_iter().collect()),
+            None => Ok(self.holds.uids().cloned().collect()),
         }
     }
 
@@ -100,20 +96,6 @@ impl Importer {
         removed
     }
 
-    /// Forgets holds that have ended, and returns the records of the others.
-    pub(super) fn refresh_held(&mut self) -> Vec<SyncRecord> {
-        let mut records = Vec::new();
-        self.held.retain(|uid| match self.mirror.last_record(self.subscription.id, uid) {
-            Ok(Some(record)) if record.is_held() => {
-                records.push(record);
-                true
-            }
-            Ok(_) => false,
-            Err(_) => true,
-        });
-        records
-    }
-
     /// The event's record, if this resource would take the event back to an earlier version.
     pub(super) fn reverted_by(
         &self,
@@ -127,77 +109,5 @@ impl Importer {
                 && !is_same(&record.text, &found.text)
                 && guard::differs_beyond_attendees(&record.text, &found.text)
         }))
-    }
-
-    /// The subscription's most important problem: held changes, or else refused items, or else minor warnings.
-    pub(super) fn warning(&mut self) -> Option<String> {
-        let held = self.refresh_held();
-        if !held.is_empty() {
-            return Some(self.held_warning(&held));
-        }
-
-        if let Some((href, RefusedItem { reason, .. })) = self.refused.first_key_value() {
-            let more = match self.refused.len() - 1 {
-                0 => String::new(),
-                more => format!(" (and {more} more)"),
-            };
-            return Some(format!("cannot import {href}: {reason}{more}"));
-        }
-
-        let meetings = lock(&self.mirror.meeting_warnings);
-        let meeting = meetings.first_key_value().map(|(uid, reason)| format!("{uid} {reason}"));
-        let warnings = [meeting.or_else(|| self.undone_edits()), self.added_rooms.warning()];
-        warnings.into_iter().flatten().reduce(|first, next| format!("{first}; {next}"))
-    }
-
-    /// Counts the held changes by kind, and says how to decide on them.
-    fn held_warning(&self, held: &[SyncRecord]) -> String {
-        let (policies, events): (Vec<_>, Vec<_>) =
-            held.iter().partition(|record| record.trail.is_held_alone);
-        let deleted = events.iter().filter(|record| record.etag.is_none()).count();
-        let reverted = events.len() - deleted;
-        let counts = [
-            (policies.len(), "policies were deleted or canceled in the remote calendar"),
-            (
-                deleted,
-                "events were deleted from the remote calendar within a short time or by a restore",
-            ),
-            (reverted, "events were reverted to an older version in the remote calendar"),
-        ];
-        let counts = counts.iter().filter(|(count, _)| *count > 0);
-        let counts: Vec<_> = counts.map(|(count, kind)| format!("{count} {kind}")).collect();
-
-        let examples: Vec<_> = self.held.iter().take(EXAMPLES_MAX).cloned().collect();
-        let name = &self.subscription.name;
-        let mut warning = format!(
-            "held for a decision: {} (such as {}). Run `fasti subscription resolve {name:?}` with `--keep fasti` or `--keep remote`",
-            counts.join(", and "),
-            examples.join(", ")
-        );
-        if !self.deletions.is_empty() {
-            warning += &format!(
-                ". {} recent deletions were already applied; see `fasti undo --person \"system:{name}\"`",
-                self.deletions.len()
-            );
-        }
-        warning
-    }
-
-    /// Lists the edits that were undone in the last day.
-    fn undone_edits(&self) -> Option<String> {
-        let mut notes = edit_notes(&*self.mirror.disk, &self.subscription.name).ok()?;
-        notes.retain(|note| note.is_undone && guard::now() - note.time < guard::DAY_MS);
-        if notes.is_empty() || self.mirror.options.direction != Direction::Both {
-            return None;
-        }
-
-        let examples = notes.iter().take(EXAMPLES_MAX);
-        let mut lines: Vec<_> =
-            examples.map(|note| format!("an edit of {} {}", note.uid, note.text)).collect();
-        if notes.len() > EXAMPLES_MAX {
-            let more = notes.len() - EXAMPLES_MAX;
-            lines.push(format!("And {more} more"));
-        }
-        Some(lines.join(". "))
     }
 }

@@ -12,13 +12,13 @@ use fasti_calendar::Object;
 use fasti_core::command::CopyOutcome;
 use fasti_core::domain::Status;
 use fasti_core::outbox::Direction;
-use fasti_core::query::Reader;
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
 use futures::future::join_all;
 use serde_json::json;
 
-use super::{Change, FoundCopy, Importer, Missing, Suspects, uid_of};
+use super::queue::Change;
+use super::{Importer, Missing, Suspects, uid_of};
 use crate::mirror::identity::Claim;
 use crate::mirror::{KnownResource, check, lock};
 use crate::remote::{Fetched, Resource};
@@ -46,14 +46,14 @@ impl Importer {
             let known = self.mirror.known().get(&href).filter(|item| item.etag.is_some()).cloned();
             let candidate = match (found, known) {
                 (Ok(None), Some(known)) => {
-                    self.pending.insert(href.clone(), Change::Deleted);
+                    self.queue.add(href.clone(), Change::Deleted);
                     missing.push(Missing { href, known });
                     continue;
                 }
                 // The item was deleted before it was ever imported.
                 (Ok(None), None) => Ok(None),
                 (Ok(Some(found)), Some(known))
-                    if self.is_unchanged(&known, &found)? && !self.rereads.contains(&href) =>
+                    if self.is_unchanged(&known, &found)? && !self.queue.is_reread(&href) =>
                 {
                     Ok(None)
                 }
@@ -64,7 +64,7 @@ impl Importer {
             match candidate {
                 Ok(Some(candidate)) if !uid_of(&candidate.event).starts_with(check::UID_PREFIX) => {
                     let uid = uid_of(&candidate.event);
-                    self.note_mark(&href, uid, &candidate.found)?;
+                    self.queue.note_mark(&self.mirror, &href, uid, &candidate.found)?;
                     if !self.postpone_if_reverted(&href, &candidate, suspects.as_deref_mut())? {
                         // A second item with the same UID stays pending, until the first is known.
                         by_uid.entry(uid.to_owned()).or_insert((href, candidate));
@@ -75,7 +75,7 @@ impl Importer {
                 Err(reason) => {
                     // An invalid item stays invalid until it changes. Other failures are retried by the next poll.
                     if !matches!(reason, DeliveryError::Event(_) | DeliveryError::Import(_)) {
-                        self.failed_fetches.push(href.clone());
+                        self.queue.retry_fetch(href.clone());
                     }
                     self.record_outcome(href, Err(Refusal::Permanent(reason)))?;
                 }
@@ -98,7 +98,7 @@ impl Importer {
         suspects: Option<&mut Suspects>,
     ) -> Result<bool, DeliveryError> {
         let Some(record) = self.reverted_by(uid_of(&candidate.event), &candidate.found)? else {
-            self.to_hold.remove(href);
+            self.queue.release(href);
             return Ok(false);
         };
         let Some(suspects) = suspects else { return Ok(false) };
@@ -145,23 +145,13 @@ impl Importer {
         }))
     }
 
-    /// Remembers which office marked the item as its copy, if any.
-    fn note_mark(&mut self, href: &str, uid: &str, found: &Resource) -> Result<(), DeliveryError> {
-        if let Some(writer) = found.identity.writer(uid) {
-            let is_early = Reader::office(&*self.mirror.disk).event(uid)?.is_none();
-            let copy = FoundCopy { uid: uid.to_owned(), writer: writer.to_owned(), is_early };
-            self.found_copies.insert(href.to_owned(), copy);
-        }
-        Ok(())
-    }
-
     /// Fetches the items that the list of changes did not have in full. A listed item is used only if it is new to Fasti,
     /// because a delivery may have changed any other since the listing.
     async fn fetch(&mut self, hrefs: &[String]) -> Result<Vec<Fetched>, DeliveryError> {
         let mut fetched = Vec::new();
         let mut rest = Vec::new();
         for href in hrefs {
-            if let Some(found) = self.listed.remove(href)
+            if let Some(found) = self.queue.take_listed(href)
                 && !self.mirror.known().contains_key(href)
                 && let Ok(event) = self.identified(href, &found)
                 && self.mirror.last_sync(self.subscription.id, uid_of(&event))?.is_none()

@@ -10,7 +10,7 @@ use fasti_core::domain::Status;
 use fasti_outbound::import::{Refusal, ask};
 use fasti_outbound::report::Report;
 
-use super::{Baseline, Importer, added_rooms};
+use super::{Baseline, Importer, Phase, added_rooms};
 use crate::mirror::loops::Subject;
 use crate::mirror::{LastSync, SyncRecord, guard, lock, roles};
 
@@ -46,12 +46,12 @@ impl Importer {
         let subscription = self.subscription.id;
         lock(&mirror.loops).note_import(&Subject::of(uid, event.as_ref(), before.is_some()));
 
-        observed.is_confirmed = self.is_resolving;
-        observed.is_first_sync = self.is_first_sync;
+        observed.is_confirmed = self.phase == Phase::Resolving;
+        observed.is_first_sync = self.phase == Phase::FirstSync;
         if before.is_some() {
             observed.unwritten_since = lock(&mirror.unwritten).since(uid).unwrap_or_default();
         } else {
-            observed.writer = self.writer_of(&record.href, uid).cloned();
+            observed.writer = self.queue.writer_of(&record.href, uid).cloned();
         }
         // A new item removes nothing unless it is canceled, and a first sync has too many to look them all up.
         if before.is_some() || event.as_ref().is_some_and(Status::has_cancellation) {
@@ -114,7 +114,7 @@ impl Importer {
 
         let is_invitation = record.owner.invitee().is_some();
         // An item that a first sync finds may be old.
-        let is_recent = before.is_some() || !self.is_first_sync;
+        let is_recent = before.is_some() || self.phase != Phase::FirstSync;
         if is_invitation && is_recent && added_rooms::is_added(&self.mirror, uid, before, event) {
             record.room_added_at = Some(guard::now());
         }

@@ -27,7 +27,7 @@ use fasti_outbound::error::ImportError;
 use fasti_outbound::import::Refusal;
 
 use super::submit::HoldScope;
-use super::{Baseline, Change, Importer, uid_of};
+use super::{Baseline, Importer, Phase, uid_of};
 use crate::mirror::identity::Claim;
 use crate::mirror::legacy_seal::{self, Source};
 use crate::mirror::{LastSync, SyncRecord, lock, shorten};
@@ -51,8 +51,7 @@ impl Importer {
         // The event may have had another href. Unless that item is listed as deleted, the event now has two.
         let last_href = last.map(|last| last.href.clone());
         let moved_from = last_href.filter(|old| *old != href && mirror.has_event_at(old, &uid));
-        let duplicate =
-            moved_from.clone().filter(|old| self.pending.get(old) != Some(&Change::Deleted));
+        let duplicate = moved_from.clone().filter(|old| !self.queue.is_deleted(old));
         if let Some(old) = &duplicate
             && claim != Claim::Supersedes
             && !self.invitation_replaces_copy(&found, last)
@@ -72,7 +71,7 @@ impl Importer {
         let is_replacement =
             last.is_some_and(|last| self.is_replaced_by_service(&href, &found, last));
         let echo = self.echoed_heads(&uid, &href, &found, last);
-        let is_marked = self.writer_of(&href, &uid).is_some();
+        let is_marked = self.queue.writer_of(&href, &uid).is_some();
         let origin = match last {
             None if is_marked => Some(Provenance::Copy),
             None => origin_of_new_item(&uid, &found),
@@ -95,7 +94,7 @@ impl Importer {
             }
         }
 
-        let outcome = if self.to_hold.contains(&href) && last_sync.is_some() {
+        let outcome = if self.queue.must_hold(&href) && last_sync.is_some() {
             self.hold(&uid, href, Some(found.etag), HoldScope::Calendar).await?
         } else {
             let invited = found.identity.invited();
@@ -185,8 +184,7 @@ impl Importer {
 
         let mut observed = mirror.observe(&record, &uid);
         observed.invited = invited;
-        observed.needs_delivery =
-            self.rereads.contains(&record.href) && record.is_busy_policy(&uid);
+        observed.needs_delivery = self.queue.is_reread(&record.href) && record.is_busy_policy(&uid);
         mirror.observe_partial(&uid, &mut record, last, &mut observed);
         let source = self.read_seals(&mut record, last, &mut observed);
         observed.is_sealed = source == Source::Writer;
@@ -259,7 +257,7 @@ impl Importer {
     ) -> Source {
         let Some(last) = last else { return Source::User };
         // A rollback that an operator accepts returns to older seals.
-        if self.is_resolving {
+        if self.phase == Phase::Resolving {
             return Source::User;
         }
 
