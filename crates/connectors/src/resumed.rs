@@ -38,7 +38,7 @@ impl RestartWarnings {
         if is_first_since_start && delivery.attempt > 1 {
             let system = &subscription.name;
             let event = &delivery.uid;
-            tracing::warn!(target: LOG_TARGET,system, event, "a delivery failed before a restart or edit, so {risk}");
+            tracing::warn!(target: LOG_TARGET, system, event, "a delivery failed before a restart or edit, so {risk}");
         }
     }
 }

@@ -364,7 +364,7 @@ impl Mail {
                 return Err(rejected(refused));
             }
             let problem = rejected(refused).to_string();
-            tracing::warn!(target: LOG_TARGET,system, event, problem, "some recipients were not invited");
+            tracing::warn!(target: LOG_TARGET, system, event, problem, "some recipients were not invited");
         }
         if has_invited && !outlook::supports_rules(&attempt.delivery.event) {
             tracing::warn!(

@@ -267,12 +267,12 @@ impl Replies {
             Ok(false) => Ok(Outcome::Later),
             Err(Refusal::Permanent(error)) => {
                 let reason = error.to_string();
-                tracing::warn!(target: LOG_TARGET,system, event = uid, reason, "cannot apply a mailed reply");
+                tracing::warn!(target: LOG_TARGET, system, event = uid, reason, "cannot apply a mailed reply");
                 Ok(Outcome::Done)
             }
             Err(Refusal::Blocked(error)) => {
                 let reason = error.to_string();
-                tracing::warn!(target: LOG_TARGET,system, event = uid, reason, "cannot apply a mailed reply yet");
+                tracing::warn!(target: LOG_TARGET, system, event = uid, reason, "cannot apply a mailed reply yet");
                 Ok(Outcome::Later)
             }
             Err(Refusal::Temporary(reason)) => Err(reason),

@@ -109,7 +109,7 @@ impl Reply {
             is_from_guest = true;
 
             if response.is_for_other_times(receipt, &schedules, sent) {
-                tracing::debug!(target: LOG_TARGET,event = self.uid, "ignoring a reply to an earlier schedule");
+                tracing::debug!(target: LOG_TARGET, event = self.uid, "ignoring a reply to an earlier schedule");
                 continue;
             }
             if !response.is_new(receipt, context.is_read) {
@@ -121,7 +121,7 @@ impl Reply {
             }
 
             if self.has_comment() {
-                tracing::warn!(target: LOG_TARGET,event = self.uid, "the comment on a response is not stored");
+                tracing::warn!(target: LOG_TARGET, event = self.uid, "the comment on a response is not stored");
             }
             if !context.is_list && response.status != "needs-action" {
                 receipt.answered.insert((response.scope.clone(), key.clone()));

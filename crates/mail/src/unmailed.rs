@@ -102,7 +102,7 @@ impl Unmailed {
         let system = &attempt.subscription.name;
         let event = &attempt.delivery.uid;
 
-        tracing::warn!(target: LOG_TARGET,system, event, "a meeting {warning}");
+        tracing::warn!(target: LOG_TARGET, system, event, "a meeting {warning}");
         let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if meetings.len() < MEETINGS_MAX {
             meetings.insert(event.clone(), Warning { meeting, text: warning });

@@ -71,10 +71,10 @@ impl ImportProblem {
         if *current != problem {
             match &problem {
                 Some(problem) => {
-                    tracing::warn!(target: LOG_TARGET,system, problem, "cannot read changes from a system");
+                    tracing::warn!(target: LOG_TARGET, system, problem, "cannot read changes from a system");
                 }
                 None => {
-                    tracing::info!(target: LOG_TARGET,system, "reading from the system has recovered")
+                    tracing::info!(target: LOG_TARGET, system, "reading from the system has recovered");
                 }
             }
             *current = problem;

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_tests::mocks::{CalendarServer, Responder, SmtpSink, WebhookSink};
-use fasti_tests::{Cluster, Dav, Fasti, Node, closed_origin, fasti, wait_for};
+use fasti_tests::{Cluster, Dav, Fasti, Node, closed_origin, fasti, free_port, wait_for};
 use serde_json::Value;
 
 const ADVICE: &str = "build it with the default features";
@@ -58,6 +58,10 @@ fn a_data_directory_moves_between_the_builds_and_loses_nothing() {
     let calendar = CalendarServer::start().unwrap();
     let webhook = WebhookSink::start().unwrap();
     let feed = Responder::start(|_, _| (200, icalendar("Holiday"))).unwrap();
+
+    // A calendar app needs the same address after a restart.
+    cluster.nodes[1].run_with(&["--http", &format!("127.0.0.1:{}", free_port().unwrap())]);
+    restart_as(&mut cluster.nodes[1], &fasti());
 
     // The default build sets up each add-on, and uses it.
     let denver = &cluster.nodes[1];
