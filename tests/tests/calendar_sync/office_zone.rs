@@ -92,6 +92,7 @@ fn a_users_floating_appointment_is_busy_in_the_offices_hours() {
 fn a_day_off_is_the_day_of_the_users_office_whoever_asks() {
     let mut cluster = honolulu();
     cluster.join("Tokyo").unwrap();
+    cluster.wait_until_equal().unwrap();
     restart_in(&mut cluster.nodes[1], "Asia/Tokyo");
     let sue = Dav::of(&cluster.nodes[1], "sue").unwrap();
     let date = day(1).strftime("%Y%m%d");

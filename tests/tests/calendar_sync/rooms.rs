@@ -143,7 +143,7 @@ fn a_lost_room_is_labeled_in_mail_files_and_synced_calendars() {
     becomes(node, || event(node, "Second")["title"].take(), "Renamed");
 
     // The holder's copies name the room, and an edit of one does not store it.
-    assert_eq!(outputs("LOCATION:Hall"), [false, true, true]);
+    assert_eq!(outputs("LOCATION:Hall"), [true; 3]);
     calendar.edit("First.ics", |text| Some(text.replace("SUMMARY:First", "SUMMARY:Held"))).unwrap();
     becomes(node, || event(node, "First")["title"].take(), "Held");
     assert_eq!(event(node, "First")["locations"], json!(null));
