@@ -241,7 +241,8 @@ impl OfficeHolding {
         let is_complete = webhooks_have_terms
             && !is_down
             && !is_over
-            && !holders::is_outdated_in_list(world, office, &uid);
+            && !holders::is_outdated_in_list(world, office, &uid)
+            && !holders::is_named_as_filtered_out(world, office, policy);
         Some(Self {
             office,
             has_receiver: all.iter().any(|held| held.record.is_some())

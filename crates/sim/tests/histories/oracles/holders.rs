@@ -145,6 +145,24 @@ pub(super) fn is_outdated_in_list(world: &mut World, office: Office, uid: &str) 
     in_lists(world, office).iter().any(|difference| difference.uid == uid)
 }
 
+/// Whether an office has a filter, and the policy's status names an outdated system there. Such a system can have today's dates
+/// and limit, and lack a later amendment or another term.
+pub(super) fn is_named_as_filtered_out(world: &mut World, office: Office, policy: &str) -> bool {
+    let has_filter = {
+        let systems = world.systems.borrow();
+        let lists = systems.lists.iter().map(|list| (list.office, &list.filter));
+        let webhooks = systems.webhooks.iter().map(|webhook| (webhook.office, &webhook.filter));
+        lists.chain(webhooks).any(|(at, filter)| at == office && *filter != Filter::default())
+    };
+    if !has_filter {
+        return false;
+    }
+
+    let status = world.find(office.operator(), &format!("/v1/status?policy={policy}"));
+    let mut missing = items(&status["policy"]["missing"]).iter();
+    missing.any(|row| row["office_name"] == office.to_string() && !row["outdated"].is_null())
+}
+
 /// The `limit` in each invitation to a policy that an office's lists hold.
 pub(super) fn mailed_limits(world: &World, office: Office, uid: &str) -> Vec<Option<String>> {
     let systems = world.systems.borrow();
