@@ -49,13 +49,11 @@ fn an_unusable_file_is_reported_until_it_works_again() {
 fn a_flipped_bit_ends_in_a_rebuild_with_the_peers_heads() {
     let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
     let [ohio, texas] = &cluster.nodes[..] else { unreachable!() };
-    set_ceiling(ohio, 4711);
-    // Other policies push that one out of the database's cache.
-    for first in [0, 40, 80] {
-        add_policies(ohio, first..first + 40, 9_000);
-        cluster.wait_until_equal().unwrap();
-        heads(texas);
-    }
+    // Damage to a cached page goes unread. These texts exceed the database's cache of 1 MiB, so some must come from the disk.
+    let policies = 0..120;
+    publish_each(ohio, policies.clone(), |_| text_with_ceiling(4711));
+    cluster.wait_until_equal().unwrap();
+    heads(texas);
 
     let path = texas.dir().join(FILE);
     let content = fs::read(&path).unwrap();
@@ -64,7 +62,7 @@ fn a_flipped_bit_ends_in_a_rebuild_with_the_peers_heads() {
         file.write_all_at(b"5", start as u64).unwrap();
     }
 
-    set_ceiling(ohio, 5711);
+    publish_each(ohio, policies, |_| text_with_ceiling(5711));
     cluster.wait_until_equal().unwrap();
     assert_eq!(heads(texas), heads(ohio));
     assert_eq!(metric(texas.api(), "fasti_automerge_network_rebuilds_total"), 1);
@@ -209,14 +207,22 @@ fn heads(node: &Node) -> Value {
 }
 
 fn set_ceiling(node: &Node, dollars: u32) {
-    let text = format!("{} The ceiling is {dollars} dollars. {}", prose(1, 5_000), prose(2, 5_000));
+    let text = text_with_ceiling(dollars);
     node.api().send("POST", "/v1/publish", &publication("TRAVEL", &text)).unwrap();
 }
 
+fn text_with_ceiling(dollars: u32) -> String {
+    format!("{} The ceiling is {dollars} dollars. {}", prose(1, 5_000), prose(2, 5_000))
+}
+
 fn add_policies(node: &Node, numbers: Range<u64>, bytes: usize) {
+    publish_each(node, numbers, |number| prose(number, bytes));
+}
+
+fn publish_each(node: &Node, numbers: Range<u64>, text_of: impl Fn(u64) -> String) {
     let numbers: Vec<u64> = numbers.collect();
     for batch in numbers.chunks(20) {
-        let policy = |number: &u64| publication(&format!("P{number}"), &prose(*number, bytes));
+        let policy = |number: &u64| publication(&format!("P{number}"), &text_of(*number));
         let batch = batch.iter().map(policy).collect();
         node.api().send("POST", "/v1/publish", &batch).unwrap();
     }
