@@ -1,4 +1,5 @@
-//! Checks of the manual and of the order of modules.
+//! Checks of the manual, the order of modules and the list of quick tests.
 
 mod layers;
 mod manual;
+mod quick_tests;
