@@ -30,6 +30,7 @@ STAND_INS = {
         case $* in
         'nextest run'*) echo "$*" >run.log; : >"target/nextest/default/junit.xml" ;;
         test*) ;;
+        *--ignore-default-filter*) echo "${UNMARKED_SLOW_TEST-}" ;;
         *' & ((package'*) echo 'fasti-node::e2e offices::nat::hub' ;;
         *) printf 'fasti-node::e2e %s\\n' backups::age tutorial::run client::get ;;
         esac""",
@@ -127,6 +128,12 @@ class MissingNeeds(unittest.TestCase):
         result = self.run_script(answer="n\ny", arguments=())
         self.assert_left_out(result, "backups::age", "tutorial::run")
         self.assert_apt_get_did_not_run()
+
+    def test_a_slow_test_must_be_ignored(self):
+        status, output = self.run_script(arguments=(), UNMARKED_SLOW_TEST="slow::sweep")
+        self.assertNotEqual(status, 0, output)
+        self.assertIn("slow::sweep", output)
+        self.assertFalse((self.root / "run.log").exists())
 
     def test_ci_does_not_ask(self):
         self.assert_left_out(self.run_script(answer="n", FASTI_STRICT="1"))

@@ -106,6 +106,7 @@ fn readers_get_neither_uploads_nor_the_documents_of_drafts() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn lists_of_large_policies_are_complete() {
     let node = at_level_3();
     let ids = ["A", "B", "C", "D", "E"];

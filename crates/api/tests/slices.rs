@@ -94,6 +94,7 @@ fn change_approved_policies(node: &TestNode) {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn every_conflict_is_counted_and_listed_once() {
     let node = TestNode::start();
     contest_events(&node);
@@ -121,6 +122,7 @@ fn every_conflict_is_counted_and_listed_once() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn no_command_of_a_users_request_checks_all_conflicts() {
     let node = TestNode::start();
     contest_events(&node);

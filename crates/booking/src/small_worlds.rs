@@ -519,6 +519,7 @@ fn what_is_settled_stays_so_in_every_small_world() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn what_is_settled_stays_so_in_worlds_by_chance() {
     let (worlds, wrong) = draw(draws(3000));
     assert_sound(worlds, wrong);
@@ -541,6 +542,7 @@ fn counting_what_an_owner_wrote_after_its_time_shows() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn letting_the_first_takeover_that_comes_stand_shows() {
     shows(Mutation::FirstComes);
 }
@@ -556,6 +558,7 @@ fn letting_those_who_wait_push_out_who_holds_shows() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn taking_operations_as_they_come_shows() {
     shows(Mutation::AsTheyCome);
 }

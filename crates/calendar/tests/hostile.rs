@@ -155,6 +155,7 @@ fn event(rng: &mut Rng) -> Map<String, Value> {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn events_that_nobody_means_end_in_time() {
     expand_hostile_events();
 }

@@ -19,6 +19,7 @@ fn every_change_is_answered_once_and_every_client_ends_equal_to_the_node() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn histories_hold_with_many_seeds() {
     run_seeds(std::env::var("FASTI_HISTORIES").map_or(60, |count| count.parse().unwrap()));
 }

@@ -16,7 +16,8 @@ fn passed_in_child() -> bool {
         return false;
     }
     let output = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--show-output", "--exact", std::thread::current().name().unwrap()])
+        .args(["--include-ignored", "--show-output", "--exact"])
+        .arg(std::thread::current().name().unwrap())
         .env(CHILD, "1")
         .output()
         .unwrap();
@@ -49,7 +50,7 @@ fn number(name: &str) -> Option<u64> {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+#[ignore = "slow, and needs /proc: .ci/test --slow runs it"]
 fn no_signed_mutation_panics_a_node_divides_two_or_keeps_one_from_loading() {
     if passed_in_child() {
         return;

@@ -160,7 +160,8 @@ fn passed_in_child() -> bool {
         return false;
     }
     let output = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--show-output", "--exact", std::thread::current().name().unwrap()])
+        .args(["--include-ignored", "--show-output", "--exact"])
+        .arg(std::thread::current().name().unwrap())
         .env(CHILD, "1")
         .output()
         .unwrap();
@@ -215,7 +216,7 @@ async fn an_unknown_coding_closes_the_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+#[ignore = "slow, and needs /proc: .ci/test --slow runs it"]
 async fn a_bomb_closes_the_connection_and_fills_no_memory() {
     if passed_in_child() {
         return;

@@ -23,6 +23,7 @@ fn trace_of_another_process(seed: u64, mutation: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn two_processes_live_through_the_same() {
     for seed in [1, 2] {
         let first = trace_of_another_process(seed, "none");
@@ -33,6 +34,7 @@ fn two_processes_live_through_the_same() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn another_seed_is_another_life() {
     let scenario = Scenario::load(&everything()).unwrap();
     let trace = |seed| run(&scenario, seed, Options::default()).trace;
@@ -41,6 +43,7 @@ fn another_seed_is_another_life() {
 
 /// The mutation that no invariant sees: what is decided by the order of a hash map.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_order_of_a_hash_map_shows_in_the_trace() {
     let differs = |seed| {
         trace_of_another_process(seed, "hash-order") != trace_of_another_process(seed, "hash-order")

@@ -69,6 +69,7 @@ const LONG_SEEDS: u64 = 1_000_000_000_000_000;
 const SHRUNK_MAX: usize = 3;
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn every_rule_holds_except_for_the_known_failures() {
     let sweep = Sweep::run(LEVEL_4_SEEDS..LEVEL_4_SEEDS + 24, 1);
     sweep.assert_nothing_new();
@@ -93,6 +94,7 @@ fn the_rules_hold_with_documents_rooms_invitations_and_crashes() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_rules_hold_with_many_seeds() {
     Sweep::run(CURRENT_SEEDS + 3..CURRENT_SEEDS + 12, 1).assert_nothing_new();
 }
@@ -136,6 +138,7 @@ fn open_apps_show_the_truth() {
 
 /// Each of these found a fault that fewer than one history in a hundred shows. Those in `known.rs` must still show it.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_seeds_of_rare_faults_pass() {
     let needs_node = |seed: &u64| (APP_SEEDS..DRAFT_SEEDS).contains(seed);
     let plain = [1200, 1487, 1774, 1885, 2640];
@@ -161,6 +164,7 @@ fn every_known_failure_still_occurs() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_seed_always_gives_the_same_result() {
     let [first, second] = [(); 2].map(|()| run(&history(CURRENT_SEEDS), None));
     assert_eq!(first.responses, second.responses);

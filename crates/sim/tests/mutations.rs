@@ -15,12 +15,14 @@ fn found(name: &str, mutation: Mutation, seeds: u64) -> Option<Invariant> {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn an_answer_before_the_write_is_durable_is_found() {
     let found = found("crashes.toml", Mutation::AckBeforeDurable, 3);
     assert_eq!(found, Some(Invariant::AnsweredIsKept));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_write_that_is_called_durable_and_is_not_is_found() {
     // What is lost is missed by whoever was answered, or had read it.
     let found = found("crashes.toml", Mutation::LyingDisk, 10).unwrap();
@@ -29,12 +31,14 @@ fn a_write_that_is_called_durable_and_is_not_is_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_missing_range_that_is_skipped_is_found() {
     let found = found("partitions.toml", Mutation::SkipRange, 10);
     assert_eq!(found, Some(Invariant::AllAgreeInTheEnd));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn conflicts_that_a_restart_forgets_are_found() {
     // Such an office differs from the others, and from who hears all that it holds anew.
     let found = found("crashes.toml", Mutation::ForgetConflicts, 20).unwrap();
@@ -43,18 +47,21 @@ fn conflicts_that_a_restart_forgets_are_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_node_that_panics_over_garbage_is_found() {
     let found = found("garbage.toml", Mutation::PanicOnGarbage, 3);
     assert_eq!(found, Some(Invariant::NothingStopsANode));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_network_that_never_falls_silent_is_found() {
     let found = found("calm.toml", Mutation::Chatter, 3);
     assert_eq!(found, Some(Invariant::NothingStopsANode));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn what_a_removed_member_wrote_and_came_first_is_found_if_it_counts() {
     // So it hangs on what came first: either may be seen first.
     let found = found("members.toml", Mutation::KeepRemoved, 20).unwrap();
@@ -63,24 +70,28 @@ fn what_a_removed_member_wrote_and_came_first_is_found_if_it_counts() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn an_entry_that_outlives_a_concurrent_demotion_is_found() {
     let found = found("roles.toml", Mutation::KeepDemoted, 10);
     assert_eq!(found, Some(Invariant::RemovedCountsForNothing));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_junior_admin_who_wins_a_mutual_demotion_is_found() {
     let found = found("roles.toml", Mutation::JuniorStays, 40);
     assert_eq!(found, Some(Invariant::RemovedCountsForNothing));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_junior_admin_who_stays_is_found() {
     let found = found("members.toml", Mutation::JuniorStays, 40);
     assert_eq!(found, Some(Invariant::RemovedCountsForNothing));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_member_who_goes_as_who_let_it_in_was_removed_is_found() {
     let found = found("sponsors.toml", Mutation::GuestsGo, 10).unwrap();
     // The bug rejects the admission only where it arrived before the removal.
@@ -89,6 +100,7 @@ fn a_member_who_goes_as_who_let_it_in_was_removed_is_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn an_event_that_hangs_on_the_order_in_which_its_edits_came_is_found() {
     // Offices that took the same in another order differ; each differs from itself when it takes it again.
     let found = found("partitions.toml", Mutation::ForgetBeside, 20).unwrap();
@@ -97,30 +109,35 @@ fn an_event_that_hangs_on_the_order_in_which_its_edits_came_is_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn half_a_transaction_that_shows_is_found() {
     let found = found("calm.toml", Mutation::Torn, 3);
     assert_eq!(found, Some(Invariant::ReadersMissNothing));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_booking_that_is_displaced_and_nobody_is_told_is_found() {
     let found = found("bookings.toml", Mutation::Untold, 20);
     assert_eq!(found, Some(Invariant::ReadersMissNothing));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_fetch_that_is_trusted_to_have_brought_all_is_found() {
     let found = found("liars.toml", Mutation::TrustLast, 20);
     assert_eq!(found, Some(Invariant::AllAgreeInTheEnd));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn what_an_owner_wrote_after_its_time_is_found_if_it_counts() {
     let found = found("bookings.toml", Mutation::NoTenure, 40);
     assert_eq!(found, Some(Invariant::SettledIsKept));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_takeover_that_stands_as_it_came_first_is_found() {
     // Who shows another owner also shows others as settled: either may be seen first.
     // The owner depends on the order of arrival, so a replay in another order finds it too.
@@ -134,54 +151,63 @@ fn a_takeover_that_stands_as_it_came_first_is_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_booking_that_waits_and_pushes_out_another_is_found() {
     let found = found("bookings.toml", Mutation::PushOut, 10);
     assert_eq!(found, Some(Invariant::SettledIsKept));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn what_is_owed_and_a_restart_forgets_is_found() {
     let found = found("deliveries.toml", Mutation::ForgetOwed, 5);
     assert_eq!(found, Some(Invariant::NothingOwedVanishes));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn what_was_told_to_be_tentative_and_a_restart_forgets_is_found() {
     let found = found("deliveries.toml", Mutation::ForgetWatched, 5);
     assert_eq!(found, Some(Invariant::NothingOwedVanishes));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn versions_that_fall_back_in_a_restart_are_found() {
     let found = found("deliveries.toml", Mutation::VersionsFallBack, 5);
     assert_eq!(found, Some(Invariant::NothingOwedVanishes));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_confirmation_that_ends_what_is_newer_is_found() {
     let found = found("deliveries.toml", Mutation::ConfirmOld, 5);
     assert_eq!(found, Some(Invariant::NothingOwedVanishes));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_delivery_that_overtakes_another_is_found() {
     let found = found("deliveries.toml", Mutation::Overtake, 5);
     assert_eq!(found, Some(Invariant::NothingOwedVanishes));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn what_is_destroyed_before_all_have_heard_of_it_is_found() {
     // Seldom: somebody must be cut off just then, and come back while nobody else has it.
     assert!(found("erasing.toml", Mutation::DestroyAtOnce, 100).is_some());
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_start_hidden_by_a_later_publication_is_found() {
     let found = found("deliveries.toml", Mutation::LastTypeOnly, 20);
     assert_eq!(found, Some(Invariant::NothingOwedVanishes));
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_confirmation_of_a_version_that_was_not_sent_is_found() {
     let found = found("replicas.toml", Mutation::ConfirmUnsent, 5);
     assert_eq!(found, Some(Invariant::EvidenceIsTrueAndLasts));

@@ -42,9 +42,10 @@ fn concurrent_approvals_under_different_publication_types() {
 
 /// A test for each scenario file, so that they run side by side and none is forgotten.
 macro_rules! scenarios {
-    ($($name:ident: $seeds:literal,)*) => {
+    ($($(#[$attribute:meta])* $name:ident: $seeds:literal,)*) => {
         $(
             #[test]
+            $(#[$attribute])*
             fn $name() {
                 holds(concat!(stringify!($name), ".toml"), 1, FAST_SEEDS);
             }
@@ -80,6 +81,7 @@ scenarios! {
     bookings: 25,
     calm: 10,
     clocks: 20,
+    #[ignore = "slow: .ci/test --slow runs it"]
     crashes: 8,
     deliveries: 10,
     erasing: 30,
@@ -90,10 +92,13 @@ scenarios! {
     joins: 12,
     keys: 40,
     levels: 10,
+    #[ignore = "slow: .ci/test --slow runs it"]
     liars: 12,
+    #[ignore = "slow: .ci/test --slow runs it"]
     lossy: 6,
     members: 40,
     newer: 20,
+    #[ignore = "slow: .ci/test --slow runs it"]
     partitions: 8,
     polls: 6,
     receipts: 10,
@@ -101,6 +106,7 @@ scenarios! {
     rings: 10,
     roles: 20,
     rooms: 6,
+    #[ignore = "slow: .ci/test --slow runs it"]
     slow_disks: 6,
     sponsors: 10,
 }

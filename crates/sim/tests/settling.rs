@@ -26,11 +26,13 @@ fn forty_offices_with_one_hub() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_hundred_offices_on_rings() {
     meets_targets(100, 0.0);
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_hundred_offices_with_one_hub() {
     meets_targets(100, 1.0);
 }

@@ -15,6 +15,7 @@ fn live(scenario: &str, seed: u64) -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn two_halves_agree_within_a_minute_of_a_long_partition() {
     let outcome = live(
         r#"
@@ -31,6 +32,7 @@ fn two_halves_agree_within_a_minute_of_a_long_partition() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn twenty_newcomers_join_a_busy_network() {
     let outcome = live(
         r#"
@@ -82,6 +84,7 @@ fn with_most_links_missing_a_change_is_everywhere_within_a_second() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn on_rings_every_office_gets_a_change_at_most_four_times() {
     let outcome = live(
         r#"
@@ -99,6 +102,7 @@ fn on_rings_every_office_gets_a_change_at_most_four_times() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn on_rings_offices_behind_nat_get_every_change() {
     let outcome = live(
         r#"
@@ -117,6 +121,7 @@ fn on_rings_offices_behind_nat_get_every_change() {
 
 /// That the oracles of removals and lies have something to look at.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn in_the_scenario_of_removals_all_of_it_happens() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/members.toml");
     let scenario = Scenario::load(&path).unwrap();
@@ -136,6 +141,7 @@ fn in_the_scenario_of_removals_all_of_it_happens() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn in_the_scenario_of_keys_replacements_both_win_and_lose() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/keys.toml");
     let scenario = Scenario::load(&path).unwrap();
@@ -153,6 +159,7 @@ fn in_the_scenario_of_keys_replacements_both_win_and_lose() {
 
 /// That the oracle of bookings has something to look at, where promises are kept and where some are broken.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn in_the_scenarios_of_bookings_most_that_is_settled_is_looked_for() {
     let of = |name: &str, seeds: u64| {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios").join(name);
@@ -182,6 +189,7 @@ fn in_the_scenarios_of_bookings_most_that_is_settled_is_looked_for() {
 
 /// That the oracle of deliveries has something to look at.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn in_the_scenario_of_deliveries_all_of_it_happens() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/deliveries.toml");
     let scenario = Scenario::load(&path).unwrap();
@@ -216,6 +224,7 @@ fn the_levels_scenario_activates_a_level() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_newer_scenario_has_conflicts_at_old_mixed_and_new_levels() {
     let mut found = [false; 3];
     let completes = |seed| {
@@ -234,6 +243,7 @@ fn the_receipts_scenario_signs_off_and_checks_reports() {
 
 /// These seeds have a late concurrent edit, a successor that is approved again, and a dispute during delivery.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn evidence_and_finality_survive_rare_orders_of_decisions() {
     for seed in [1025, 1026, 1159] {
         assert!(live(include_str!("../scenarios/receipts.toml"), seed).stats.receipts_checked > 0);

@@ -106,6 +106,7 @@ fn the_power_fails_at_every_moment_of_a_day() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_power_fails_again_during_the_repair() {
     let (image, before) = morning();
     let whole = Disk::with(image.clone());

@@ -118,6 +118,7 @@ fn seeded_damage_is_never_silent() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn seeded_damage_is_never_silent_with_many_seeds() {
     run(8 * KINDS..60 * KINDS);
 }

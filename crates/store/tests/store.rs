@@ -359,6 +359,7 @@ fn a_store_goes_on_in_a_new_file_without_what_was_deleted() {
 
 /// Whatever moment of a renewal that is: the next start finds one file, and in it all that was committed.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_process_that_is_killed_while_its_store_is_renewed_loses_nothing() {
     const FOLDER: &str = "FASTI_TEST_RENEWED";
     const NAME: &str = "store::a_process_that_is_killed_while_its_store_is_renewed_loses_nothing";
@@ -385,7 +386,7 @@ fn a_process_that_is_killed_while_its_store_is_renewed_loses_nothing() {
     let mut committed = 1999;
     for round in 0..10 {
         let mut process = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", NAME, "--nocapture"])
+            .args(["--ignored", "--exact", NAME, "--nocapture"])
             .env(FOLDER, folder.path())
             .stdout(Stdio::piped())
             .spawn()

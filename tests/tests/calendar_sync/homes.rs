@@ -42,11 +42,13 @@ fn a_moved_copy_of_an_event_with_only_a_room_moves_its_original() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_moved_copy_of_an_event_with_only_an_organizer_moves_its_original() {
     a_move_reaches_the_home(ORGANIZER);
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_rooms_invitation_does_not_move_the_organizers_event() {
     let cluster = Cluster::found(&fasti(), "London").unwrap();
     let node = &cluster.nodes[0];
@@ -84,6 +86,7 @@ fn deleting_a_copy_cancels_no_other_offices_appointment() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_calendar_of_two_offices_can_cancel_either_ones_appointment() {
     let cluster = Cluster::of(&fasti(), &["London", "Phoenix"]).unwrap();
     let [london, phoenix] = &cluster.nodes[..] else { unreachable!() };

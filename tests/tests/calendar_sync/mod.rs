@@ -24,6 +24,7 @@ mod caldav_meetings;
 mod echoes;
 mod formatting;
 mod homes;
+mod mail;
 mod meeting_model;
 mod meeting_rooms;
 mod meetings;

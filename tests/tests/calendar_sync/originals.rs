@@ -96,11 +96,13 @@ fn copy_waits_for_its_event(line: &str) {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_copy_read_during_a_partition_cannot_cancel_its_original() {
     copy_waits_for_its_event("STATUS:CANCELLED");
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_copy_read_during_a_partition_cannot_delete_an_occurrence() {
     copy_waits_for_its_event(&hour(1, 9).strftime("EXDATE:%Y%m%dT%H%M%SZ").to_string());
 }
@@ -128,6 +130,7 @@ fn slow_cloud_copies_wait_for_their_events(service: Service) {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_duplicates_and_other_networks_copies_are_imported() {
     let [first, second] = ["Denver", "Boston"].map(|name| Cluster::found(&fasti(), name).unwrap());
     let (denver, boston) = (&first.nodes[0], &second.nodes[0]);
@@ -147,6 +150,7 @@ fn slow_duplicates_and_other_networks_copies_are_imported() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_copy_of_a_confidential_event_cannot_delete_it() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
@@ -201,6 +205,7 @@ fn a_guest_cannot_change_the_organizers_meeting_if_neither_has_an_address() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_guest_without_an_address_cannot_cancel_across_a_partition() {
     for class in ["PUBLIC", "PRIVATE"] {
         let cluster = partitioned();
@@ -218,6 +223,7 @@ fn slow_guest_without_an_address_cannot_cancel_across_a_partition() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_first_sync_of_a_guests_edited_copy_changes_nothing() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (node, ann, bob) = (&cluster.nodes[0], with_event(PEOPLE), with_event(PEOPLE));
@@ -228,6 +234,7 @@ fn slow_first_sync_of_a_guests_edited_copy_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_only_calendar_of_a_meeting_syncs_both_ways_without_an_address() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (node, team, copy) =
@@ -247,6 +254,7 @@ fn slow_only_calendar_of_a_meeting_syncs_both_ways_without_an_address() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_copy_cannot_hide_its_original() {
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
     let (node, ann, bob) = (&cluster.nodes[0], with_event(""), CalendarServer::start().unwrap());
@@ -265,6 +273,7 @@ fn a_copy_cannot_hide_its_original() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn an_unmarked_copy_cannot_hide_or_cancel_its_original() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (node, [cy, bob, ann]) = (&cluster.nodes[0], [""; 3].map(with_event));
@@ -282,6 +291,7 @@ fn an_unmarked_copy_cannot_hide_or_cancel_its_original() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_original_that_two_offices_sync_can_become_private() {
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
     let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
@@ -299,6 +309,7 @@ fn slow_original_that_two_offices_sync_can_become_private() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_copy_cannot_shorten_its_original() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
@@ -322,6 +333,7 @@ fn a_copy_cannot_shorten_its_original() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn inviting_guests_to_a_copy_gives_no_right_to_cancel_its_original() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (node, cy, ann) = (&cluster.nodes[0], with_event(""), CalendarServer::start().unwrap());
@@ -369,6 +381,7 @@ fn slow_cloud_copies_cannot_end_or_take_over_a_series(service: Service) {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_drag_of_an_outsiders_meeting_gives_a_warning() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let lines = format!("{PEOPLE}ATTENDEE:mailto:cy@example.org\nSEQUENCE:0\n");

@@ -296,17 +296,20 @@ fn a_caldav_server_that_cuts_a_text_is_noticed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_caldav_server_that_drops_a_field_is_noticed() {
     caldav_keeps_the_full_text("LOCATION", 0, &[]);
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_caldav_limits_can_be_configured() {
     caldav_keeps_the_full_text("SUMMARY", 60, &["--option", "max_title_chars=60"]);
     caldav_keeps_the_full_text("DESCRIPTION", 0, &["--option", "max_description_chars=0"]);
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_office_that_lacks_the_long_text_does_not_revert_it() {
     let cluster = Cluster::of(&fasti_with_faults(), &["Denver", "Boston"]).unwrap();
     let [denver, boston] = &cluster.nodes[..] else { unreachable!() };

@@ -74,6 +74,7 @@ fn branches_that_only_dial_out_follow_the_hubs_rotation() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_branch_restored_from_before_the_rotation_rejoins_in_either_direction() {
     let mut cluster = Cluster::of(&fasti(), &["Hub", "Erie"]).unwrap();
     let backup = cluster.root().join("erie.backup");
@@ -221,6 +222,7 @@ fn a_request_that_was_canceled_too_late_can_be_resumed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_lost_key_is_replaced_with_or_without_the_database() {
     let mut cluster = Cluster::of(&fasti(), &["Hub", "Erie"]).unwrap();
     let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };

@@ -91,6 +91,7 @@ fn a_torn_journal_record_is_reported() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn failures_to_store_documents_are_reported() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let (dir, unmounted) = (&cluster.nodes[1].dir().to_owned(), cluster.root().join("unmounted"));
@@ -137,6 +138,7 @@ impl Drop for Process {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_blocked_log_reader_does_not_stop_the_node() {
     let home = tempfile::tempdir().unwrap();
     let dir = &home.path().join("node");
@@ -166,6 +168,7 @@ fn a_blocked_log_reader_does_not_stop_the_node() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_stalled_disk_is_reported_while_it_hangs() {
     let stall = Stall::of(SYNCS);
     let cluster = Cluster::found(&stall.program, "Core").unwrap();

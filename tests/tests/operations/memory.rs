@@ -106,6 +106,7 @@ fn an_event_with_too_many_attendees_is_refused_before_it_is_converted() {
 
 /// Each of these takes more than a quarter of the cap while it waits for the core.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn concurrent_batches_share_one_budget() {
     let cluster = capped_node();
     let node = &cluster.nodes[0];
@@ -125,6 +126,7 @@ fn concurrent_batches_share_one_budget() {
 
 /// A batch or an import holds the whole budget while the disk hangs, until the others have waited for too long.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn requests_over_the_budget_are_told_to_retry() {
     let stall = Stall::of(DATABASE_SYNCS);
     let cluster = Cluster::found(&stall.program, "Core").unwrap();

@@ -126,6 +126,7 @@ fn the_document_leaves_a_full_disks_last_space_to_the_log() {
 
 /// The largest size has whole strings too. The second round of each size starts from the first one's cache, if it left one.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn slow_no_download_ends_a_node_with_one_gibibyte() {
     let mut cluster = Cluster::found(&fasti(), "Ohio").unwrap();
     let limited = with_memory_limit(cluster.root(), 1 << 30);

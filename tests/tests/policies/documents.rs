@@ -56,6 +56,7 @@ fn assert_arrives(node: &Node, hash: &str, content: &[u8]) {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_largest_document_is_stored_once_and_reaches_every_office() {
     let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let [core, denver] = [&cluster.nodes[0], &cluster.nodes[1]];

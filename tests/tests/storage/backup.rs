@@ -324,6 +324,7 @@ fn a_backup_that_the_shell_writes_is_for_its_owner_s_eyes_as_well() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_backup_of_a_node_that_is_killed_meanwhile_is_none() {
     let mut cluster = Cluster::found(&fasti(), "Core").unwrap();
     // More than the pipes and buffers on the way take, in letters that can't be made shorter by much.

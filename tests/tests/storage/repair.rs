@@ -345,6 +345,7 @@ fn seeded_damage_loses_only_what_the_report_lists() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn seeded_damage_loses_only_what_the_report_lists_with_many_seeds() {
     damage_and_repair(0..6 * seeded::KINDS);
 }

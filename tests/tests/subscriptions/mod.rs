@@ -6,6 +6,7 @@ mod deliveries;
 mod delivery_lists;
 mod mailed_changes;
 mod missing;
+mod reminders;
 mod subscription_options;
 mod subscription_urls;
 mod webhook_auth;

@@ -121,6 +121,7 @@ fn every_type_reaches_a_node_that_was_down_and_a_late_subscriber() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_large_catch_up_delivers_each_start_once() {
     let (mut world, denver, boston) = two_offices();
     subscribe(&mut world, boston, PLAIN, Filter::default(), Start::Now);

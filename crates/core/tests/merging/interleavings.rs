@@ -229,6 +229,7 @@ fn any_interleaving_shows_the_same_everywhere() {
 
 /// `FASTI_SEEDS=5000 .ci/test -p fasti-core --test interleavings` for more of them.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn interleavings_agree_with_many_seeds() {
     play_seeds(std::env::var("FASTI_SEEDS").map_or(60, |seeds| seeds.parse().unwrap()));
 }

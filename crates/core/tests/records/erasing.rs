@@ -318,6 +318,7 @@ fn a_calendar_is_kept_for_as_long_as_an_admin_says() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn nobody_gets_rid_of_others_events_by_moving_them_into_the_past() {
     let (mut world, ids) = World::of(2);
     let calendar = Kept::Calendar("default".into());

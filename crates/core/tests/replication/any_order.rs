@@ -328,6 +328,7 @@ fn any_history_comes_to_the_same_in_any_order() {
 
 /// `FASTI_SEEDS=100000 .ci/test -p fasti-core --test any_order` for more of them.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn orders_agree_with_many_seeds() {
     compare_orders(std::env::var("FASTI_SEEDS").map_or(300, |seeds| seeds.parse().unwrap()));
 }
@@ -368,6 +369,7 @@ fn snapshots_agree_with_the_core_after_any_history() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn any_history_with_role_changes_comes_to_the_same_in_any_order() {
     let worlds = Worlds::with_role_changes();
     let seeds = std::env::var("FASTI_SEEDS").map_or(100, |seeds| seeds.parse().unwrap());

@@ -357,6 +357,7 @@ fn side_by_side(
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn thousands_of_entries_side_by_side_stop_nobody() {
     let (mut world, ids, mallory) = world_with_mallory();
     let say = |n| {
@@ -415,6 +416,7 @@ fn who_joins_gets_all_that_was_there_before_as_fast_as_it_comes() {
 
 /// More than fit into one frame: a frontier and what is asked for come in parts.
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_network_with_more_histories_than_a_frame_can_tell_of_lets_newcomers_in() {
     let (mut world, ids, mallory) = world_with_mallory();
     let nothing = mallory.saying(&Statement::Found(Found { name: "x".into(), nonce: [0; 16] }));

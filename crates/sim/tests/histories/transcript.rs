@@ -89,6 +89,7 @@ fn a_transcript_is_repeatable_and_has_reports_and_deliveries() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn the_caches_change_no_output() {
     assert_same_without_caches(CURRENT_SEEDS);
 }

@@ -141,6 +141,7 @@ fn an_upgrade_removes_the_text_that_a_previous_release_left() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_change_in_the_feed_does_not_bring_back_an_erased_person() {
     for (class, follower) in [("PUBLIC", 1), ("PRIVATE", 0), ("CONFIDENTIAL", 0)] {
         check_erased_person(class, follower);
@@ -200,6 +201,7 @@ fn a_held_private_event_delays_no_other() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn an_erased_guest_of_one_occurrence_stays_erased_and_leaves_the_disk_with_the_feed() {
     for class in ["PUBLIC", "PRIVATE"] {
         let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use fasti_tests::mocks::SmtpSink;
 use fasti_tests::{Cluster, Service, StandIn, fasti};
 use serde_json::{Value, json};
 
@@ -186,20 +185,6 @@ fn slow_move_of_a_private_event_keeps_its_details() {
 }
 
 #[test]
-fn slow_acknowledgment_of_mail_causes_no_duplicate() {
-    let (sink, cluster) = (SmtpSink::start().unwrap(), connected(&[]));
-    let node = &cluster.nodes[0];
-    sink.delay(Duration::from_secs(3));
-    let options = ["from=calendar@example.org", "to=ann@example.org", "timeout_s=2"]
-        .map(|option| ["--option", option]);
-    node.call(&[&["system", "add", "Mail", &sink.url()], options.as_flattened()].concat()).unwrap();
-    node.add("Budget", hour(0, 9), false);
-    becomes(node, || sink.count() > 0, true);
-    delivers_all(node);
-    assert_eq!(sink.count(), 1);
-}
-
-#[test]
 #[ignore = "benchmark"]
 fn measure_time_from_a_remote_edit_to_another_office() {
     for service in [Service::Google, Service::Microsoft] {
@@ -217,31 +202,4 @@ fn measure_time_from_a_remote_edit_to_another_office() {
             assert!(start.elapsed() < Duration::from_secs(3), "{service:?}: {:?}", start.elapsed());
         }
     }
-}
-
-#[test]
-fn slow_warning_names_a_private_meeting_that_no_office_mails() {
-    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
-    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
-    let sink = SmtpSink::start().unwrap();
-    let add_mail = ["system", "add", "Mail", &sink.url(), "--option", "from=calendar@example.org"];
-    let warns =
-        || denver.call(&["system", "show", "Mail"]).unwrap().contains("budget became private");
-    denver.call(&add_mail).unwrap();
-    let guests = json!({ "guest": { "sendTo": { "imip": "mailto:kim@partner.example" } } });
-    write(
-        boston,
-        "PUT",
-        "budget",
-        json!({ "title": "Budget", "start": local(0), "participants": guests }),
-    );
-    becomes(denver, || sink.count(), 1);
-    write(boston, "PATCH", "budget", json!({ "privacy": "private" }));
-    becomes(denver, warns, true);
-
-    boston.call(&add_mail).unwrap();
-    write(boston, "PATCH", "budget", json!({ "start": local(1) }));
-    becomes(boston, || sink.count(), 2);
-    let replay = || denver.call(&["system", "replay", "Mail", "--event", "budget"]);
-    becomes(denver, || replay().is_ok() && !warns(), true);
 }

@@ -224,6 +224,7 @@ fn a_users_own_office_destroys_their_appointments_and_then_their_account() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_display_name_matches_an_account_unless_two_people_have_it() {
     let network = Network::start();
     let Network { ann, bob, cy, .. } = &network;
@@ -268,6 +269,7 @@ fn a_display_name_matches_an_account_unless_two_people_have_it() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_name_neither_erases_another_offices_user_nor_reports_completion() {
     let network = Network::start();
     let (denver, boston) = (network.denver(), network.boston());
@@ -321,6 +323,7 @@ fn a_plan_promises_no_hold_that_another_office_decides() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn a_private_meeting_loses_its_erased_creator_and_stays_private() {
     let network = Network::start();
     for (node, name, guest, address) in

@@ -122,6 +122,7 @@ fn no_order_of_arrival_invents_doubles_or_loses_a_sentence() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn sentences_survive_with_many_seeds() {
     check_seeds(SEEDS);
 }

@@ -145,6 +145,7 @@ fn set(terms: &mut Value, path: &str, value: &Value) {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn each_choice_about_a_field_is_approved_alone() {
     for edits in [
         json!([{"budget": 2}, {"budget": {"amount": 100}}, {"budget": 3}, {"budget": null}]),
@@ -165,6 +166,7 @@ fn each_choice_about_dates_is_approved_alone() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn each_choice_about_a_text_is_approved_with_only_what_it_builds_on() {
     let edits = json!([
         text(&travel(60, &[TYPO])),
@@ -216,6 +218,7 @@ fn a_shared_deletion_next_to_the_clash_and_a_shared_list_item_are_listed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/test --slow runs it"]
 fn each_choice_about_an_amendment_is_approved_alone() {
     let edits = json!([
         amended(MARCH, "budget", 7),

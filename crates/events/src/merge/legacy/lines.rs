@@ -227,6 +227,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: .ci/test --slow runs it"]
     fn results_equal_those_of_an_automerge_text() {
         let mut compared = 0;
         for lines in [["a", "bb", "c"], ["a", "", "a"], ["", "", "b"]] {
