@@ -393,14 +393,11 @@ mod tests {
     /// The rows of the manual's table of user roles.
     fn table_of_roles() -> String {
         let row = |(role, may): (UserRole, &str)| {
-            let routes = endpoints().filter(|it| it.role == Some(role));
-            let routes: Vec<String> =
-                routes.map(|it| format!("`{} {}`", it.method, it.path)).collect();
             let methods: Vec<&str> =
                 caldav::METHODS.iter().filter(|it| it.1 == role).map(|it| it.0).collect();
             let name = json!(role);
             let name = name.as_str().unwrap();
-            format!("| {name} | {may} | {} | {} |\n", routes.join(", "), methods.join(", "))
+            format!("| {name} | {may} | {} |\n", methods.join(", "))
         };
         let may = [
             "see events, respond to invitations, and keep their own reminders",

@@ -63,7 +63,7 @@ pub enum Act {
 /// The facts about a request that `requests!` records.
 pub(super) trait Declared {
     const RIGHT: Right;
-    /// Its doc comment, which also appears in the manual's table of permissions.
+    /// Its doc comment, which also appears in `RIGHTS`.
     const DESCRIPTION: &'static str;
     /// Whether it changes nothing, so that the core can answer it without a commit.
     const IS_QUERY: bool = false;

@@ -259,22 +259,19 @@ fn who_lacks_the_role_that_the_table_names_is_refused_and_nobody_else() {
     }
 }
 
-/// The manual's sections on requests, one for each role.
+/// The rows of the manual's table of requests, one for each role.
 fn table() -> String {
-    let requests = |right: Right| RIGHTS.iter().filter(move |request| request.1 == right);
-    let section = |(right, heading): (Right, &str)| {
-        let rows: String = requests(right)
-            .map(|(name, _, about)| format!("| `{name}` | {} |\n", about.trim()))
-            .collect();
-        format!("#### {heading}\n\n| Request | Effect |\n|---|---|\n{rows}\n")
+    let row = |(right, role): (Right, &str)| {
+        let requests = RIGHTS.iter().filter(|request| request.1 == right);
+        let names: Vec<String> = requests.map(|(name, ..)| format!("`{name}`")).collect();
+        format!("| {role} | {} |\n", names.join(", "))
     };
     let roles = [
-        (Right::Office, "Any role but auditor"),
+        (Right::Office, "Any but auditor"),
         (Right::Approver, "Approver"),
         (Right::Admin, "Admin"),
     ];
-    let free: Vec<String> = requests(Right::Anyone).map(|(name, ..)| format!("`{name}`")).collect();
-    format!("{}#### Any role\n\n{}\n", roles.map(section).concat(), free.join(", "))
+    roles.map(row).concat()
 }
 
 #[test]

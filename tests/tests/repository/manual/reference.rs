@@ -97,16 +97,14 @@ impl InputTables {
 fn cli(fasti: &Command) -> String {
     let mut page = "# Command-line reference\n\n\
         Every command accepts `--help` and the options below. The exit status is 0 on success, 1 on failure and 2 for invalid \
-        usage. An option that several commands share is described under the first one, and the others link to it.\n"
+        usage. An argument that several commands share is described under the first one, and the others link to it.\n"
         .to_owned();
     let mut tables = InputTables::new("| Argument | Description |\n|---|---|");
     let global = fasti.get_arguments().filter(|arg| arg.is_global_set());
     page += &tables.render("Command-line reference", global.map(argument));
-    page += "\n| Command | Purpose |\n|---|---|\n";
-    for command in fasti.get_subcommands() {
-        let (name, about) = (command.get_name(), command.get_about().unwrap());
-        let _ = writeln!(page, "| [`{name}`](#fasti-{name}) | {about} |");
-    }
+    let names = fasti.get_subcommands().map(Command::get_name);
+    let links: Vec<String> = names.map(|name| format!("[`{name}`](#fasti-{name})")).collect();
+    let _ = writeln!(page, "\nCommands: {}.", links.join(", "));
     fasti.get_subcommands().for_each(|command| describe(command, "##", &mut tables, &mut page));
     page
 }
@@ -117,13 +115,20 @@ fn describe(command: &Command, level: &str, tables: &mut InputTables, page: &mut
     let about = command.get_long_about().or(command.get_about()).unwrap().to_string();
     for paragraph in about.split("\n\n") {
         let _ = match paragraph.strip_prefix("  ") {
+            // A group's examples repeat those of its subcommands and of the guides.
+            Some(_) if command.is_subcommand_required_set() => continue,
             Some(examples) => writeln!(page, "\n```text\n{}\n```", examples.replace("\n  ", "\n")),
             None => writeln!(page, "\n{}.", paragraph.trim_end_matches('.')),
         };
     }
     let usage = command.clone().render_usage().to_string();
     let forms: Vec<&str> = usage.trim_start_matches("Usage:").lines().map(str::trim).collect();
-    let _ = writeln!(page, "\nUsage: `{}`", forms.join("` or `"));
+    let adds_to_heading = |form: &&str| {
+        !matches!(form.trim_start_matches(heading), " [OPTIONS]" | " [OPTIONS] <COMMAND>")
+    };
+    if forms.iter().any(adds_to_heading) {
+        let _ = writeln!(page, "\nUsage: `{}`", forms.join("` or `"));
+    }
     for alias in command.get_visible_aliases() {
         let _ = writeln!(page, "\nAlias: `{alias}`");
     }
@@ -141,7 +146,7 @@ fn argument(arg: &Arg) -> Input {
     Input {
         name: arg.to_string(),
         row: format!("| {short}`{arg}` | {} |\n", help(arg)),
-        always_shown: arg.is_positional(),
+        always_shown: false,
     }
 }
 
@@ -193,8 +198,7 @@ fn api() -> String {
     let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
     let mut paths: Vec<_> = description["paths"].as_object().unwrap().iter().collect();
     paths.sort_by_key(|(path, _)| area(path));
-    let mut tables =
-        InputTables::new("| Parameter | In | Required | Description |\n|---|---|---|---|");
+    let mut tables = InputTables::new("| Parameter | Description |\n|---|---|");
     let mut sections = AREAS.map(|(title, _)| format!("\n## {title}\n"));
     for (path, methods) in paths {
         for (method, described) in methods.as_object().unwrap() {
@@ -204,7 +208,8 @@ fn api() -> String {
     }
     format!(
         "# HTTP API reference\n\n{}\n\n\
-         A parameter that several routes share is described under the first one, and the others link to it. \
+         A parameter is optional and in the query, unless its row says otherwise. \
+         One that several routes share is described under the first one, and the others link to it. \
          A body has at most {USUAL_BODY_LIMIT}, unless its route states another limit.\n\n\
          The description at `/v1/openapi.json` adds the request and response schemas. \
          [HTTP API](../http.md) has examples.\n\n{}\n{}",
@@ -245,10 +250,15 @@ fn parameter(parameter: &Value) -> Option<Input> {
         return None;
     }
     let is_required = parameter["required"] == true;
-    let required = if is_required { "yes" } else { "no" };
+    let note = match (location, is_required) {
+        ("query", false) => String::new(),
+        ("query", true) => " (required)".to_owned(),
+        ("header", true) => " (required header)".to_owned(),
+        _ => format!(" ({location})"),
+    };
     Some(Input {
         name: name.to_owned(),
-        row: format!("| `{name}` | {location} | {required} | {description} |\n"),
+        row: format!("| `{name}`{note} | {description} |\n"),
         always_shown: is_required && location != "path",
     })
 }
