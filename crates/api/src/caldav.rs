@@ -5,7 +5,7 @@
 //! to the core. There are no locks, because apps use ETags, and no ACLs for single calendars, because roles decide
 //! access. Scheduling (RFC 6638) is in `rsvp`, `inbox` and `outbox`.
 //!
-//! Three types appear throughout. A [`Target`] is a parsed path under `/dav/`. A [`Context`] holds the caller and the
+//! Three types appear throughout. A [`DavPath`] is a parsed path under `/dav/`. A [`Context`] holds the caller and the
 //! request's options. A [`Refusal`] is an error response.
 
 mod busy;
@@ -41,7 +41,7 @@ use fasti_core::{CommandError, DiskError, Who};
 
 use self::data::DataRequest;
 pub(crate) use self::free_busy::{FREE_BUSY, free_busy};
-use self::path::Target;
+use self::path::DavPath;
 use self::request::{Context, Refusal};
 use self::view::View;
 use self::xml::{CALDAV, DAV, Element, Name};
@@ -126,7 +126,7 @@ pub(crate) async fn elsewhere(
 ) -> Response {
     let is_probe = request.method().as_str() == "PROPFIND" || *request.method() == Method::OPTIONS;
     match is_probe {
-        true => serve_at(app, &caller.0, Some(Target::Root), request).await,
+        true => serve_at(app, &caller.0, Some(DavPath::Root), request).await,
         false => Refusal::not_allowed().into_response(),
     }
 }
@@ -137,14 +137,14 @@ pub(crate) async fn serve(
     Extension(caller): Extension<Caller>,
     request: Request,
 ) -> Response {
-    let target = Target::of(request.uri().path());
+    let target = DavPath::of(request.uri().path());
     serve_at(app, &caller, target, request).await
 }
 
 async fn serve_at(
     app: AppState,
     caller: &Caller,
-    target: Option<Target>,
+    target: Option<DavPath>,
     request: Request,
 ) -> Response {
     let answered = match target {
@@ -157,7 +157,7 @@ async fn serve_at(
 async fn answer(
     app: &AppState,
     caller: &Caller,
-    target: Target,
+    target: DavPath,
     request: Request,
 ) -> Result<Response, Refusal> {
     let (parts, body) = request.into_parts();
@@ -184,7 +184,7 @@ async fn answer(
     match method {
         "GET" | "HEAD" => objects::get(&context, &target, headers).await,
         "PUT" => objects::put(&context, &target, headers, bytes).await,
-        "POST" if matches!(target, Target::Outbox(_)) => outbox::post(&context, &bytes).await,
+        "POST" if matches!(target, DavPath::Outbox(_)) => outbox::post(&context, &bytes).await,
         "COPY" | "MOVE" => objects::relocate(&context, &target, headers, method == "COPY").await,
         "DELETE" => delete(app, &context, caller, &target, headers).await,
         "MKCALENDAR" | "MKCOL" => {
@@ -217,16 +217,16 @@ async fn check_hidden(
     app: &AppState,
     context: &Context,
     caller: &Caller,
-    target: &Target,
+    target: &DavPath,
     method: &str,
 ) -> Result<(), Refusal> {
-    let (Target::Calendar(id) | Target::Object(id, _)) = target else { return Ok(()) };
+    let (DavPath::Calendar(id) | DavPath::Object(id, _)) = target else { return Ok(()) };
     if !context.hidden.contains(id) {
         return Ok(());
     }
 
     match (method, target) {
-        ("MKCALENDAR" | "MKCOL", Target::Calendar(_)) => {
+        ("MKCALENDAR" | "MKCOL", DavPath::Calendar(_)) => {
             collections::set_hidden(app, caller, id, false).await
         }
         _ => Err(Refusal::not_found()),
@@ -234,8 +234,8 @@ async fn check_hidden(
 }
 
 /// Refuses every method but PROPFIND on another user's outbox or inbox messages.
-fn check_mailbox_owner(context: &Context, target: &Target, method: &str) -> Result<(), Refusal> {
-    let (Target::Message(name, _) | Target::Outbox(name)) = target else { return Ok(()) };
+fn check_mailbox_owner(context: &Context, target: &DavPath, method: &str) -> Result<(), Refusal> {
+    let (DavPath::Message(name, _) | DavPath::Outbox(name)) = target else { return Ok(()) };
     if *name == context.person || method == "PROPFIND" {
         return Ok(());
     }
@@ -243,10 +243,10 @@ fn check_mailbox_owner(context: &Context, target: &Target, method: &str) -> Resu
 }
 
 /// Whether the request may concern a bookable resource or another office's user.
-fn needs_principals(context: &Context, target: &Target, method: &str) -> bool {
+fn needs_principals(context: &Context, target: &DavPath, method: &str) -> bool {
     let names_other_principals = match target {
-        Target::Principal(name) => *name != context.person,
-        Target::Principals | Target::Bookable(_) => true,
+        DavPath::Principal(name) => *name != context.person,
+        DavPath::Principals | DavPath::Bookable(_) => true,
         _ => false,
     };
     method == "POST" || names_other_principals
@@ -264,16 +264,16 @@ async fn delete(
     app: &AppState,
     context: &Context,
     caller: &Caller,
-    target: &Target,
+    target: &DavPath,
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
     match target {
-        Target::Object(calendar, name) => objects::delete(context, calendar, name, headers).await,
-        Target::Message(_, name) => dismiss(app, context, name.clone()).await,
-        Target::Calendar(id) if context.has(target).await? => {
+        DavPath::Object(calendar, name) => objects::delete(context, calendar, name, headers).await,
+        DavPath::Message(_, name) => dismiss(app, context, name.clone()).await,
+        DavPath::Calendar(id) if context.has(target).await? => {
             collections::remove_calendar(app, context, caller, id).await
         }
-        Target::Calendar(_) => Err(Refusal::not_found()),
+        DavPath::Calendar(_) => Err(Refusal::not_found()),
         _ => Err(Refusal::not_allowed()),
     }
 }
@@ -297,7 +297,7 @@ async fn dismiss(app: &AppState, context: &Context, name: String) -> Result<Resp
 /// Refuses a request whose `If` header is false or malformed.
 async fn check_if_header(
     context: &Context,
-    target: &Target,
+    target: &DavPath,
     headers: &HeaderMap,
 ) -> Result<(), Refusal> {
     let Some(header) = headers.get("if").cloned() else { return Ok(()) };
@@ -307,7 +307,7 @@ async fn check_if_header(
 
 fn evaluate_if_header(
     view: &View<'_>,
-    target: &Target,
+    target: &DavPath,
     header: &HeaderValue,
 ) -> Result<(), Refusal> {
     let current_etag = etag_of(view, target)?;
@@ -316,7 +316,7 @@ fn evaluate_if_header(
     let mut read_result = Ok(());
     let etag_at = |url: Option<&str>| {
         let Some(url) = url else { return current_etag.clone() };
-        etag_of(view, &Target::of(url)?).unwrap_or_else(|error| {
+        etag_of(view, &DavPath::of(url)?).unwrap_or_else(|error| {
             read_result = Err(error);
             None
         })
@@ -331,7 +331,7 @@ fn evaluate_if_header(
     }
 }
 
-fn etag_of(view: &View<'_>, target: &Target) -> Result<Option<String>, DiskError> {
+fn etag_of(view: &View<'_>, target: &DavPath) -> Result<Option<String>, DiskError> {
     let Some(resource) = view.find(target)? else { return Ok(None) };
     Ok(resource.etag().map(str::to_owned))
 }
@@ -339,21 +339,21 @@ fn etag_of(view: &View<'_>, target: &Target) -> Result<Option<String>, DiskError
 /// Handles REPORT. The body's root element names the report.
 async fn report(
     context: &mut Context,
-    target: Target,
+    target: DavPath,
     body: Option<Element>,
 ) -> Result<Response, Refusal> {
     let body = body.ok_or_else(|| Refusal::malformed("REPORT requires a request body"))?;
     load_report_options(context, &target, &body).await?;
 
-    let has_events = matches!(target, Target::Calendar(_) | Target::Object(..) | Target::Home);
-    let has_data = has_events || matches!(target, Target::Inbox(_));
+    let has_events = matches!(target, DavPath::Calendar(_) | DavPath::Object(..) | DavPath::Home);
+    let has_data = has_events || matches!(target, DavPath::Inbox(_));
     let Name { space, local } = body.name.clone();
     match (space.as_str(), local.as_str()) {
         (CALDAV, "calendar-query") if has_data => reports::query(context, target, body).await,
         (CALDAV, "calendar-multiget") if has_data => reports::multiget(context, target, body).await,
         (CALDAV, "free-busy-query") if has_events => busy::query(context, target, body).await,
         (DAV, "sync-collection") => match target {
-            Target::Calendar(id) => sync::answer(context, id, &body).await,
+            DavPath::Calendar(id) => sync::answer(context, id, &body).await,
             _ => Err(unsupported()),
         },
         (DAV, "expand-property") => principals::expand_property(context, target, body).await,
@@ -367,7 +367,7 @@ async fn report(
 /// Adds a report's time zone, its form of `calendar-data` and the principals that it searches to the context.
 async fn load_report_options(
     context: &mut Context,
-    target: &Target,
+    target: &DavPath,
     body: &Element,
 ) -> Result<(), Refusal> {
     let timezone = body.child(CALDAV, "timezone").map(Element::text);

@@ -86,7 +86,7 @@ pub(crate) async fn submit(
     let secret = Secret::new(submission.draft)?;
     let draft = Draft::scan(submission.changes)?;
     let id = submission.document.strip_prefix("automerge:").unwrap_or(submission.document);
-    let source = Source { document: client.network_document()?.clone(), id: id.to_owned() };
+    let source = DraftDocument { document: client.network_document()?.clone(), id: id.to_owned() };
 
     // Unlike the check of the changes, this does not load the document.
     if source.document.id().await? != id {
@@ -151,12 +151,12 @@ fn progress(found: &DraftEntries, is_retry: bool) -> Progress {
 }
 
 /// The network's document, as long as it has the draft's ID.
-struct Source {
+struct DraftDocument {
     document: NetworkDocument,
     id: String,
 }
 
-impl Source {
+impl DraftDocument {
     /// Runs work on the current document. Fails if that has been replaced.
     async fn read<T: Send + 'static>(
         &self,

@@ -31,7 +31,7 @@ use std::time::{Duration, Instant};
 use fasti_document::network::{Position, Release};
 use tokio::sync::watch;
 
-use self::derivation::{Derivation, Step};
+use self::derivation::{Derivation, RoundOutcome};
 use self::loaded::{LoadError, Loaded};
 use self::timing::{Due, Timing, Update};
 use self::watchdog::Heartbeat;
@@ -204,13 +204,13 @@ impl NetworkKeeper {
             .unwrap_or_else(|_| Err(self.derivation.discard("internal error")));
 
         match step {
-            Ok(Step::Done { held_back }) => {
+            Ok(RoundOutcome::Done { held_back }) => {
                 return self.finish_update(update, State::Ready { held_back });
             }
             Err(reason) => return self.finish_update(update, State::Failed(reason)),
-            Ok(Step::Restarted) => self.set_state(State::Building),
-            Ok(Step::Advanced) => update.pause = Duration::ZERO,
-            Ok(Step::Blocked) => update.pause = BLOCKED_PAUSE,
+            Ok(RoundOutcome::Restarted) => self.set_state(State::Building),
+            Ok(RoundOutcome::Advanced) => update.pause = Duration::ZERO,
+            Ok(RoundOutcome::Blocked) => update.pause = BLOCKED_PAUSE,
         }
 
         // Publish the progress of a build. A ready document stays available during an update.

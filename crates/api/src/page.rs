@@ -82,7 +82,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 
 /// All files, prepared at the first request.
 static PAGE: LazyLock<io::Result<Vec<Prepared>>> = LazyLock::new(|| {
-    files().map(|file| Prepared::new(file, with_build_mark(file, with_versions(file)))).collect()
+    files().map(|file| Prepared::new(file, with_build_id(file, with_versions(file)))).collect()
 });
 
 fn files() -> impl Iterator<Item = File> {
@@ -100,7 +100,7 @@ fn with_versions(file: File) -> Vec<u8> {
 }
 
 /// Marks the page in a build without the add-ons, so that the web UI hides them.
-fn with_build_mark(file: File, bytes: Vec<u8>) -> Vec<u8> {
+fn with_build_id(file: File, bytes: Vec<u8>) -> Vec<u8> {
     if cfg!(feature = "add-ons") || file.name != INDEX.name {
         return bytes;
     }

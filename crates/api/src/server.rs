@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
 use crate::Handle;
-use crate::access::places::{Place, Places};
+use crate::access::places::{ConnectionPermit, ConnectionPermits};
 use crate::access::sessions::SessionStore;
 use crate::guard::auth::Peer;
 use crate::http::unread_body;
@@ -27,7 +27,7 @@ use crate::routes::router;
 use crate::state::{Guard, ServerState};
 use crate::v1::{departures, revocations};
 
-/// The most TCP connections. A further one evicts another: see [`Places`]. Each costs at most about 100 kB, besides the body
+/// The most TCP connections. A further one evicts another: see [`ConnectionPermits`]. Each costs at most about 100 kB, besides the body
 /// that it sends.
 const CONNECTIONS_MAX: usize = 512;
 
@@ -140,7 +140,7 @@ impl Acceptor {
         local: Option<&UnixListener>,
         shutdown: impl Future<Output = ()>,
     ) -> JoinSet<()> {
-        let places = Places::new(CONNECTIONS_MAX);
+        let places = ConnectionPermits::new(CONNECTIONS_MAX);
         let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));
         let mut connections = JoinSet::new();
         let mut shutdown = std::pin::pin!(shutdown);
@@ -185,7 +185,12 @@ impl Acceptor {
         }
     }
 
-    async fn serve_until_evicted(self, stream: TcpStream, peer: Peer, place: Arc<Place>) {
+    async fn serve_until_evicted(
+        self,
+        stream: TcpStream,
+        peer: Peer,
+        place: Arc<ConnectionPermit>,
+    ) {
         tokio::select! {
             () = self.serve_tcp(stream, peer, Arc::clone(&place)) => {}
             () = place.evicted() => {
@@ -195,7 +200,7 @@ impl Acceptor {
     }
 
     /// Serves a TCP connection, after a handshake if the server uses TLS.
-    async fn serve_tcp(self, stream: TcpStream, peer: Peer, place: Arc<Place>) {
+    async fn serve_tcp(self, stream: TcpStream, peer: Peer, place: Arc<ConnectionPermit>) {
         let Self { router, tls, mut stopping } = self;
         let Some(tls) = tls else {
             return serve_connection(stream, peer, Some(place), router, stopping).await;
@@ -233,7 +238,7 @@ async fn drop_outdated_duties(app: ServerState) {
 async fn serve_connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: Peer,
-    place: Option<Arc<Place>>,
+    place: Option<Arc<ConnectionPermit>>,
     router: axum::Router,
     mut ending: watch::Receiver<bool>,
 ) {

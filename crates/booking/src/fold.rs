@@ -14,31 +14,31 @@ use fasti_replication::log::graph::{Graph, Index};
 use serde::{Deserialize, Serialize};
 
 use super::flag::Flag;
-use super::held::Held;
+use super::held::ClaimTotals;
 use super::rows::{Kind, Rows};
-use super::statement::{Action, Statement};
+use super::statement::{Action, ResourceStatement};
 use super::tenures::{Right, Tenure, Tenures};
 
 /// The maximum number of claims that one grant applies.
 pub(crate) const GRANTED_CLAIMS_MAX: usize = 4 * CLAIMS_MAX;
 
 /// A position in the order of operations. An entry's ancestors have lower positions.
-type Place = (u32, EntryHash);
+type FoldPosition = (u32, EntryHash);
 
 /// The part of the result that does not grow with bookings. The rest is in [`Rows`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Fold {
     pub(super) description: Description,
     pub(super) tenures: Tenures,
-    pub(super) held: Held,
+    pub(super) held: ClaimTotals,
     /// The last operation.
-    last: Place,
+    last: FoldPosition,
 }
 
 impl Fold {
     pub(super) fn new(description: Description, first: Tenure) -> Self {
         Self {
-            held: Held::new(first.since, description.terms),
+            held: ClaimTotals::new(first.since, description.terms),
             description,
             tenures: Tenures::new(first),
             last: (0, EntryHash([0; 32])),
@@ -46,7 +46,12 @@ impl Fold {
     }
 
     /// Folds all statements, starting from the definition. Parents must be listed before their children.
-    pub(super) fn take_all(&mut self, graph: &Graph, rows: &mut Rows, statements: &[Statement]) {
+    pub(super) fn take_all(
+        &mut self,
+        graph: &Graph,
+        rows: &mut Rows,
+        statements: &[ResourceStatement],
+    ) {
         // Ownership comes first, because it decides which statements are operations.
         for statement in statements {
             if let Action::Assign { owner, after, is_admin, .. } = statement.action {
@@ -55,7 +60,7 @@ impl Fold {
             }
         }
 
-        let mut operations: Vec<(Place, &Statement)> = Vec::new();
+        let mut operations: Vec<(FoldPosition, &ResourceStatement)> = Vec::new();
         for statement in statements {
             let is_operation = self.note(graph, rows, statement);
             if is_operation {
@@ -72,7 +77,12 @@ impl Fold {
 
     /// Folds one more statement. Returns false if the fold must be repeated, because the statement precedes an applied
     /// operation or may change the owner.
-    pub(super) fn take(&mut self, graph: &Graph, rows: &mut Rows, statement: &Statement) -> bool {
+    pub(super) fn take(
+        &mut self,
+        graph: &Graph,
+        rows: &mut Rows,
+        statement: &ResourceStatement,
+    ) -> bool {
         if matches!(statement.action, Action::Assign { .. }) {
             return false;
         }
@@ -91,7 +101,7 @@ impl Fold {
     }
 
     /// Records the effects that do not depend on order. Returns whether the statement is an operation.
-    fn note(&self, graph: &Graph, rows: &mut Rows, statement: &Statement) -> bool {
+    fn note(&self, graph: &Graph, rows: &mut Rows, statement: &ResourceStatement) -> bool {
         let resource = self.held.resource;
         let mut right = self.tenures.right(graph, statement.at, &statement.author);
         match &statement.action {
@@ -129,7 +139,7 @@ impl Fold {
     }
 
     /// Applies an operation to the result of the earlier ones.
-    fn apply(&mut self, rows: &mut Rows, statement: &Statement) {
+    fn apply(&mut self, rows: &mut Rows, statement: &ResourceStatement) {
         match &statement.action {
             Action::Describe(description) => {
                 self.held.terms = description.terms;
@@ -193,7 +203,7 @@ fn granted(rows: &Rows, resource: Index, requests: &[Index]) -> Vec<Index> {
     granted
 }
 
-fn place(graph: &Graph, statement: &Statement) -> Place {
+fn place(graph: &Graph, statement: &ResourceStatement) -> FoldPosition {
     let node = graph.node(statement.at);
     (node.depth, node.hash)
 }

@@ -23,7 +23,7 @@ pub(crate) const WAITING_MAX: usize = 64;
 
 /// The totals of a resource's claims. The claims themselves are in [`Rows`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Held {
+pub(super) struct ClaimTotals {
     pub(super) resource: Index,
     pub(super) terms: Terms,
     pub(super) holding: Times,
@@ -34,7 +34,7 @@ pub(super) struct Held {
     count: u32,
 }
 
-impl Held {
+impl ClaimTotals {
     pub(super) fn new(resource: Index, terms: Terms) -> Self {
         Self {
             resource,

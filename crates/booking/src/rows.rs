@@ -91,7 +91,7 @@ pub(super) struct Rows {
     origins: RefCell<BTreeMap<BookingId, Origin>>,
     /// The changed bookings. One operation can edit a series a thousand times, so they wait for
     /// [`Self::flush`].
-    edited: BTreeMap<BookingId, Edit>,
+    edited: BTreeMap<BookingId, BookingChange>,
 }
 
 /// The entry that made a booking, and the office that wrote it.
@@ -103,7 +103,7 @@ pub(super) struct Origin {
 
 /// A booking before and after this step's changes.
 #[derive(Clone)]
-struct Edit {
+struct BookingChange {
     stored: Arc<Booked>,
     edited: Arc<Booked>,
 }
@@ -208,7 +208,7 @@ impl Rows {
 
     pub(super) fn find(&self, resource: Index, book: Index) -> Option<Arc<Booked>> {
         let id = (resource, book);
-        if let Some(Edit { edited, .. }) = self.edited.get(&id) {
+        if let Some(BookingChange { edited, .. }) = self.edited.get(&id) {
             return Some(Arc::clone(edited));
         }
         if let Some(cached) = self.cache.borrow().bookings.get(&id) {
@@ -228,7 +228,7 @@ impl Rows {
     /// The author and the entry of a booking that must exist.
     pub(super) fn origin(&self, resource: Index, book: Index) -> Origin {
         let id = (resource, book);
-        if let Some(Edit { edited, .. }) = self.edited.get(&id) {
+        if let Some(BookingChange { edited, .. }) = self.edited.get(&id) {
             return Origin { author: edited.author, entry: edited.hash };
         }
         let origins = &mut *self.origins.borrow_mut();
@@ -253,8 +253,8 @@ impl Rows {
         let stored = self.booking(resource, book);
         // The closure owns `stored`, so an edited booking is not shared, and is not copied again.
         let entry = self.edited.entry((resource, book));
-        let edit =
-            entry.or_insert_with(move || Edit { stored: Arc::clone(&stored), edited: stored });
+        let edit = entry
+            .or_insert_with(move || BookingChange { stored: Arc::clone(&stored), edited: stored });
         Arc::make_mut(&mut edit.edited)
     }
 
@@ -262,7 +262,7 @@ impl Rows {
     pub(super) fn replace(&mut self, resource: Index, stored: Booked, new: Booked) {
         self.edited.insert(
             (resource, stored.at),
-            Edit { stored: Arc::new(stored), edited: Arc::new(new) },
+            BookingChange { stored: Arc::new(stored), edited: Arc::new(new) },
         );
     }
 
@@ -276,7 +276,7 @@ impl Rows {
     /// change in the number of open requests.
     pub(super) fn flush(&mut self, changed: &mut BTreeSet<String>) -> i64 {
         let mut requests = 0;
-        for ((resource, book), Edit { stored: old, edited: new }) in
+        for ((resource, book), BookingChange { stored: old, edited: new }) in
             std::mem::take(&mut self.edited)
         {
             if old == new {

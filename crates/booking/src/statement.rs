@@ -98,8 +98,8 @@ impl Booked {
         self.releases.iter().copied().filter(|key| key.book != self.at)
     }
 
-    pub(super) fn statement(&self) -> Statement {
-        Statement {
+    pub(super) fn statement(&self) -> ResourceStatement {
+        ResourceStatement {
             at: self.at,
             author: self.author,
             action: Action::Book(self.at),
@@ -155,15 +155,15 @@ impl Booked {
         self.span(key).end.max(self.time.div_euclid(1000))
     }
 
-    pub(super) fn standing(&self, key: Key) -> Standing {
+    pub(super) fn standing(&self, key: Key) -> ClaimFacts {
         let is_given_up = self.claim(key).is_some_and(|claim| claim.is_given_up);
-        Standing { is_given_up, is_lapsed: self.is_lapsed(), state: self.state(key) }
+        ClaimFacts { is_given_up, is_lapsed: self.is_lapsed(), state: self.state(key) }
     }
 }
 
 /// The facts that determine what users see of a claim.
 #[derive(PartialEq)]
-pub(super) struct Standing {
+pub(super) struct ClaimFacts {
     is_given_up: bool,
     is_lapsed: bool,
     state: Option<State>,
@@ -172,7 +172,7 @@ pub(super) struct Standing {
 /// An entry's statement about an existing resource.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename = "Said")]
-pub(crate) struct Statement {
+pub(crate) struct ResourceStatement {
     pub(crate) at: Index,
     pub(crate) author: OfficeId,
     #[serde(rename = "what")]

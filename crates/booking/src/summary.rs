@@ -17,7 +17,7 @@ use super::claim::Key;
 use super::flag::Flag;
 use super::fold::Fold;
 use super::rows::{Kind, Rows};
-use super::statement::{Action, Booked, Claim, Statement};
+use super::statement::{Action, Booked, Claim, ResourceStatement};
 use super::tenures::Tenure;
 use super::times::Times;
 
@@ -118,7 +118,7 @@ impl Summary {
             }
         };
 
-        let statement = Statement { at, author, action, counts };
+        let statement = ResourceStatement { at, author, action, counts };
         // A booking has a row of its own kind.
         if !matches!(statement.action, Action::Book(_)) {
             rows.put(&Kind::Other.at(self.defined, at), &statement);
@@ -153,7 +153,7 @@ impl Summary {
 
         let prefix =
             |kind: Kind| only.map_or_else(|| kind.of(resource), |at| kind.at(resource, at));
-        for stored in rows.values::<Statement>(&prefix(Kind::Other)) {
+        for stored in rows.values::<ResourceStatement>(&prefix(Kind::Other)) {
             let at = stored.at;
             let mut statement = stored.clone();
             statement.counts = people.counts(at);
@@ -188,7 +188,7 @@ impl Summary {
     ) {
         let resource = self.defined;
         let mut scratch = Rows::in_memory();
-        let mut statements: Vec<Statement> = rows.values(&Kind::Other.of(resource));
+        let mut statements: Vec<ResourceStatement> = rows.values(&Kind::Other.of(resource));
         for stored in rows.values::<Booked>(&Kind::Booking.of(resource)) {
             statements.push(stored.statement());
             let unfolded = stored.unfolded();

@@ -21,7 +21,7 @@ use serde_json::Value;
 use crate::duration::Duration;
 use crate::object::{ADDED, Object, RANGE};
 use crate::patch::{PatchError, apply_override};
-use crate::recurrence::{Plan, Purpose, RuleError, local_date_time};
+use crate::recurrence::{CompiledRule, Purpose, RuleError, local_date_time};
 use crate::zone::Zone;
 
 use reading::{OwnZones, Times, overrides, plans, this_and_future};
@@ -180,8 +180,8 @@ enum Override {
 pub struct Series {
     event: Arc<Object>,
     placement: Placement,
-    rules: Vec<Plan>,
-    exclusions: Vec<Plan>,
+    rules: Vec<CompiledRule>,
+    exclusions: Vec<CompiledRule>,
     overrides: BTreeMap<DateTime, Override>,
     /// The overrides that also apply to later occurrences, until the next such override.
     this_and_future: BTreeMap<DateTime, Placement>,

@@ -19,7 +19,7 @@ use crate::Object;
 
 pub use expand::Expansion;
 pub(crate) use parse::local_date_time;
-pub(crate) use plan::Plan;
+pub(crate) use plan::CompiledRule;
 
 /// An invalid property of a recurrence rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -79,7 +79,7 @@ enum Skip {
     Forward,
 }
 
-/// A weekday, counted from Monday as 0. `nth` selects one in the period, such as -1 for the last.
+/// A weekday, counted from Monday as 0. `nth` selects one in the cycle, such as -1 for the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct NDay {
     weekday: u8,
@@ -137,7 +137,7 @@ impl Rule {
     /// (RFC 8984, 4.3.3). Iteration ends with the year 9999 at the latest, or after a bounded search if nothing
     /// matches.
     pub fn occurrences(&self, start: DateTime) -> Expansion<'static> {
-        Expansion::new(Plan::new(self, start), Purpose::Recurrence)
+        Expansion::new(CompiledRule::new(self, start), Purpose::Recurrence)
     }
 
     /// Like [`occurrences`](Self::occurrences), restricted to `from..to`. A rule without a count skips directly to
@@ -148,7 +148,7 @@ impl Rule {
         from: DateTime,
         to: DateTime,
     ) -> Expansion<'static> {
-        Expansion::new(Plan::new(self, start), Purpose::Recurrence).between(from, to)
+        Expansion::new(CompiledRule::new(self, start), Purpose::Recurrence).between(from, to)
     }
 
     /// The properties that the rule implicitly takes from its start (RFC 8984, 4.3.3.1), such as a weekly rule's weekday.
@@ -159,6 +159,6 @@ impl Rule {
     /// The date-times that the rule excludes as one of `excludedRecurrenceRules`. They include `start` only if it
     /// matches the rule.
     pub fn exclusions(&self, start: DateTime) -> Expansion<'static> {
-        Expansion::new(Plan::new(self, start), Purpose::Exclusion)
+        Expansion::new(CompiledRule::new(self, start), Purpose::Exclusion)
     }
 }

@@ -1,8 +1,8 @@
 //! The connector for a CalDAV calendar (RFC 4791). It finds changes with `sync-collection` (RFC 6578) or, without that,
 //! by listing all ETags. It writes an event with a conditional PUT.
 //!
-//! An *href* is an event's path on the server. Fasti adds its own properties to the events that it writes: a *mark*, whose
-//! *seal* identifies the write ([`CopyMark`]). They are removed again when an event is read.
+//! An *href* is an event's path on the server. Fasti adds its own properties to the events that it writes: a *watermark*, whose
+//! *seal* identifies the write ([`Watermark`]). They are removed again when an event is read.
 //!
 //! A server *schedules* if it sends invitations itself (RFC 6638). An event's *resource* is its text and ETag on the server.
 //! Several functions return nested results: the outer error fails the whole operation, and the inner one only one part of it.
@@ -33,11 +33,11 @@ use libdav::encoding::normalise_percent_encoded;
 use libdav::requests::DavRequest;
 
 use self::refusal::{names_precondition, refusal, rejects_content};
-use crate::copy_mark::CopyMark;
 use crate::remote::{
     ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, Client, Fetched, Options, Remote, Resource, Write,
     Written, event_in, is_same,
 };
+use crate::watermark::Watermark;
 
 /// The limit for responses that carry no events.
 const SHORT_ANSWER_BYTES_MAX: usize = 64 * 1024;
@@ -130,9 +130,9 @@ impl Remote for CalDav {
     fn write<'a>(&'a self, write: Write<'a>) -> Pending<'a, Written> {
         Box::pin(async move {
             let href = write.href.map_or_else(|| self.href(write.uid), str::to_owned);
-            // An event has a mark of its own if it came from an exported copy.
-            let (text, _) = CopyMark::split(write.text);
-            let mut body = write.mark.add_to(&text, write.may_fold_mark);
+            // An event has a watermark of its own if it came from an exported copy.
+            let (text, _) = Watermark::split(write.text);
+            let mut body = write.watermark.add_to(&text, write.may_fold_watermark);
 
             // Keep the server from inviting the guests that Fasti mails.
             let is_invitee = || self.owner_in(&text).is_some_and(|owner| owner.invitee().is_some());
@@ -143,9 +143,10 @@ impl Remote for CalDav {
 
             let mut there = self.put(&href, write.etag, &text, &body).await?;
             // A write that was confirmed by its ETag is not read back.
-            let mark = &mut there.identity.mark;
-            mark.seal = mark.seal.take().or_else(|| write.mark.seal.clone());
-            mark.legacy_seal = mark.legacy_seal.take().or_else(|| write.mark.legacy_seal.clone());
+            let watermark = &mut there.identity.watermark;
+            watermark.seal = watermark.seal.take().or_else(|| write.watermark.seal.clone());
+            watermark.legacy_seal =
+                watermark.legacy_seal.take().or_else(|| write.watermark.legacy_seal.clone());
             Ok(Written::There(href, there))
         })
     }
@@ -461,10 +462,10 @@ impl CalDav {
 
 /// Separates an event from what Fasti added to it on the server.
 fn resource(etag: String, text: &str) -> Resource {
-    let (text, mark) = CopyMark::split(text);
+    let (text, watermark) = Watermark::split(text);
     let (text, invited) = schedule_agent::split(text);
     let mut resource = Resource::new(etag, text);
-    resource.identity.mark = mark;
+    resource.identity.watermark = watermark;
     resource.identity.left_to_server = invited;
     resource
 }

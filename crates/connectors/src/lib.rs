@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `mirror` | Two-way calendar sync, independent of the provider |
 //! | `remote`, `caldav`, `cloud` | The interface to a calendar server, implemented for CalDAV, Microsoft and Google |
-//! | `copy_mark` | The record of its origin that each written copy carries |
+//! | `watermark` | The record of its origin that each written copy carries |
 //! | `resumed` | Warns about writes that a restart left unconfirmed |
 //! | `published` | Reads iCalendar feeds |
 
@@ -17,11 +17,11 @@
 
 mod caldav;
 mod cloud;
-mod copy_mark;
 mod mirror;
 mod published;
 mod remote;
 mod resumed;
+mod watermark;
 
 use std::sync::Arc;
 

@@ -247,9 +247,9 @@ impl Mirror {
             revision: identity.revision,
             origin: is_copy.then_some(Provenance::Copy),
             writer,
-            seal: identity.mark.seal.as_ref().and_then(|seal| SeenSeal::read(seal, uid)),
-            legacy_seal: identity.mark.legacy_seal.clone(),
-            partial: identity.mark.partial(uid),
+            seal: identity.watermark.seal.as_ref().and_then(|seal| SeenSeal::read(seal, uid)),
+            legacy_seal: identity.watermark.legacy_seal.clone(),
+            partial: identity.watermark.partial(uid),
             local: LocalFields::default(),
             room_added_at: None,
             has_rooms: identity.has_rooms,
@@ -271,7 +271,7 @@ pub fn written(delivery: &Delivery) -> String {
 fn for_calendars(delivery: &Delivery) -> Object {
     let mut event = envelope::for_calendars(delivery);
     if let Some(taken) = &delivery.room_taken {
-        room::mark(&mut event, taken);
+        room::label(&mut event, taken);
     }
     event.retain(|name, _| !name.starts_with("fasti:") || name == ical::KEPT);
     event

@@ -2,7 +2,7 @@
 //! iCalendar. `mirror` tracks the synced versions and interprets changes.
 //!
 //! An *item*, or [`Resource`], is an event with all its occurrences as the server stores it. Its *href* is the server's name
-//! for it. Fasti adds a *mark* to the items that it writes ([`CopyMark`]). This file also has the options and the HTTP
+//! for it. Fasti adds a *watermark* to the items that it writes ([`Watermark`]). This file also has the options and the HTTP
 //! client that all calendar connectors share.
 
 pub(crate) mod occurrence_people;
@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use self::parts::Parts;
-use crate::copy_mark::CopyMark;
+use crate::watermark::Watermark;
 
 /// The limit on a response: enough for a list of 100,000 events, or some events with their attachments.
 pub(crate) const ANSWER_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -219,7 +219,7 @@ pub(crate) struct Identity {
     pub(crate) created: Option<jiff::Timestamp>,
     /// Absent from items that users or Fasti 0.2 created.
     pub(crate) creation: Option<CreationId>,
-    pub(crate) mark: CopyMark,
+    pub(crate) watermark: Watermark,
     /// Whether the write that returned it created it.
     pub(crate) is_new: bool,
     /// Whether it is certain that Fasti did not create it.
@@ -245,7 +245,7 @@ impl Identity {
 
     /// The start of the ID of the office that marked the item as its copy of this event.
     pub(crate) fn writer(&self, uid: &str) -> Option<&str> {
-        self.mark.writer(uid)
+        self.watermark.writer(uid)
     }
 }
 
@@ -280,9 +280,9 @@ pub(crate) struct Write<'a> {
     pub(crate) etag: Option<&'a str>,
     /// The text and the owner that go with that ETag.
     pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
-    pub(crate) mark: &'a CopyMark,
-    /// Whether every office can read a mark with a folded line.
-    pub(crate) may_fold_mark: bool,
+    pub(crate) watermark: &'a Watermark,
+    /// Whether every office can read a watermark with a folded line.
+    pub(crate) may_fold_watermark: bool,
     /// Whether Fasti mails the guests, so that the server must not invite them too.
     pub(crate) is_mailed: bool,
     /// Whether an href belongs to another of Fasti's events.

@@ -5,8 +5,8 @@
 //! system that is down for days then gets each event once. Deliveries are stored in the transaction of the change that causes
 //! them, so a crash loses none. `fasti-delivery` does the sending.
 //!
-//! - A change only *marks* events (`marks`). `compare` then checks the stored `row` about each system's copy against the
-//!   `desired` state, without knowing why the event was marked.
+//! - A change only selects events (`changed`). `compare` then checks the stored `row` about each system's copy against the
+//!   `desired` state, without knowing why the event was selected.
 //! - Each subscription has at most one attempt in flight for an event, so that no state overtakes another (`attempts`).
 //! - The wait grows with each failure of a delivery. A target that fails every delivery backs off as a whole (`results`).
 //! - An event is *tentative* until all offices hold it and its bookings are decided, and then *settled*. That `finality` can
@@ -22,6 +22,7 @@
 mod attempts;
 pub(crate) mod backlog;
 pub(crate) mod bases;
+mod changed;
 mod compare;
 mod concern;
 pub(crate) mod confirmations;
@@ -37,7 +38,6 @@ mod held_periods;
 mod interest;
 mod mailed_terms;
 pub(crate) mod mailer;
-mod marks;
 pub(crate) mod missing;
 mod origin;
 mod plan;
@@ -81,7 +81,7 @@ use jiff::civil::Date;
 pub use self::delivered::confirmed_deliveries;
 pub use self::failed_tests::has_failed_test;
 pub use self::progress::{receipts_since, sync_token};
-use self::queue::{Queue, Slot};
+use self::queue::{Queue, QueuedDelivery};
 use self::recent::RecentPolicies;
 pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
@@ -325,7 +325,7 @@ impl Outbox {
 
     /// Gives a queued delivery a new version, because its content changed and the system may know the present one.
     fn renew(&mut self, id: SubscriptionId, uid: &str, now: Now) {
-        if let Some(Slot { owed, due, .. }) = self.queues[&id].slots.get(uid) {
+        if let Some(QueuedDelivery { owed, due, .. }) = self.queues[&id].slots.get(uid) {
             self.enqueue(id, uid, Owed { version: self.next_version(now), ..owed.clone() }, *due);
         }
     }

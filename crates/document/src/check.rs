@@ -48,7 +48,7 @@ pub(crate) fn parse(scanned: &Scanned) -> Result<Change, Refusal> {
 /// Checks a change's operations.
 pub(crate) fn check_content(past: &mut impl Past, change: &Change) -> Result<(), Refusal> {
     let decoded = Arc::new(change.decode());
-    let mut scope = Scope { past, change: &decoded, counter: 0, fields: 0 };
+    let mut scope = Referable { past, change: &decoded, counter: 0, fields: 0 };
     for (counter, op) in (change.start_op().get()..).zip(&decoded.operations) {
         scope.counter = counter;
         scope.check(op)?;
@@ -76,7 +76,7 @@ pub(crate) fn check_counter(
 }
 
 /// What one operation may refer to.
-struct Scope<'a, P> {
+struct Referable<'a, P> {
     past: &'a mut P,
     change: &'a Arc<ExpandedChange>,
     /// The operation's own counter.
@@ -85,7 +85,7 @@ struct Scope<'a, P> {
     fields: usize,
 }
 
-impl<P: Past> Scope<'_, P> {
+impl<P: Past> Referable<'_, P> {
     fn check(&mut self, op: &Op) -> Result<(), Refusal> {
         let object = self.object_of(op).ok_or(Invalid("it edits an unknown object"))?;
         require(object.depth < DEPTH_MAX, Invalid("its values are nested too deeply"))?;

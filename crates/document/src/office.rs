@@ -27,7 +27,7 @@
 //! | `edits`, `versions` | From changes to writes |
 //! | `intent`, `replay`, `keystrokes` | Find the value that a user meant, where Automerge showed a mix or hid their keys |
 //! | `outcomes`, `answers` | From the writes' results to `edits[hash]` |
-//! | `overlay`, `pending` | The user's own values in a text document |
+//! | `own_values`, `pending` | The user's own values in a text document |
 //! | `texts` | Line ends and the description in a text document |
 //! | `update`, `assignments` | Change values without hiding the edits that are on their way |
 //! | `diff`, `merge` | Compare and merge values |
@@ -48,7 +48,7 @@ mod library;
 mod merge;
 mod operation_cache;
 mod outcomes;
-mod overlay;
+mod own_values;
 mod pending;
 mod read_only;
 mod replay;

@@ -41,7 +41,7 @@ pub(crate) struct Scanned {
 /// Checks the first change in `bytes`, and moves past it.
 pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     let all = *bytes;
-    let mut reader = Reader(bytes);
+    let mut reader = UnreadBytes(bytes);
     require(reader.take(4)? == MAGIC, Malformed("it has no header"))?;
 
     let checksum = reader.take(4)?;
@@ -51,7 +51,7 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     )?;
     let length = reader.unsigned()?;
     require(length <= CHANGE_BYTES_MAX, TooLarge(length))?;
-    let mut body = Reader(reader.take(length)?);
+    let mut body = UnreadBytes(reader.take(length)?);
     let chunk = &all[..all.len() - reader.0.len()];
 
     // The hash covers everything after the magic bytes and the checksum.
@@ -66,14 +66,14 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     let _message = body.blob()?;
     require(seq.max(start_op) < NUMBER_MAX, Malformed("a counter is too large"))?;
     // The change's own actor, and the others that its operations refer to.
-    let actors = 1 + body.list(Reader::actor)?.len() as u64;
+    let actors = 1 + body.list(UnreadBytes::actor)?.len() as u64;
 
     let mut weight = 0;
     let columns = body.list(|body| Ok((body.unsigned()?, body.unsigned()?)))?;
     for (spec, length) in columns {
         require(spec & COMPRESSED_COLUMN == 0, Malformed("a column is compressed"))?;
         let column = COLUMN_TYPES[(spec & 7) as usize];
-        weight = weight.max(check_column(column, Reader(body.take(length)?), actors)?);
+        weight = weight.max(check_column(column, UnreadBytes(body.take(length)?), actors)?);
     }
 
     *bytes = reader.0;
@@ -107,15 +107,15 @@ const COLUMN_TYPES: [Column; 8] = [
 ];
 
 /// The header of a run in a column's run-length encoding.
-struct Run {
+struct RunLengthHeader {
     /// The number of encoded values that follow. A run of nulls or booleans has none.
     values: u64,
     /// The number of rows that each value stands for, or else the number of nulls or booleans.
     times: u64,
 }
 
-impl Run {
-    fn read(column: Column, reader: &mut Reader<'_>) -> Result<Self, Refusal> {
+impl RunLengthHeader {
+    fn read(column: Column, reader: &mut UnreadBytes<'_>) -> Result<Self, Refusal> {
         if column == Column::Boolean {
             return Ok(Self { values: 0, times: reader.unsigned()? });
         }
@@ -133,7 +133,7 @@ impl Run {
 }
 
 /// Checks how far a column expands, and that its numbers are in range. Returns its [weight](Scanned::weight).
-fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<u64, Refusal> {
+fn check_column(column: Column, mut reader: UnreadBytes<'_>, actors: u64) -> Result<u64, Refusal> {
     // These are raw bytes. Their lengths are checked in the column of value headers.
     if column == Column::Value {
         return Ok(0);
@@ -147,7 +147,7 @@ fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<u
     let mut counter = 0_i64;
 
     while !reader.0.is_empty() {
-        let run = Run::read(column, &mut reader)?;
+        let run = RunLengthHeader::read(column, &mut reader)?;
         rows = rows.saturating_add(run.rows());
         require(rows <= ROWS_MAX, TooManyOperations)?;
 
@@ -181,9 +181,9 @@ fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<u
 }
 
 /// The bytes that are still unread. Numbers are in LEB128.
-struct Reader<'a>(&'a [u8]);
+struct UnreadBytes<'a>(&'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> UnreadBytes<'a> {
     fn take(&mut self, count: u64) -> Result<&'a [u8], Refusal> {
         let count = usize::try_from(count).map_err(|_| TRUNCATED)?;
         self.0.split_off(..count).ok_or(TRUNCATED)

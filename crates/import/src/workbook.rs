@@ -18,7 +18,7 @@ use crate::baseline::{BASELINE_SHEET, Baseline, POLICY_SHEET};
 use crate::item::FROM;
 use crate::mapping::{REPEALED, STATUS};
 use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED, REMOVED, SUSPENDED, is_day};
-use crate::table::columns::{MARKS, field_name};
+use crate::table::columns::{STATUS_COLUMNS, field_name};
 use crate::table::sheet::letters;
 
 /// The fields and headers of the columns that every workbook has.
@@ -176,7 +176,7 @@ fn baseline_sheet(policies: &[Object]) -> String {
 fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
     let mut custom =
         BTreeSet::from_iter(policies.iter().flat_map(Object::keys).map(String::as_str));
-    let marks = MARKS.map(|mark| custom.take(mark).map(|name| (name, name)));
+    let marks = STATUS_COLUMNS.map(|mark| custom.take(mark).map(|name| (name, name)));
     custom.retain(|name| {
         *name != "description" && TERMS.iter().all(|term| term.name != *name) && fits(name)
     });

@@ -3,7 +3,7 @@
 //! A *scope* is the whole series or one occurrence. An occurrence's *patch* has its differences from the series, by path.
 //! A guest's *key* is their lowercase address.
 //!
-//! Each delivery builds an [`Audience`]: from the event's own attendees, or from the subscription's fixed list in its `to` option.
+//! Each delivery builds an [`Addressees`]: from the event's own attendees, or from the subscription's fixed list in its `to` option.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,7 @@ pub(super) struct Guest {
 }
 
 /// The people that an event's messages name and go to.
-pub(super) struct Audience {
+pub(super) struct Addressees {
     /// The guests of the series, and of each occurrence that changes participants, by scope.
     pub(super) guests: BTreeMap<String, Guests>,
     /// The guests that get mail, by lowercase address.
@@ -47,7 +47,7 @@ pub(super) struct Audience {
     pub(super) is_list: bool,
 }
 
-impl Audience {
+impl Addressees {
     /// An event's own attendees. `sender` is never invited.
     pub(super) fn attendees(event: &Object, sender: &Mailbox) -> Self {
         let mut guests = BTreeMap::from([(SERIES.to_owned(), guests_of(event))]);

@@ -1,6 +1,6 @@
 //! Writes a planned message in MIME, with its iCalendar part (RFC 6047).
 //!
-//! A message's *scope* is the whole series, or one occurrence by its recurrence ID. The event's [`Receipt`] supplies the
+//! A message's *scope* is the whole series, or one occurrence by its recurrence ID. The event's [`SentMail`] supplies the
 //! `SEQUENCE`, `DTSTAMP` and `ORGANIZER`, which must be consistent with earlier messages.
 
 use std::sync::Arc;
@@ -22,17 +22,17 @@ use serde_json::{Value, json};
 use super::audience::{Guest, OVERRIDES, SERIES, key, one_line};
 use super::content::{hash, patch_mut};
 use super::outlook;
-use super::plan::{self, Method, Plan};
-use super::receipt::Receipt;
+use super::plan::{self, MailPlan, Method};
+use super::receipt::SentMail;
 
 /// How many occurrences the text lists if Outlook cannot import the rule.
 const DATES_LISTED: usize = 24;
 
 /// An invitation or a cancellation.
 pub(super) struct Invitation<'a> {
-    pub(super) plan: &'a Plan<'a>,
+    pub(super) plan: &'a MailPlan<'a>,
     pub(super) message: &'a plan::Message,
-    pub(super) receipt: &'a Receipt,
+    pub(super) receipt: &'a SentMail,
     pub(super) from: &'a Mailbox,
 }
 

@@ -4,7 +4,7 @@
 //! them. `replies` polls a mailbox, and `rsvp` applies the replies in it. `proposal` passes on
 //! what only the organizer can answer. This file runs a delivery's steps, and `smtp` submits each message.
 //!
-//! A *delivery* asks for an event's current state to be sent. The event's `Receipt` records who has had which
+//! A *delivery* asks for an event's current state to be sent. The event's `SentMail` records who has had which
 //! version, so that only changes are mailed. A *notice* is a plain message to this office's own people, about a
 //! decision or a duty that awaits them.
 
@@ -50,12 +50,12 @@ use lettre::transport::smtp::client::TlsParameters;
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, mpsc};
 
-use self::audience::Audience;
+use self::audience::Addressees;
 use self::invitation::Invitation;
 use self::login::Login;
 use self::options::{Options, mailboxes};
-use self::plan::{Method, Plan};
-use self::receipt::Receipt;
+use self::plan::{MailPlan, Method};
+use self::receipt::SentMail;
 pub use self::replies::Replies;
 #[cfg(feature = "fuzzing")]
 pub use self::rsvp::apply_mail_reply;
@@ -84,7 +84,7 @@ pub struct Mail {
     /// The recipients of notices about pending decisions.
     notices: Vec<Mailbox>,
     /// The mailbox that is polled for replies.
-    source: Option<replies::Source>,
+    source: Option<replies::ReplySource>,
     options: Options,
     tls: TlsParameters,
     reach: Reach,
@@ -133,8 +133,8 @@ impl Mail {
         let login = Login::of(&address, tokens.as_ref());
         let source = options.replies.as_deref();
         let source =
-            source.map(|url| replies::Source::new(url, reach, tokens.as_ref())).transpose()?;
-        let mut logins = login.iter().chain(source.as_ref().and_then(replies::Source::login));
+            source.map(|url| replies::ReplySource::new(url, reach, tokens.as_ref())).transpose()?;
+        let mut logins = login.iter().chain(source.as_ref().and_then(replies::ReplySource::login));
         if tokens.is_some() && !logins.any(Login::uses_oauth) {
             let problem = "expected a URL with a user and no password, such as smtp://calendar%40example.org@smtp.office365.com";
             return Err(TargetError::new("oauth", problem));
@@ -165,7 +165,7 @@ impl Mail {
     pub fn shown(&self) -> Value {
         let mut shown = json!(self.options);
         shown["from"] = json!(self.from.to_string());
-        shown["replies"] = json!(self.source.as_ref().map(replies::Source::shown));
+        shown["replies"] = json!(self.source.as_ref().map(replies::ReplySource::shown));
         shown
     }
 
@@ -242,7 +242,7 @@ impl Mail {
         let (mut receipt, _) = self.receipt(attempt.subscription.id, uid)?;
         // An interrupted attempt has saved a receipt of its own.
         let mailing = Mailing::read(&*self.disk, attempt.subscription.id, uid)?;
-        let incomplete = mailing.receipt.as_deref().map(Receipt::decode);
+        let incomplete = mailing.receipt.as_deref().map(SentMail::decode);
         // An older release may have completed the delivery since.
         if let Some(mut later) = incomplete.filter(|later| later.stamp >= receipt.stamp) {
             later.replies = receipt.replies;
@@ -262,10 +262,10 @@ impl Mail {
     /// `replay` is the version from which an operator has asked for the event to be sent again.
     async fn send_plan(
         &self,
-        mut plan: Plan<'_>,
+        mut plan: MailPlan<'_>,
         attempt: &Attempt,
         replay: Option<u64>,
-        receipt: &mut Receipt,
+        receipt: &mut SentMail,
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Result<bool, DeliveryError> {
         plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
@@ -295,7 +295,7 @@ impl Mail {
 
     /// The calendar part of a delivery's first message, if it has one. Earlier messages are ignored.
     pub fn preview(&self, delivery: &Delivery) -> Option<String> {
-        let plan = self.plan(delivery, &Receipt::default())?;
+        let plan = self.plan(delivery, &SentMail::default())?;
         let (message, receipt) = plan.preview(self.names_organizer())?;
         Some(
             Invitation { plan: &plan, message: &message, receipt: &receipt, from: &self.from }
@@ -303,12 +303,12 @@ impl Mail {
         )
     }
 
-    fn plan<'a>(&self, delivery: &'a Delivery, receipt: &Receipt) -> Option<Plan<'a>> {
+    fn plan<'a>(&self, delivery: &'a Delivery, receipt: &SentMail) -> Option<MailPlan<'a>> {
         let audience = match self.to.is_empty() {
-            true => Audience::attendees(&delivery.event, &self.from),
-            false => Audience::list(&delivery.event, &self.from, &self.to),
+            true => Addressees::attendees(&delivery.event, &self.from),
+            false => Addressees::list(&delivery.event, &self.from, &self.to),
         };
-        Plan::new(delivery, audience, receipt, now())
+        MailPlan::new(delivery, audience, receipt, now())
     }
 
     /// Apps reply to the organizer, so the sender must take that role if its mailbox is polled.
@@ -320,8 +320,8 @@ impl Mail {
     async fn send_due(
         &self,
         attempt: &Attempt,
-        plan: &Plan<'_>,
-        receipt: &mut Receipt,
+        plan: &MailPlan<'_>,
+        receipt: &mut SentMail,
     ) -> Result<(), DeliveryError> {
         // `next` has the new `SEQUENCE`. It replaces `receipt` once a message with it may have gone out, or all is done.
         let mut next = receipt.clone();
@@ -384,9 +384,9 @@ impl Mail {
         &self,
         id: SubscriptionId,
         uid: &str,
-    ) -> Result<(Receipt, Option<outbox::Agreed>), DeliveryError> {
+    ) -> Result<(SentMail, Option<outbox::Agreed>), DeliveryError> {
         let agreed = outbox::agreed(&*self.disk, id, uid)?;
-        let receipt = agreed.as_ref().map(|agreed| Receipt::decode(&agreed.receipt));
+        let receipt = agreed.as_ref().map(|agreed| SentMail::decode(&agreed.receipt));
         Ok((receipt.unwrap_or_default(), agreed))
     }
 }

@@ -1,13 +1,13 @@
 //! Compares an event with its receipt to find the messages that are due (RFC 5546, section 3.2).
 //!
-//! The [`Receipt`] records the mail so far: for each guest, a *digest* of the version that they were last sent. A guest gets
+//! The [`SentMail`] records the mail so far: for each guest, a *digest* of the version that they were last sent. A guest gets
 //! a request when the digest changes, and a cancellation when they are no longer invited. A *scope* is the whole series, or
 //! one occurrence by its recurrence ID. A guest's *key* is their lowercase address.
 //!
 //! For example, Ann is invited to a weekly meeting, and Bob only to March 8. Ann gets a request for the series, and Bob one for
 //! that occurrence. If Bob is removed, he gets a cancellation, and Ann gets nothing, because the digest ignores participants.
 //!
-//! Apps order messages by `SEQUENCE`, and then by `DTSTAMP`. [`Plan::advance`] chooses both. A *replay* is an operator's request
+//! Apps order messages by `SEQUENCE`, and then by `DTSTAMP`. [`MailPlan::advance`] chooses both. A *replay* is an operator's request
 //! to send an event again. An *erased* event has lost all its content, including its times.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,9 +21,9 @@ use lettre::message::Mailbox;
 use serde_json::Value;
 
 use super::RECIPIENTS_MAX;
-use super::audience::{Audience, SERIES, key, overrides};
+use super::audience::{Addressees, SERIES, key, overrides};
 use super::content::{self, Content};
-use super::receipt::{Invited, Receipt, SentSchedule};
+use super::receipt::{Invited, SentMail, SentSchedule};
 
 /// `SEQUENCE` counts the seconds since this Unix time if no app maintains it, because the event has
 /// no organizer, or if a lost receipt may hide a higher number than the event's.
@@ -51,9 +51,9 @@ pub(super) struct Message {
 }
 
 /// The messages for one delivery.
-pub(super) struct Plan<'a> {
+pub(super) struct MailPlan<'a> {
     pub(super) delivery: &'a Delivery,
-    pub(super) audience: Audience,
+    pub(super) audience: Addressees,
     pub(super) content: Content,
     pub(super) now: Timestamp,
     /// An event from before this Unix time in milliseconds may have had mail that left no receipt.
@@ -84,7 +84,7 @@ impl Method {
 
 impl Message {
     /// Records that the message was sent, and which addresses the server rejected.
-    pub(super) fn record(&self, receipt: &mut Receipt, is_rejected: impl Fn(&str) -> bool) {
+    pub(super) fn record(&self, receipt: &mut SentMail, is_rejected: impl Fn(&str) -> bool) {
         let all = receipt.invited.entry(self.scope.clone()).or_default();
         for address in self.to.iter().map(|mailbox| mailbox.email.to_string()) {
             let key = key(&address);
@@ -102,7 +102,7 @@ impl Message {
     }
 
     /// These addresses may have the message. They need the next one, whether it invites or cancels.
-    pub(super) fn record_uncertain(&self, receipt: &mut Receipt, addresses: &[String]) {
+    pub(super) fn record_uncertain(&self, receipt: &mut SentMail, addresses: &[String]) {
         for address in addresses {
             let invited = Invited {
                 address: address.clone(),
@@ -114,12 +114,12 @@ impl Message {
     }
 }
 
-impl<'a> Plan<'a> {
+impl<'a> MailPlan<'a> {
     /// `None` if the event gets no mail at this time.
     pub(super) fn new(
         delivery: &'a Delivery,
-        audience: Audience,
-        receipt: &Receipt,
+        audience: Addressees,
+        receipt: &SentMail,
         now: Timestamp,
     ) -> Option<Self> {
         let event = &delivery.event;
@@ -148,7 +148,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Records that all guests know the event's present end.
-    pub(super) fn complete(&self, receipt: &mut Receipt) {
+    pub(super) fn complete(&self, receipt: &mut SentMail) {
         if !self.is_canceled() {
             receipt.end = mailed::end(&self.delivery.event);
         }
@@ -157,7 +157,7 @@ impl<'a> Plan<'a> {
     /// The messages that are due. Updates the receipt, except for what [`Message::record`] adds.
     ///
     /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
-    pub(super) fn messages(&self, receipt: &mut Receipt, names_organizer: bool) -> Vec<Message> {
+    pub(super) fn messages(&self, receipt: &mut SentMail, names_organizer: bool) -> Vec<Message> {
         let event = &self.delivery.event;
         if self.is_canceled() && !event.contains_key("start") && receipt.has_ended(self.now) {
             // An erased event has no times, so only the receipt shows that it is too late to cancel.
@@ -187,8 +187,8 @@ impl<'a> Plan<'a> {
     ///
     /// Ann accepts 9:00, and the meeting moves to 10:00 and back before any mail is sent. The digest is unchanged, but the move
     /// has reset her status, so she must be asked again.
-    fn ask_again(&self, receipt: &mut Receipt) {
-        let Receipt { answered, invited, .. } = receipt;
+    fn ask_again(&self, receipt: &mut SentMail) {
+        let SentMail { answered, invited, .. } = receipt;
         answered.retain(|(scope, key)| {
             let Some(guest) = self.audience.at(scope).get(key) else { return false };
             let status = guest.fields["participationStatus"].as_str();
@@ -209,9 +209,9 @@ impl<'a> Plan<'a> {
     /// The receipt for an attempt with an unknown result. `None` if no message is due.
     pub(super) fn uncertain_receipt(
         &self,
-        receipt: &Receipt,
+        receipt: &SentMail,
         names_organizer: bool,
-    ) -> Option<Receipt> {
+    ) -> Option<SentMail> {
         let mut receipt = receipt.clone();
         let messages = self.messages(&mut receipt, names_organizer);
         for message in &messages {
@@ -222,7 +222,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Makes the invitation or cancellation due again for the current guests, once per replay.
-    pub(super) fn replay(&self, receipt: &mut Receipt, version: u64) {
+    pub(super) fn replay(&self, receipt: &mut SentMail, version: u64) {
         if std::mem::replace(&mut receipt.replay, version) == version {
             return;
         }
@@ -245,8 +245,8 @@ impl<'a> Plan<'a> {
     }
 
     /// The first message to recipients who have had no mail about the event yet.
-    pub(super) fn preview(&self, names_organizer: bool) -> Option<(Message, Receipt)> {
-        let mut receipt = Receipt::default();
+    pub(super) fn preview(&self, names_organizer: bool) -> Option<(Message, SentMail)> {
+        let mut receipt = SentMail::default();
         if self.is_canceled() {
             let requests = self.requests(&self.groups(), &receipt);
             requests.iter().for_each(|request| request.record(&mut receipt, |_| false));
@@ -283,7 +283,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The cancellations for recorded guests who are not in `groups`. Also removes the invitations that end without a message.
-    fn cancellations(&self, groups: &Groups<'_>, receipt: &mut Receipt) -> Vec<Message> {
+    fn cancellations(&self, groups: &Groups<'_>, receipt: &mut SentMail) -> Vec<Message> {
         let wanted: BTreeSet<(&str, &str)> = groups
             .iter()
             .flat_map(|(coverage, keys)| keys.iter().map(|key| (coverage.scope, *key)))
@@ -332,7 +332,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The invitations for the guests in `groups` who lack the current version.
-    fn requests(&self, groups: &Groups<'_>, receipt: &Receipt) -> Vec<Message> {
+    fn requests(&self, groups: &Groups<'_>, receipt: &SentMail) -> Vec<Message> {
         let mut messages = Vec::new();
         for (Coverage { scope, excluded }, keys) in groups {
             let shown = match *scope {
@@ -375,7 +375,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Sets the `SEQUENCE` and `DTSTAMP` of these messages, and records new times.
-    fn advance(&self, receipt: &mut Receipt, messages: &[Message]) {
+    fn advance(&self, receipt: &mut SentMail, messages: &[Message]) {
         let schedules = self.changed_schedules(receipt);
         let has_no_schedule = receipt.schedules.is_empty();
 
@@ -396,7 +396,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The digests of the times that differ from those last sent, by scope.
-    fn changed_schedules(&self, receipt: &Receipt) -> BTreeMap<String, String> {
+    fn changed_schedules(&self, receipt: &SentMail) -> BTreeMap<String, String> {
         let mut schedules = self.content.schedules();
         for scope in receipt.schedules.keys() {
             // An occurrence that moves back to its regular time also moves.
@@ -409,7 +409,7 @@ impl<'a> Plan<'a> {
     }
 
     /// Whether the event may have had mail although its receipt shows none, because it is older than all receipts.
-    fn may_have_lost_receipt(&self, receipt: &Receipt) -> bool {
+    fn may_have_lost_receipt(&self, receipt: &SentMail) -> bool {
         let created = self.delivery.event.get("created");
         let created = created.and_then(|time| time.as_str()?.parse::<Timestamp>().ok());
         let is_older =
@@ -418,7 +418,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The event's own `SEQUENCE`, unless RFC 5546 (section 2.1.4) requires a higher one.
-    fn sequence(&self, receipt: &Receipt, messages: &[Message], is_rescheduled: bool) -> i64 {
+    fn sequence(&self, receipt: &SentMail, messages: &[Message], is_rescheduled: bool) -> i64 {
         let next = receipt.sequence.saturating_add(1);
         if self.audience.organizer.is_none() || self.may_have_lost_receipt(receipt) {
             return next.max(self.now.as_second() - CLOCK_EPOCH);
@@ -435,7 +435,7 @@ impl<'a> Plan<'a> {
 }
 
 /// Whether a message needs a higher `SEQUENCE` even if the times are unchanged.
-fn needs_new_sequence(message: &Message, receipt: &Receipt) -> bool {
+fn needs_new_sequence(message: &Message, receipt: &SentMail) -> bool {
     if message.method == Method::Cancel {
         return true;
     }

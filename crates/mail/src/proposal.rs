@@ -9,9 +9,9 @@ use jiff::civil::Date;
 use lettre::message::Mailbox;
 
 use super::Mail;
-use super::audience::{Audience, Guest};
+use super::audience::{Addressees, Guest};
 use super::invitation::describe_times;
-use super::receipt::Receipt;
+use super::receipt::SentMail;
 use super::rsvp::{Reply, ReplyMethod, unescape};
 
 /// The limit on the guest's own words that are quoted.
@@ -20,7 +20,12 @@ const QUOTE_CHARS_MAX: usize = 4000;
 const TIMES_MAX: usize = 10;
 
 /// Whether the sender was invited, personally or through a mailing list in the `to` option.
-pub(super) fn is_from_guest(mail: &Mail, reply: &Reply, event: &Object, receipt: &Receipt) -> bool {
+pub(super) fn is_from_guest(
+    mail: &Mail,
+    reply: &Reply,
+    event: &Object,
+    receipt: &SentMail,
+) -> bool {
     if receipt.invited.values().any(|guests| guests.contains_key(&reply.sender)) {
         return true;
     }
@@ -34,7 +39,7 @@ pub(super) async fn pass_on(
     event: &Object,
 ) -> Result<(), DeliveryError> {
     let guest: Mailbox = reply.sender.parse().map_err(DeliveryError::request)?;
-    let organizer = Audience::attendees(event, &mail.from).organizer;
+    let organizer = Addressees::attendees(event, &mail.from).organizer;
     let organizer = organizer.as_ref().and_then(Guest::mailbox);
     let Some(organizer) = organizer.filter(|organizer| organizer.email != mail.from.email) else {
         let text = "This calendar cannot pass on your request, because the event has no organizer with an email address. \

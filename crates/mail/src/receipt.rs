@@ -18,7 +18,7 @@ use super::audience::{SERIES, key};
 /// Stored as JSON with the last confirmed delivery, and with an incomplete one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Receipt {
+pub(super) struct SentMail {
     /// The `SEQUENCE` of the last message.
     pub(super) sequence: i64,
     /// The `DTSTAMP` of the last message, in Unix seconds.
@@ -79,7 +79,7 @@ pub(super) struct SentSchedule {
     pub(super) since: i64,
 }
 
-impl Receipt {
+impl SentMail {
     pub(super) fn decode(bytes: &[u8]) -> Self {
         let split = SplitReceipt::<Self, Self>::decode(TargetKind::Mail, bytes);
         let mut receipt =
@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn a_receipt_of_release_0_1_keeps_its_guests_and_sequence() {
         let old = br#"{"sequence":30966789,"to":["Kim@example.org"],"digest":"ab"}"#;
-        let receipt = Receipt::decode(&Receipt::decode(old).encode());
+        let receipt = SentMail::decode(&SentMail::decode(old).encode());
         let invited = receipt.invitation(SERIES, "kim@example.org").unwrap();
         assert_eq!((&*invited.address, receipt.sequence), ("Kim@example.org", 30_966_789));
     }

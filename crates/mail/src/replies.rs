@@ -45,12 +45,12 @@ const MESSAGE_BYTES_MAX: u64 = 1024 * 1024;
 const READ_MESSAGES_AGE_MAX: Duration = Duration::from_secs(14 * 86_400);
 
 /// The mailbox with the replies: an IMAP account or a Maildir.
-pub(super) enum Source {
+pub(super) enum ReplySource {
     Account { url: String, address: Address, is_tls: bool, login: Login },
     Folder(PathBuf),
 }
 
-impl Source {
+impl ReplySource {
     pub(super) fn new(
         url: &str,
         reach: Reach,
@@ -137,10 +137,10 @@ impl Replies {
         let Some(source) = &mail.source else { return };
         loop {
             let problem = match source {
-                Source::Account { address, is_tls, login, .. } => {
+                ReplySource::Account { address, is_tls, login, .. } => {
                     mail.within(self.poll_account(address, *is_tls, login)).await.err()
                 }
-                Source::Folder(path) => self.poll_folder(path).await.err(),
+                ReplySource::Folder(path) => self.poll_folder(path).await.err(),
             };
             mail.import_problem
                 .set(&self.subscription.name, problem.map(|error| error.to_string()));

@@ -1,7 +1,7 @@
 //! Parses replies to invitations (RFC 5546, section 3.2.3) and applies them to an event.
 //!
 //! A reply changes only the participation status of its sender. It has a *response* for each *scope* that it answers:
-//! the whole series, or one occurrence by its recurrence ID. The event's [`Receipt`] records who was invited to which
+//! the whole series, or one occurrence by its recurrence ID. The event's [`SentMail`] records who was invited to which
 //! times, and which replies were applied.
 
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use super::audience::{
     OVERRIDES, PARTICIPANTS, SERIES, guests_at, is_excluded, key, without_mailto,
 };
 use super::content::{Content, object_at, patch_mut};
-use super::receipt::Receipt;
+use super::receipt::SentMail;
 
 /// The name by which released log filters select this module.
 const LOG_TARGET: &str = "fasti_delivery::mail::rsvp";
@@ -90,7 +90,7 @@ impl Reply {
     pub(super) fn apply(
         &self,
         event: &mut Object,
-        receipt: &mut Receipt,
+        receipt: &mut SentMail,
         context: &Context,
     ) -> bool {
         let schedules = Content::of(event).schedules();
@@ -139,7 +139,12 @@ impl Reply {
     }
 
     /// A list's members are unknown, so anyone in its domain may respond for their own address.
-    pub(super) fn is_from_list_member(&self, key: &str, event: &Object, receipt: &Receipt) -> bool {
+    pub(super) fn is_from_list_member(
+        &self,
+        key: &str,
+        event: &Object,
+        receipt: &SentMail,
+    ) -> bool {
         let domain = |address: &str| address.rsplit_once('@').map(|(_, domain)| domain.to_owned());
         let mut lists = receipt.invited.get(SERIES).into_iter().flat_map(BTreeMap::keys);
         key == self.sender
@@ -192,7 +197,7 @@ impl Response {
     /// 10:00. A `schedules` entry is a digest of one scope's times.
     fn is_for_other_times(
         &self,
-        receipt: &Receipt,
+        receipt: &SentMail,
         schedules: &BTreeMap<String, String>,
         sent: i64,
     ) -> bool {
@@ -216,7 +221,7 @@ impl Response {
     }
 
     /// Replies can arrive out of order, and read messages are examined again after a restart.
-    fn is_new(&self, receipt: &Receipt, is_read: bool) -> bool {
+    fn is_new(&self, receipt: &SentMail, is_read: bool) -> bool {
         let last = receipt.replies.get(&key(&self.address)).and_then(|all| all.get(&self.scope));
         if !is_read {
             // Two replies within one second have the same stamp, and the later message counts.
@@ -281,7 +286,7 @@ pub fn apply_mail_reply(
     message: &[u8],
     invited: &std::collections::BTreeSet<String>,
 ) -> Option<Object> {
-    let mut receipt = Receipt::default();
+    let mut receipt = SentMail::default();
     let invited = invited.iter().map(|address| (key(address), Default::default()));
     receipt.invited.insert(SERIES.into(), invited.collect());
     let mut event = event.clone();

@@ -3,7 +3,7 @@
 //! There are two causes:
 //!
 //! - Denver invited the guests, and Boston then made the meeting private. Only Boston has the details, and it sends no mail.
-//! - A meeting was canceled, but its [`Receipt`], which records who was invited, is gone. Cancellations go only to recorded guests.
+//! - A meeting was canceled, but its [`SentMail`], which records who was invited, is gone. Cancellations go only to recorded guests.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -13,8 +13,8 @@ use fasti_core::outbox::{Attempt, DeliveryState};
 use fasti_core::scheduling::UNMAILED;
 use jiff::Timestamp;
 
-use super::plan::{Plan, is_over};
-use super::receipt::Receipt;
+use super::plan::{MailPlan, is_over};
+use super::receipt::SentMail;
 
 /// The name by which released log filters select this module.
 const LOG_TARGET: &str = "fasti_delivery::mail::unmailed";
@@ -40,7 +40,7 @@ struct Warning {
 
 impl Unmailed {
     /// Warns if guests were invited before the meeting became private at an office that sends no mail ([`UNMAILED`]).
-    pub(super) fn note(&self, attempt: &Attempt, receipt: &Receipt) {
+    pub(super) fn note(&self, attempt: &Attempt, receipt: &SentMail) {
         let event = &attempt.delivery.event;
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&attempt.delivery.uid);
         if event.contains_key(UNMAILED)
@@ -56,8 +56,8 @@ impl Unmailed {
     pub(super) fn note_cancellation(
         &self,
         attempt: &Attempt,
-        plan: &Plan<'_>,
-        receipt: &Receipt,
+        plan: &MailPlan<'_>,
+        receipt: &SentMail,
         has_list: bool,
     ) {
         if !plan.is_canceled() || !receipt.is_unused() || plan.audience.recipients.is_empty() {

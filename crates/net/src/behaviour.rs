@@ -9,14 +9,14 @@ use libp2p::{PeerId, identify, mdns, ping};
 use crate::config::Config;
 use crate::links::Links;
 use crate::members_only::MembersOnly;
-use crate::pending::Pending;
+use crate::pending::PendingConnections;
 
 #[derive(NetworkBehaviour)]
 pub(crate) struct Behaviour {
     /// First: strangers are refused before anything is spent on them.
     pub(crate) allowed: allow_block_list::Behaviour<AllowedPeers>,
     limits: connection_limits::Behaviour,
-    pub(crate) pending: Pending,
+    pub(crate) pending: PendingConnections,
     pub(crate) links: Links,
     ping: ping::Behaviour,
     /// It discloses the version and the listen addresses.
@@ -45,7 +45,7 @@ impl Behaviour {
                     .with_max_established_per_peer(Some(limits.per_peer))
                     .with_max_established(Some(limits.connections)),
             ),
-            pending: Pending::new(limits),
+            pending: PendingConnections::new(limits),
             links,
             ping: ping::Behaviour::new(ping),
             identify: MembersOnly::new(identify::Behaviour::new(identify)),

@@ -90,7 +90,7 @@ pub(crate) struct Links {
     banned: BTreeMap<PeerId, Instant>,
     peers: BTreeMap<PeerId, Peer>,
     /// The recent runs of each member that has connected.
-    runs: BTreeMap<PeerId, Runs>,
+    runs: BTreeMap<PeerId, ProcessIds>,
     actions: VecDeque<ToSwarm<LinkEvent, Command>>,
     waker: Option<Waker>,
 }
@@ -117,7 +117,7 @@ struct Peer {
 
 /// The IDs of a peer's last two runs. A node picks a random one each time it starts.
 #[derive(Default)]
-struct Runs {
+struct ProcessIds {
     last: Option<String>,
     before: Option<String>,
     /// Whether the warning about two nodes with this key was logged.

@@ -23,7 +23,7 @@ use crate::config::Limits;
 /// Most addresses that are remembered: far more than an office has neighbours.
 const KNOWN_MAX: usize = 4096;
 
-pub(crate) struct Pending {
+pub(crate) struct PendingConnections {
     most: usize,
     most_of_each: usize,
     all: HashMap<ConnectionId, Option<IpAddr>>,
@@ -35,7 +35,7 @@ pub(crate) struct Pending {
 #[error("too many unauthenticated connections, from this address or in total")]
 struct TooMany;
 
-impl Pending {
+impl PendingConnections {
     pub(crate) fn new(limits: &Limits) -> Self {
         Self {
             most: limits.pending_in as usize,
@@ -70,7 +70,7 @@ fn source(address: &Multiaddr) -> Option<IpAddr> {
     })
 }
 
-impl NetworkBehaviour for Pending {
+impl NetworkBehaviour for PendingConnections {
     type ConnectionHandler = dummy::ConnectionHandler;
     type ToSwarm = Infallible;
 
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn strangers_from_anywhere_leave_room_for_members() {
-        let mut pending = Pending::new(&Limits::default());
+        let mut pending = PendingConnections::new(&Limits::default());
         let address = |at: u32| Some(IpAddr::from(at.to_be_bytes()));
         pending.known.extend(address(1));
         let strangers = (2..).take_while(|at| {

@@ -40,7 +40,7 @@ pub use self::help::{command, parse};
 pub use self::import::*;
 pub use self::member_address::MemberAddressArgs;
 pub use self::members::*;
-pub(crate) use self::period::Period;
+pub(crate) use self::period::EventTimes;
 pub use self::policy_terms::PolicyTermsArgs;
 pub use self::proxy::{ProxyArgs, ProxyChoice};
 pub use self::run::*;

@@ -135,7 +135,7 @@ struct ExceptionVersions {
 
 /// A regular occurrence.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Slot {
+struct RegularOccurrence {
     day: Date,
     start: Timestamp,
     end: Timestamp,
@@ -283,7 +283,7 @@ impl MeetingSeries {
     }
 
     /// Moves the meeting of a regular day. Returns whether it may move there.
-    fn move_to(&self, day: Date, wanted: Slot, edit: &mut MeetingEdit) -> bool {
+    fn move_to(&self, day: Date, wanted: RegularOccurrence, edit: &mut MeetingEdit) -> bool {
         let start = self.zone().to_local(wanted.start);
         let span = Schedule::of(&self.event).local_span();
         let length = span.map(|(first, end)| end.duration_since(first));
@@ -457,7 +457,7 @@ impl MeetingSeries {
     ) {
         let old = self.slots(&self.event, from);
         let new = self.slots(edited, from);
-        let nearest = |slots: &[Slot], day: Date| {
+        let nearest = |slots: &[RegularOccurrence], day: Date| {
             slots.iter().map(|slot| slot.day).min_by_key(|other| other.duration_since(day).abs())
         };
         let old_zone = self.zone();
@@ -488,7 +488,7 @@ impl MeetingSeries {
     }
 
     /// The regular occurrences from a day on.
-    fn slots(&self, event: &Object, from: Date) -> Vec<Slot> {
+    fn slots(&self, event: &Object, from: Date) -> Vec<RegularOccurrence> {
         let zone = self.zone();
         let mut plain = event.clone();
         plain.shift_remove(OVERRIDES);
@@ -498,11 +498,12 @@ impl MeetingSeries {
         let Ok(series) = Series::new(Arc::new(plain)) else { return Vec::new() };
         // The first one may have begun on the day before.
         let found = series.occurrences(from..Timestamp::MAX, &zone, COMPARED_MAX + 1).occurrences;
-        let slots = found.into_iter().filter(|one| one.starts_at >= from).map(|one| Slot {
-            day: zone.to_local(one.starts_at).date(),
-            start: one.starts_at,
-            end: one.ends_at,
-        });
+        let slots =
+            found.into_iter().filter(|one| one.starts_at >= from).map(|one| RegularOccurrence {
+                day: zone.to_local(one.starts_at).date(),
+                start: one.starts_at,
+                end: one.ends_at,
+            });
         slots.take(COMPARED_MAX).collect()
     }
 }
@@ -514,6 +515,6 @@ pub fn has_same_meetings(one: &Object, other: &Object) -> bool {
 }
 
 /// Whether the shorter list begins the longer one.
-fn is_prefix(one: &[Slot], other: &[Slot]) -> bool {
+fn is_prefix(one: &[RegularOccurrence], other: &[RegularOccurrence]) -> bool {
     one.starts_with(other) || other.starts_with(one)
 }

@@ -47,8 +47,8 @@ pub fn changed(old: &str, new: &str) -> Vec<ChangedParagraph> {
         *surplus.entry(line).or_default() -= 1;
     }
 
-    let mut old = Reader { lines: paragraphs(old).peekable(), heading: None };
-    let mut new = Reader { lines: paragraphs(new).peekable(), heading: None };
+    let mut old = TextCursor { lines: paragraphs(old).peekable(), heading: None };
+    let mut new = TextCursor { lines: paragraphs(new).peekable(), heading: None };
     let mut changes = Vec::new();
     loop {
         let (line, added) = match (old.lines.peek().copied(), new.lines.peek().copied()) {
@@ -73,13 +73,13 @@ pub fn changed(old: &str, new: &str) -> Vec<ChangedParagraph> {
 }
 
 /// A position in one of the two texts.
-struct Reader<'a, Lines: Iterator<Item = &'a str>> {
+struct TextCursor<'a, Lines: Iterator<Item = &'a str>> {
     lines: Peekable<Lines>,
     /// The last heading before the position.
     heading: Option<&'a str>,
 }
 
-impl<'a, Lines: Iterator<Item = &'a str>> Reader<'a, Lines> {
+impl<'a, Lines: Iterator<Item = &'a str>> TextCursor<'a, Lines> {
     fn advance(&mut self) {
         if let Some(heading) = self.lines.next().and_then(heading_in) {
             self.heading = Some(heading);

@@ -16,7 +16,7 @@ use super::write_back::{ENVELOPE, MergedValue, PAYLOAD};
 use super::{BASE, STATUS, amendments, display, paths, published_amendments};
 
 /// The names in a payload that only Fasti sets.
-const MARKS: [&str; 6] = [ID.name, STATUS, BASE, REQUEST.name, PAYLOAD, ENVELOPE];
+const CONTROL_FIELDS: [&str; 6] = [ID.name, STATUS, BASE, REQUEST.name, PAYLOAD, ENVELOPE];
 
 const READ_ONLY: &str = "this field is read-only";
 
@@ -44,7 +44,7 @@ impl Edited {
         record.retain(|name, value| base.get(name).unwrap_or(&Value::Null) != value);
 
         let mut refused = Vec::new();
-        for name in MARKS {
+        for name in CONTROL_FIELDS {
             let is_changed = |value: Value| name != ID.name || value != policy;
             if record.shift_remove(name).is_some_and(is_changed) {
                 refused.push(NotApplied.of(name, Some(READ_ONLY)));
@@ -162,8 +162,8 @@ fn quote_difference(text: &str, other: &str) -> String {
     let same = text.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
     let start = text.floor_char_boundary(same.saturating_sub(QUOTE_CONTEXT_BYTES));
     let end = text.floor_char_boundary(start + QUOTE_BYTES_MAX);
-    let mark = |is_cut| if is_cut { "…" } else { "" };
-    format!("{}{}{}", mark(start > 0), &text[start..end], mark(end < text.len()))
+    let ellipsis = |is_cut| if is_cut { "…" } else { "" };
+    format!("{}{}{}", ellipsis(start > 0), &text[start..end], ellipsis(end < text.len()))
 }
 
 /// `new` with a null for each key that only `old` has, at any depth. A meeting is replaced whole.

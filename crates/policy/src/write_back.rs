@@ -106,7 +106,7 @@ pub fn merge(
     // Find the system's changes.
     let mut after = held.clone();
     let is_repeat = held != delivered;
-    let mut plan = Plan::new(salt, [delivered, held], request.kind, &record, working_copy);
+    let mut plan = PlannedWrite::new(salt, [delivered, held], request.kind, &record, working_copy);
     // A stale record may lack the earlier write-backs, so its edits start from the delivery.
     let held = if delivered.age == Age::Stale { delivered } else { held };
     if !plan.is_empty() && held.knows(salt, ID.name, None) {
@@ -168,7 +168,7 @@ pub fn merge(
 }
 
 /// The write that [`merge`] builds, step by step. All paths are those of the returned record.
-struct Plan {
+struct PlannedWrite {
     /// The type of the publication.
     kind: PolicyKind,
     /// The fields to write.
@@ -187,7 +187,7 @@ struct Plan {
     outcomes: Vec<FieldOutcome>,
 }
 
-impl Plan {
+impl PlannedWrite {
     /// Starts with the fields that the system changed. `sent` is the type in the request.
     fn new(
         salt: Salt,

@@ -41,7 +41,7 @@ use fasti_base::time::{Instant, Now, Rng, SECOND};
 
 use self::clocks::Clocks;
 use self::contacts::Contacts;
-use self::parts::Parts;
+use self::parts::PartialList;
 use self::polls::Polls;
 use self::present::Preview;
 use self::push::Allowance;
@@ -51,7 +51,7 @@ use crate::gossip::latest::LatestNotices;
 use crate::gossip::message::{Message, Route};
 use crate::gossip::outgoing::Outgoing;
 use crate::gossip::overlay::Overlay;
-use crate::gossip::pending::Pending;
+use crate::gossip::pending::BundleBuffer;
 use crate::log::graph::{Index, Line};
 use crate::notice::{SignedNotice, Topic};
 use crate::replica::Replica;
@@ -87,11 +87,11 @@ struct Peer {
     /// This node's entry count when it last sent its frontier to the peer.
     frontier_sent_at: Option<Index>,
     /// The lines of its frontier that this node lacked on receipt.
-    offers: Parts<Line>,
+    offers: PartialList<Line>,
     /// Its entry count in that frontier.
     offered_entries: u64,
     /// The ranges that it requests, until the last part arrives.
-    wants: Parts<(LogId, u64)>,
+    wants: PartialList<(LogId, u64)>,
     /// The logs for which its last fetch delivered entries that do not follow the stored ones.
     diverged_logs: BTreeSet<LogId>,
     /// The number of consecutive failed fetches.
@@ -168,7 +168,7 @@ pub struct Gossip {
     /// Each member's use of its rate limit: see `push`.
     pub(crate) allowances: BTreeMap<OfficeId, Allowance>,
     /// The bundles that arrived before their ancestors.
-    pending: Pending,
+    pending: BundleBuffer,
     fetch: Option<Fetch>,
     /// The number of the last fetch.
     last_fetch_number: u32,
@@ -223,7 +223,7 @@ impl Gossip {
             contacts: Contacts::default(),
             stalls: Stalls::default(),
             allowances: BTreeMap::new(),
-            pending: Pending::default(),
+            pending: BundleBuffer::default(),
             fetch: None,
             last_fetch_number: 0,
             preview: Preview::default(),

@@ -29,7 +29,7 @@ use crate::life::bookers::Bookers;
 use crate::life::clients::Clients;
 use crate::life::requests::{Purpose, Requests, brief};
 use crate::oracles::promises::CompleteList;
-use crate::oracles::views::Part;
+use crate::oracles::views::ViewSection;
 use crate::oracles::{Broken, Invariant, Oracles, settled};
 use crate::world::{Happening, World};
 
@@ -170,7 +170,7 @@ impl Life {
                 let complete = (!more).then_some(CompleteList { known: &known, only: None });
                 self.oracles.bookings_shown(&mut self.world, at, complete, &bookings)?;
                 let answer = Answer::Bookings((bookings, more));
-                self.oracles.viewed(&mut self.world, at, Part::Bookings, answer)?;
+                self.oracles.viewed(&mut self.world, at, ViewSection::Bookings, answer)?;
             }
             (
                 purpose @ (Purpose::Resource

@@ -3,8 +3,8 @@
 use fasti_core::{Table, Write};
 use redb::WriteTransaction;
 
+use crate::checksum::add_checksum;
 use crate::error::CommitError;
-use crate::sealed::seal;
 use crate::tables::{SETTINGS, rows_of};
 use crate::{packed, young};
 
@@ -30,7 +30,9 @@ pub(crate) fn put_settings(
 ) -> Result<(), CommitError> {
     let mut table = txn.open_table(SETTINGS).map_err(CommitError::storage)?;
     for (name, value) in settings {
-        table.insert(name, &seal(name.as_bytes(), value)[..]).map_err(CommitError::storage)?;
+        table
+            .insert(name, &add_checksum(name.as_bytes(), value)[..])
+            .map_err(CommitError::storage)?;
     }
     Ok(())
 }
@@ -45,7 +47,7 @@ pub(crate) fn apply(txn: &WriteTransaction, writes: &[Write]) -> Result<(), Comm
             match value {
                 _ if table.is_compressed() => packed::put(&mut rows, key, value.as_deref()),
                 _ if table == Table::Young => young::put(&mut rows, key, value.as_deref()),
-                Some(value) => rows.insert(&key[..], &seal(key, value)[..]).map(drop),
+                Some(value) => rows.insert(&key[..], &add_checksum(key, value)[..]).map(drop),
                 None => rows.remove(&key[..]).map(drop),
             }
             .map_err(CommitError::storage)?;

@@ -1,9 +1,9 @@
 //! Copies the journal's rows into their tables on another thread, so that commits do not wait for a checkpoint.
 //!
 //! The *journal* is the write-ahead log for small commits. A *checkpoint* is a transaction that moves all its rows into
-//! the tables, and advances the database's *mark*, which names the journal records that still apply.
+//! the tables, and advances the database's *journal ID*, which names the journal records that still apply.
 //!
-//! A flush leaves the database's mark as it is, and records how far it copied. Replaying a journal that reaches at least
+//! A flush leaves the database's journal ID as it is, and records how far it copied. Replaying a journal that reaches at least
 //! that far gives the same state as without the flush. The checkpoint that follows has only the later rows to write.
 
 use std::io;

@@ -3,7 +3,7 @@
 //! redb copies a path of pages for every table that a transaction changes, so a publication would cost about 24 pages. A journal
 //! record is just as durable and costs one. Readers see journaled rows from memory.
 //!
-//! While a journal is in use, the database has a [`Mark`] that names it, and is refused without it. A clean shutdown removes both.
+//! While a journal is in use, the database has a [`JournalId`] that names it, and is refused without it. A clean shutdown removes both.
 //!
 //! ```text
 //! block 0     salt (16 bytes)
@@ -32,10 +32,10 @@ pub(crate) use self::location::Location;
 use self::position::Position;
 use self::records::{Scan, encode, padded, scan, with_offset};
 pub(crate) use self::rows::JournaledRows;
+use crate::checksum::add_checksum;
 use crate::condition::Condition;
 use crate::error::ReadError;
-use crate::sealed::seal;
-use crate::tables::Mark;
+use crate::tables::JournalId;
 
 /// A record never shares a block with an earlier one, which a torn write could damage.
 const BLOCK: usize = 4096;
@@ -49,34 +49,42 @@ pub(crate) struct Journal {
     /// `fasti.position`, which records where the last acknowledged record ends.
     position_file: Option<Arc<dyn StorageBackend>>,
     capacity: usize,
-    mark: Mark,
+    journal_id: JournalId,
     /// The offset of the next record.
     end: usize,
     rows: JournaledRows,
 }
 
 impl Journal {
-    /// Creates an empty journal. It counts once the database has its [`Self::next_mark`].
+    /// Creates an empty journal. It counts once the database has its [`Self::next_id`].
     pub(crate) fn create(location: &Location) -> io::Result<Self> {
-        let mut mark = Mark { salt: [0; 16], generation: 0 };
-        getrandom::fill(&mut mark.salt).map_err(|error| io::Error::other(error.to_string()))?;
+        let mut journal_id = JournalId { salt: [0; 16], generation: 0 };
+        getrandom::fill(&mut journal_id.salt)
+            .map_err(|error| io::Error::other(error.to_string()))?;
         let (file, capacity) = location.create()?;
         // With all blocks allocated, a sync has no metadata to write. One at a time: Linux caches a large write in large
         // pages, and would write back a whole one for each record.
         for offset in (0..capacity).step_by(BLOCK) {
             file.write(offset as u64, &[0; BLOCK])?;
         }
-        file.write(0, &mark.salt)?;
+        file.write(0, &journal_id.salt)?;
         file.sync_data()?;
         let position_file = location.open_position();
-        Ok(Self { file, position_file, capacity, mark, end: BLOCK, rows: JournaledRows::default() })
+        Ok(Self {
+            file,
+            position_file,
+            capacity,
+            journal_id,
+            end: BLOCK,
+            rows: JournaledRows::default(),
+        })
     }
 
     /// Reads the journal that a crash left. `flushed` is the [`Self::position`] of the database's last flush, which
     /// copied the journal's rows into their tables ahead of a checkpoint.
     pub(crate) fn recover(
         location: &Location,
-        mark: Mark,
+        journal_id: JournalId,
         flushed: Option<&[u8]>,
         condition: &Condition,
     ) -> Result<Self, ReadError> {
@@ -89,12 +97,12 @@ impl Journal {
             io::ErrorKind::UnexpectedEof => damaged("is truncated"),
             _ => failed(error),
         })?;
-        if !bytes.starts_with(&mark.salt) {
+        if !bytes.starts_with(&journal_id.salt) {
             return Err(damaged("belongs to another database"));
         }
 
         let Scan { rows, end, is_complete, is_torn } =
-            scan(&bytes, mark, location.position(), flushed);
+            scan(&bytes, journal_id, location.position(), flushed);
         if !is_complete {
             return Err(damaged("lacks acknowledged records, or is newer than the database"));
         }
@@ -107,7 +115,7 @@ impl Journal {
             let records = bytes.get(BLOCK..end).ok_or_else(|| damaged("is truncated"))?;
             file.write(BLOCK as u64, records).and_then(|()| file.sync_data()).map_err(failed)?;
         }
-        Ok(Self { file, position_file: location.open_position(), capacity, mark, end, rows })
+        Ok(Self { file, position_file: location.open_position(), capacity, journal_id, end, rows })
     }
 
     pub(crate) fn rows(&self) -> &JournaledRows {
@@ -117,7 +125,7 @@ impl Journal {
     /// Whether it is time to copy the rows into their tables: between three eighths and three quarters of the capacity. Nodes
     /// receive the same commits, so the point is random. Otherwise all offices would be busy at the same moment.
     pub(crate) fn needs_flush(&self) -> bool {
-        let random = usize::from(self.mark.salt[(self.mark.generation % 16) as usize]);
+        let random = usize::from(self.journal_id.salt[(self.journal_id.generation % 16) as usize]);
         self.end >= self.capacity * 3 / 8 * (256 + random) / 256
     }
 
@@ -134,8 +142,9 @@ impl Journal {
             return Ok(false);
         }
 
-        let header = [&self.mark.to_bytes()[..], &(body.len() as u32).to_be_bytes()].concat();
-        let mut record = [&header[..], &seal(&with_offset(&header, self.end), &body)].concat();
+        let header = [&self.journal_id.to_bytes()[..], &(body.len() as u32).to_be_bytes()].concat();
+        let mut record =
+            [&header[..], &add_checksum(&with_offset(&header, self.end), &body)].concat();
         record.resize(length, 0);
         self.file.write(self.end as u64, &record)?;
         self.file.sync_data()?;
@@ -149,14 +158,14 @@ impl Journal {
         self.rows.insert(writes);
     }
 
-    /// The mark that a checkpoint commits together with [`Self::rows`].
-    pub(crate) fn next_mark(&self) -> Mark {
-        Mark { generation: self.mark.generation + 1, ..self.mark }
+    /// The journal ID that a checkpoint commits together with [`Self::rows`].
+    pub(crate) fn next_id(&self) -> JournalId {
+        JournalId { generation: self.journal_id.generation + 1, ..self.journal_id }
     }
 
     /// Starts the next generation, once the checkpoint is durable.
     pub(crate) fn reset(&mut self) {
-        self.mark = self.next_mark();
+        self.journal_id = self.next_id();
         self.end = BLOCK;
         self.rows = JournaledRows::default();
         self.record_position();
@@ -164,7 +173,7 @@ impl Journal {
 
     /// The end of the last record, encoded.
     pub(crate) fn position(&self) -> Vec<u8> {
-        Position { mark: self.mark, end: self.end as u64 }.to_bytes()
+        Position { journal_id: self.journal_id, end: self.end as u64 }.to_bytes()
     }
 
     fn record_position(&self) {
@@ -182,14 +191,14 @@ pub(crate) struct SalvagedJournal {
     pub(crate) is_complete: bool,
 }
 
-/// Reads all intact records that continue a damaged database. `mark` is `None` if the database has no readable one.
+/// Reads all intact records that continue a damaged database. `journal_id` is `None` if the database has no readable one.
 pub(crate) fn salvage(
     location: &Location,
-    mark: Option<Mark>,
+    journal_id: Option<JournalId>,
     flushed: Option<&[u8]>,
 ) -> SalvagedJournal {
     let position = location.position();
-    let Some(start) = mark.or(position.map(|position| position.mark)) else {
+    let Some(start) = journal_id.or(position.map(|position| position.journal_id)) else {
         return SalvagedJournal { writes: Vec::new(), is_complete: location.is_missing() };
     };
 
@@ -204,7 +213,7 @@ pub(crate) fn salvage(
 
     let found = scan(&bytes, start, position, flushed);
     let is_end_known = match position {
-        Some(position) => position.allows(mark),
+        Some(position) => position.allows(journal_id),
         None => is_readable && bytes.starts_with(&start.salt),
     };
     SalvagedJournal {

@@ -16,7 +16,7 @@
 //! | `store`, `snapshot` | Commits and consistent reads |
 //! | `reopenable`, `opening`, `tables`, `change` | The open database, its tables and a transaction's changes |
 //! | `journal`, `flush` | Small commits, and the thread that copies their rows into the tables |
-//! | `sealed`, `packed`, `young` | Row checksums and compression |
+//! | `checksum`, `packed`, `young` | Row checksums and compression |
 //! | `renewal` | Rewrites the database to reclaim space and purge deleted data |
 //! | `backup`, `bundle`, `blocks` | Backups, bundles and their shared block format |
 //! | `condition`, `integrity` | Detected failures, and the check of all pages |
@@ -76,6 +76,7 @@ mod backup;
 mod blocks;
 mod bundle;
 mod change;
+mod checksum;
 mod compat;
 mod condition;
 mod error;
@@ -89,7 +90,6 @@ mod renewal;
 mod reopenable;
 mod salvage;
 mod scratch;
-mod sealed;
 mod snapshot;
 mod store;
 mod tables;

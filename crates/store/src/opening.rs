@@ -146,13 +146,13 @@ pub(crate) fn open_file(
 /// stay in the file for `fasti repair`, so a rollback is allowed only if the commit before the last has every
 /// acknowledged checkpoint, according to `fasti.position`.
 fn may_roll_back(path: &Path) -> bool {
-    let previous_mark = || {
+    let previous_journal_id = || {
         let mut file = PageFile::open(path).ok()?;
         let previous = *file.commits().get(1)?;
         let tables = file.tables(previous)?;
-        MetaRows::read(&mut file, &tables).mark()
+        MetaRows::read(&mut file, &tables).journal_id()
     };
-    Location::beside(path).position().is_none_or(|position| position.allows(previous_mark()))
+    Location::beside(path).position().is_none_or(|position| position.allows(previous_journal_id()))
 }
 
 pub(crate) fn open_error(path: &Path, error: DatabaseError) -> OpenError {

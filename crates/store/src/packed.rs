@@ -10,8 +10,8 @@ use fasti_core::disk::Each;
 use redb::{ReadableTable, StorageError, Table};
 use zstd::bulk::{Compressor, Decompressor};
 
+use crate::checksum::{add_checksum, strip_checksum};
 use crate::error::ReadError;
-use crate::sealed::{seal, unseal};
 
 /// Fast, and close to what slow ones reach.
 const ZSTD_LEVEL: i32 = 3;
@@ -80,7 +80,7 @@ pub(crate) fn put(rows: &mut Rows<'_>, key: &[u8], row: Option<&[u8]>) -> Result
     let mut number = 0;
     for bytes in packed.chunks(PIECE_BYTES) {
         let key = piece(key, number);
-        rows.insert(&key[..], &seal(&key, bytes)[..])?;
+        rows.insert(&key[..], &add_checksum(&key, bytes)[..])?;
         number += 1;
     }
     // The previous value may have had more pieces.
@@ -111,8 +111,8 @@ pub(crate) fn range(
     let mut key = Vec::new();
     let mut packed = Vec::new();
     for item in rows.range::<&[u8]>(from..).map_err(ReadError::storage)? {
-        let (piece_key, sealed) = item.map_err(ReadError::storage)?;
-        let piece = unseal(piece_key.value(), sealed.value())?;
+        let (piece_key, checksummed) = item.map_err(ReadError::storage)?;
+        let piece = strip_checksum(piece_key.value(), checksummed.value())?;
         let Some((row_key, number)) = piece_key.value().split_last_chunk::<2>() else { continue };
         let begins_row = *number == [0; 2];
         if begins_row {

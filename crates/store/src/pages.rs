@@ -1,7 +1,7 @@
 //! Reads a database file without redb, which verifies its pages only while it opens the file, and then refuses all of it.
 //!
 //! The file is a set of B-trees. Its header has two *commit slots*, each of which points to a tree that lists the tables.
-//! Each page's checksum is in its parent. Fasti also *seals* each row with a checksum of its own, so that the intact rows
+//! Each page's checksum is in its parent. Fasti also gives each row a checksum of its own, so that the intact rows
 //! of a damaged page can be told apart.
 //!
 //! This follows file format 3 in redb's `docs/design.md`, for keys and values of variable width. Integers are little-endian.
@@ -22,8 +22,8 @@ use std::path::Path;
 
 use twox_hash::XxHash3_128;
 
+use crate::checksum::strip_checksum;
 use crate::error::OpenError;
-use crate::sealed::unseal;
 
 /// The key of the only row that has no checksum.
 pub(crate) const META_FORMAT: &str = "format";
@@ -136,7 +136,7 @@ impl PageFile {
                 continue;
             }
 
-            for row in rows(&page).filter(|row| is_verified || is_sealed(&page, row)) {
+            for row in rows(&page).filter(|row| is_verified || has_checksums(&page, row)) {
                 if let Some(key) = page.get(row.key)
                     && let Some(value) = page.get(row.value)
                     && !visit(key, value)
@@ -160,8 +160,8 @@ impl PageFile {
 
     /// Looks for the one bit whose change gives the page its checksum.
     fn correct(&mut self, page: &mut [u8], expected: u128) -> bool {
-        let has_intact_rows = rows(page).any(|row| is_sealed(page, &row));
-        let damaged = rows(page).find(|row| !is_sealed(page, row));
+        let has_intact_rows = rows(page).any(|row| has_checksums(page, &row));
+        let damaged = rows(page).find(|row| !has_checksums(page, row));
         // If only some rows are damaged, the bit is in the first of them or in the leaf's offsets.
         let suspects = match damaged {
             Some(Row { key, value }) if has_intact_rows => [0..4 + 8 * count(page), key, value],
@@ -237,14 +237,14 @@ fn rows(page: &[u8]) -> impl Iterator<Item = Row> {
 
 fn has_only_intact_rows(page: &[u8]) -> bool {
     let is_format = |row: &Row| page.get(row.key.clone()) == Some(META_FORMAT.as_bytes());
-    rows(page).all(|row| is_sealed(page, &row) || is_format(&row))
+    rows(page).all(|row| has_checksums(page, &row) || is_format(&row))
 }
 
 /// Whether a row has its own valid checksum.
-fn is_sealed(page: &[u8], row: &Row) -> bool {
+fn has_checksums(page: &[u8], row: &Row) -> bool {
     match (page.get(row.key.clone()), page.get(row.value.clone())) {
         // An empty key would let zeroed bytes pass, because four zeros are the checksum of nothing.
-        (Some(key), Some(value)) if !key.is_empty() => unseal(key, value).is_ok(),
+        (Some(key), Some(value)) if !key.is_empty() => strip_checksum(key, value).is_ok(),
         _ => false,
     }
 }

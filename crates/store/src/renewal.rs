@@ -14,10 +14,10 @@ use fasti_core::{DiskError, Table};
 use redb::{Database, Durability};
 
 use crate::change::{Change, put_settings};
+use crate::checksum::strip_checksum;
 use crate::error::{CommitError, ReadError};
 use crate::opening::{self, Check};
 use crate::reopenable::Reopenable;
-use crate::sealed::unseal;
 use crate::snapshot::Snapshot;
 use crate::tables::{self, rows_of};
 
@@ -117,7 +117,7 @@ fn copy_table(old: &Snapshot, new: &Database, table: Table) -> Result<(), Commit
             let mut bytes = 0;
             for item in rows.range::<&[u8]>(&first[..]..).map_err(read_failed)? {
                 let (key, value) = item.map_err(read_failed)?;
-                unseal(key.value(), value.value()).map_err(DiskError::from)?;
+                strip_checksum(key.value(), value.value()).map_err(DiskError::from)?;
                 if bytes > BATCH_BYTES {
                     next_batch = Some(key.value().to_vec());
                     break;

@@ -2,7 +2,7 @@
 //! and reopening the file. `open` has the writer's state, and `store` and `snapshot` handle the content.
 //!
 //! A small commit is appended to the *journal*, a write-ahead log. A *checkpoint* is a redb transaction that moves the
-//! journal's rows into their tables, and advances the *mark*, which names the journal records that still apply. A *flush*
+//! journal's rows into their tables, and advances the *journal ID*, which names the journal records that still apply. A *flush*
 //! copies most of those rows beforehand, on another thread. A *renewal* rewrites the database into a new file, and
 //! replays the commits that were recorded meanwhile.
 
@@ -138,19 +138,19 @@ impl Reopenable {
         new.has_old_format = check_format(&snapshot, &self.path)? < FORMAT;
         tables::read_meta(snapshot.txn()).map_err(|error| read_error(&self.path, error))?;
 
-        let mark =
-            tables::read_mark(snapshot.txn()).map_err(|error| read_error(&self.path, error))?;
+        let journal_id = tables::read_journal_id(snapshot.txn())
+            .map_err(|error| read_error(&self.path, error))?;
         // The position file shows how far commits were acknowledged, so it reveals a database that was rolled back.
-        if self.journal.position().is_some_and(|position| !position.allows(mark)) {
+        if self.journal.position().is_some_and(|position| !position.allows(journal_id)) {
             let what = "it lacks acknowledged commits; if you put back an older copy on purpose, delete fasti.position".into();
             return Err(OpenError::Damaged { path: self.path.clone(), what });
         }
 
-        let recover = |mark| {
+        let recover = |journal_id| {
             let flushed = tables::read_flushed(snapshot.txn())?;
-            Journal::recover(&self.journal, mark, flushed.as_deref(), &self.condition)
+            Journal::recover(&self.journal, journal_id, flushed.as_deref(), &self.condition)
         };
-        let journal = mark.map(recover).transpose();
+        let journal = journal_id.map(recover).transpose();
         new.journal = journal.map_err(|error| read_error(&self.path, error))?;
         let Some(journal) = &new.journal else {
             let _ = self.journal.remove();
@@ -317,7 +317,7 @@ impl Reopenable {
         as_change: impl FnOnce() -> Option<Change>,
     ) -> Result<(), CommitError> {
         let commit = |open: &mut Open| {
-            // Only a commit with a mark has a recorded position.
+            // Only a commit with a journal ID has a recorded position.
             open.begin_journal(&self.journal);
             open.checkpoint(change)
         };

@@ -10,11 +10,11 @@ use std::path::Path;
 
 use fasti_core::{NetworkId, OfficeId, Table};
 
+use crate::checksum::{ChecksummedRow, strip_checksum};
 use crate::error::{CommitError, CreateError, OpenError};
 use crate::journal::{self, Location};
 use crate::opening;
 use crate::pages::{PageFile, Pointer};
-use crate::sealed::{SealedRow, unseal};
 use crate::store::{FILE, Store};
 use crate::tables::{FORMAT, Meta, MetaRows, OLDEST_FORMAT};
 
@@ -100,7 +100,7 @@ impl Store {
         };
 
         let location = Location::beside(&path);
-        let journaled = journal::salvage(&location, rows.mark(), rows.flushed());
+        let journaled = journal::salvage(&location, rows.journal_id(), rows.flushed());
         store.commit(&journaled.writes)?;
 
         // An unreadable commit slot may have had a later commit. With a position, the journal's check rules that out.
@@ -129,29 +129,29 @@ fn copy_table(
     let mut previous = Vec::new();
     let mut has_all_rows = true;
     let mut result = Ok(());
-    let has_all_pages = file.walk(root, &mut |key, sealed| {
+    let has_all_pages = file.walk(root, &mut |key, checksummed| {
         // A compressed row is stored in pieces, and those after a lost one are useless.
         let is_piece = match table {
             Table::Young => crate::young::as_piece(key).is_some(),
             _ => table.is_compressed(),
         };
         let is_orphan = is_piece && !crate::packed::may_follow(&previous, key);
-        if is_orphan || unseal(key, sealed).is_err() {
+        if is_orphan || strip_checksum(key, checksummed).is_err() {
             has_all_rows = false;
             return true;
         }
 
         key.clone_into(&mut previous);
-        batch.push(SealedRow { key: key.to_vec(), value: sealed.to_vec() });
-        bytes += key.len() + sealed.len();
+        batch.push(ChecksummedRow { key: key.to_vec(), value: checksummed.to_vec() });
+        bytes += key.len() + checksummed.len();
         if bytes > BATCH_BYTES {
-            result = store.put_sealed(table, &std::mem::take(&mut batch));
+            result = store.put_checksummed(table, &std::mem::take(&mut batch));
             bytes = 0;
         }
         result.is_ok()
     });
     result?;
-    store.put_sealed(table, &batch)?;
+    store.put_checksummed(table, &batch)?;
     Ok(has_all_pages && has_all_rows)
 }
 
@@ -159,8 +159,8 @@ fn copy_table(
 fn copy_settings(file: &mut PageFile, root: Pointer, store: &Store) -> Result<bool, CommitError> {
     let mut has_all_rows = true;
     let mut result = Ok(());
-    let has_all_pages = file.walk(root, &mut |name, sealed| {
-        match (str::from_utf8(name), unseal(name, sealed)) {
+    let has_all_pages = file.walk(root, &mut |name, checksummed| {
+        match (str::from_utf8(name), strip_checksum(name, checksummed)) {
             (Ok(name), Ok(value)) => result = store.set(name, value),
             _ => has_all_rows = false,
         }

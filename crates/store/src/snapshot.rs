@@ -1,7 +1,7 @@
 //! Consistent reads, from a redb read transaction and the journal's rows. Each table is opened once, on first use, so a
 //! read costs little more than a B-tree lookup.
 //!
-//! The journal is the write-ahead log, whose rows are in memory until they reach their tables. A stored row is *sealed*: it
+//! The journal is the write-ahead log, whose rows are in memory until they reach their tables. A stored row is *checksummed*: it
 //! ends in a checksum. `packed` and `young` read the tables whose rows are compressed.
 
 use std::sync::{Arc, OnceLock};
@@ -13,10 +13,10 @@ use redb::{
     ReadableTableMetadata as _,
 };
 
+use crate::checksum::strip_checksum;
 use crate::condition::Condition;
 use crate::error::ReadError;
 use crate::journal::JournaledRows;
-use crate::sealed::unseal;
 use crate::tables::rows_of;
 use crate::{packed, young};
 
@@ -84,7 +84,7 @@ impl Snapshot {
             let mut count = 0;
             for item in rows.iter().map_err(ReadError::storage)? {
                 let (key, row) = item.map_err(ReadError::storage)?;
-                unseal(key.value(), row.value())?;
+                strip_checksum(key.value(), row.value())?;
                 count += 1;
             }
             if count != rows.len().map_err(ReadError::storage)? {
@@ -106,7 +106,7 @@ impl Snapshot {
             return young::get(rows, key);
         }
         let row = rows.get(key).map_err(ReadError::storage)?;
-        row.map(|row| Ok(unseal(key, row.value())?.to_vec())).transpose()
+        row.map(|row| Ok(strip_checksum(key, row.value())?.to_vec())).transpose()
     }
 
     /// Merges the journal's rows with the table's. A journaled row replaces a stored one, or deletes it if it has no value.
@@ -142,7 +142,7 @@ impl Snapshot {
         }
         for row in self.rows(table)?.range::<&[u8]>(from..).map_err(ReadError::storage)? {
             let (key, value) = row.map_err(ReadError::storage)?;
-            if !each(key.value(), unseal(key.value(), value.value())?) {
+            if !each(key.value(), strip_checksum(key.value(), value.value())?) {
                 break;
             }
         }

@@ -15,12 +15,12 @@ use redb::backends::FileBackend;
 use redb::{Database, StorageBackend};
 
 use crate::change::{Change, apply, put_settings};
+use crate::checksum::{ChecksummedRow, strip_checksum};
 use crate::condition::Condition;
 use crate::error::{CommitError, CreateError, OpenError, ReadError};
 use crate::journal::Location;
 use crate::opening::{self, CACHE_BYTES, Check};
 use crate::reopenable::Reopenable;
-use crate::sealed::{SealedRow, unseal};
 use crate::snapshot::Snapshot;
 use crate::tables::{self, Meta, SETTINGS};
 use crate::{integrity, renewal};
@@ -179,7 +179,9 @@ impl Store {
         let latest = self.disk.latest()?;
         let settings = latest.txn().open_table(SETTINGS).map_err(ReadError::storage)?;
         let value = settings.get(name).map_err(ReadError::storage)?;
-        value.map(|sealed| Ok(unseal(name.as_bytes(), sealed.value())?.to_vec())).transpose()
+        value
+            .map(|checksummed| Ok(strip_checksum(name.as_bytes(), checksummed.value())?.to_vec()))
+            .transpose()
     }
 
     /// Stores a setting of this node, replacing any previous value.
@@ -277,10 +279,14 @@ impl Store {
     }
 
     /// Stores keys and values exactly as another file has them.
-    pub(crate) fn put_sealed(&self, table: Table, rows: &[SealedRow]) -> Result<(), CommitError> {
+    pub(crate) fn put_checksummed(
+        &self,
+        table: Table,
+        rows: &[ChecksummedRow],
+    ) -> Result<(), CommitError> {
         let put = |txn: &redb::WriteTransaction| {
             let mut table = txn.open_table(tables::rows_of(table)).map_err(CommitError::storage)?;
-            for SealedRow { key, value } in rows {
+            for ChecksummedRow { key, value } in rows {
                 table.insert(&key[..], &value[..]).map_err(CommitError::storage)?;
             }
             Ok(())

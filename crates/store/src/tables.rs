@@ -1,16 +1,16 @@
 //! The names, types and keys of the tables. The crate page shows their layout.
 //!
-//! `meta` has the store's format, its identity and the [`Mark`] of its journal (the write-ahead log). `settings` has the
-//! node's named settings, and the other tables belong to the core. Values are *sealed*: they end in a checksum.
+//! `meta` has the store's format, its identity and the [`JournalId`] of its journal (the write-ahead log). `settings` has the
+//! node's named settings, and the other tables belong to the core. Values are *checksummed*: they end in a checksum.
 
 use std::collections::BTreeMap;
 
 use fasti_core::{NetworkId, OfficeId, Table};
 use redb::{ReadTransaction, ReadableTable as _, TableDefinition, TableError, WriteTransaction};
 
+use crate::checksum::{add_checksum, strip_checksum};
 use crate::error::{CommitError, ReadError};
 use crate::pages::{META_FORMAT, PageFile, Tables};
-use crate::sealed::{seal, unseal};
 
 /// The version of the store format that this release writes. It increases whenever an older release would misread the
 /// rows or leave them inconsistent.
@@ -19,7 +19,7 @@ pub const FORMAT: u32 = 11;
 /// The format of Fasti 0.1 and 0.2. All formats since have the same tables, and the first write raises them to [`FORMAT`].
 pub(crate) const OLDEST_FORMAT: u32 = 7;
 
-/// Set in the stored format while the file has a [`Mark`].
+/// Set in the stored format while the file has a [`JournalId`].
 const WITH_JOURNAL: u32 = 1 << 16;
 
 /// Its name and types never change, so that any release can read any file's format.
@@ -51,12 +51,12 @@ pub struct Meta {
 
 /// Names the journal records that continue a database.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Mark {
+pub(crate) struct JournalId {
     pub(crate) salt: [u8; 16],
     pub(crate) generation: u64,
 }
 
-impl Mark {
+impl JournalId {
     pub(crate) fn to_bytes(self) -> Vec<u8> {
         [&self.salt[..], &self.generation.to_be_bytes()].concat()
     }
@@ -88,8 +88,8 @@ impl MetaRows {
         Some(u32::from_be_bytes(*bytes) & !WITH_JOURNAL)
     }
 
-    pub(crate) fn mark(&self) -> Option<Mark> {
-        Mark::from_bytes(self.field(META_JOURNAL)?)
+    pub(crate) fn journal_id(&self) -> Option<JournalId> {
+        JournalId::from_bytes(self.field(META_JOURNAL)?)
     }
 
     pub(crate) fn flushed(&self) -> Option<&[u8]> {
@@ -105,32 +105,36 @@ impl MetaRows {
     }
 
     fn field(&self, key: &str) -> Option<&[u8]> {
-        unseal(key.as_bytes(), self.0.get(key.as_bytes())?).ok()
+        strip_checksum(key.as_bytes(), self.0.get(key.as_bytes())?).ok()
     }
 }
 
-pub(crate) fn put_mark(txn: &WriteTransaction, mark: Option<Mark>) -> Result<(), CommitError> {
+pub(crate) fn put_journal_id(
+    txn: &WriteTransaction,
+    journal_id: Option<JournalId>,
+) -> Result<(), CommitError> {
     let mut table = txn.open_table(META).map_err(CommitError::storage)?;
-    let format = if mark.is_some() { FORMAT | WITH_JOURNAL } else { FORMAT };
+    let format = if journal_id.is_some() { FORMAT | WITH_JOURNAL } else { FORMAT };
     table.insert(META_FORMAT, &format.to_be_bytes()[..]).map_err(CommitError::storage)?;
     table.remove(META_FLUSHED).map_err(CommitError::storage)?;
-    let sealed = mark.map(|mark| seal(META_JOURNAL.as_bytes(), &mark.to_bytes()));
-    let written = match sealed {
-        Some(sealed) => table.insert(META_JOURNAL, &sealed[..]),
+    let checksummed =
+        journal_id.map(|journal_id| add_checksum(META_JOURNAL.as_bytes(), &journal_id.to_bytes()));
+    let written = match checksummed {
+        Some(checksummed) => table.insert(META_JOURNAL, &checksummed[..]),
         None => table.remove(META_JOURNAL),
     };
     written.map(drop).map_err(CommitError::storage)
 }
 
-pub(crate) fn read_mark(txn: &ReadTransaction) -> Result<Option<Mark>, ReadError> {
+pub(crate) fn read_journal_id(txn: &ReadTransaction) -> Result<Option<JournalId>, ReadError> {
     if stored_format(txn)?.is_none_or(|format| format & WITH_JOURNAL == 0) {
         return Ok(None);
     }
     let table = txn.open_table(META).map_err(ReadError::storage)?;
     let row = table.get(META_JOURNAL).map_err(ReadError::storage)?;
     let row = row.ok_or_else(|| damaged(META_JOURNAL))?;
-    let mark = Mark::from_bytes(unseal(META_JOURNAL.as_bytes(), row.value())?);
-    mark.map(Some).ok_or_else(|| damaged(META_JOURNAL))
+    let journal_id = JournalId::from_bytes(strip_checksum(META_JOURNAL.as_bytes(), row.value())?);
+    journal_id.map(Some).ok_or_else(|| damaged(META_JOURNAL))
 }
 
 pub(crate) fn put_flushed(txn: &WriteTransaction, position: &[u8]) -> Result<(), CommitError> {
@@ -162,7 +166,9 @@ pub(crate) fn put_meta(txn: &WriteTransaction, meta: &Meta) -> Result<(), Commit
         (META_OFFICE, &meta.office.0),
         (META_NAME, meta.name.as_bytes()),
     ] {
-        table.insert(key, &seal(key.as_bytes(), value)[..]).map_err(CommitError::storage)?;
+        table
+            .insert(key, &add_checksum(key.as_bytes(), value)[..])
+            .map_err(CommitError::storage)?;
     }
     Ok(())
 }
@@ -187,7 +193,7 @@ pub(crate) fn read_meta(txn: &ReadTransaction) -> Result<Meta, ReadError> {
     let field = |key: &str| {
         let value = table.get(key).map_err(ReadError::storage)?;
         let value = value.ok_or_else(|| damaged(key))?;
-        Ok(unseal(key.as_bytes(), value.value())?.to_vec())
+        Ok(strip_checksum(key.as_bytes(), value.value())?.to_vec())
     };
     let id = |key| field(key)?.try_into().map_err(|_| damaged(key));
     let name = String::from_utf8(field(META_NAME)?).map_err(|_| damaged(META_NAME))?;
@@ -200,7 +206,7 @@ pub(crate) fn read_settings(txn: &ReadTransaction) -> Result<Vec<(String, Vec<u8
     let all = table.iter().map_err(ReadError::storage)?.map(|item| {
         let (name, value) = item.map_err(ReadError::storage)?;
         let name = name.value();
-        Ok((name.to_owned(), unseal(name.as_bytes(), value.value())?.to_vec()))
+        Ok((name.to_owned(), strip_checksum(name.as_bytes(), value.value())?.to_vec()))
     });
     all.collect()
 }

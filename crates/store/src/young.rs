@@ -11,9 +11,9 @@
 use fasti_core::disk::Each;
 use redb::{ReadableTable, StorageError};
 
+use crate::checksum::{add_checksum, strip_checksum};
 use crate::error::ReadError;
 use crate::packed::{self, Rows};
-use crate::sealed::{seal, unseal};
 
 /// Longer rows are compressed. Shorter ones soon move into their block's row, which is compressed as a whole.
 const PLAIN_BYTES_MAX: usize = 4000;
@@ -26,7 +26,7 @@ pub(crate) fn put(rows: &mut Rows<'_>, key: &[u8], row: Option<&[u8]>) -> Result
     let packed_key = [key, PACKED].concat();
     match row {
         Some(row) if row.len() <= PLAIN_BYTES_MAX => {
-            rows.insert(key, &seal(key, row)[..])?;
+            rows.insert(key, &add_checksum(key, row)[..])?;
             packed::put(rows, &packed_key, None)
         }
         _ => {
@@ -41,7 +41,7 @@ pub(crate) fn get(
     key: &[u8],
 ) -> Result<Option<Vec<u8>>, ReadError> {
     if let Some(row) = rows.get(key).map_err(ReadError::storage)? {
-        return Ok(Some(unseal(key, row.value())?.to_vec()));
+        return Ok(Some(strip_checksum(key, row.value())?.to_vec()));
     }
 
     let first = [key, PACKED, &[0; 2]].concat();
@@ -49,7 +49,7 @@ pub(crate) fn get(
     let mut pieces = Vec::new();
     for item in rows.range::<&[u8]>(&first[..]..=&last[..]).map_err(ReadError::storage)? {
         let (key, piece) = item.map_err(ReadError::storage)?;
-        pieces.extend_from_slice(unseal(key.value(), piece.value())?);
+        pieces.extend_from_slice(strip_checksum(key.value(), piece.value())?);
     }
     if pieces.is_empty() { Ok(None) } else { packed::unpack(&pieces).map(Some) }
 }
@@ -60,8 +60,8 @@ pub(crate) fn range(
     each: &mut Each<'_>,
 ) -> Result<(), ReadError> {
     for item in rows.range::<&[u8]>(from..).map_err(ReadError::storage)? {
-        let (key, sealed) = item.map_err(ReadError::storage)?;
-        let value = unseal(key.value(), sealed.value())?;
+        let (key, checksummed) = item.map_err(ReadError::storage)?;
+        let value = strip_checksum(key.value(), checksummed.value())?;
         let wants_more = match as_piece(key.value()) {
             None => each(key.value(), value),
             Some((key, 0)) if key >= from => get(rows, key)?.is_none_or(|row| each(key, &row)),

@@ -61,7 +61,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "actors diff merge outcomes",
             "texts",
             "history keystrokes pending update versions",
-            "catalog operation_cache overlay replay shared",
+            "catalog operation_cache own_values replay shared",
             "admission assignments branches intent read_only",
             "edits",
             "answers",
@@ -111,7 +111,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "store",
         &[
             "error blocks",
-            "sealed condition",
+            "checksum condition",
             "pages",
             "tables packed",
             "journal flush young",
@@ -136,7 +136,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "oauth compat",
         ],
     ),
-    ("connectors", &["copy_mark resumed", "remote", "caldav cloud mirror published"]),
+    ("connectors", &["resumed watermark", "remote", "caldav cloud mirror published"]),
     ("delivery", &["add_ons webhook brokers folder", "system", "deliverer", "compat"]),
     (
         "api",

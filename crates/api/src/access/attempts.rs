@@ -26,9 +26,9 @@ const REMEMBERED_MAX: usize = 4096;
 
 /// The origin of an attempt: an IPv4 address, or an IPv6 /64 network, which is what one subscriber gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Source(IpAddr);
+pub(crate) struct ClientNetwork(IpAddr);
 
-impl From<IpAddr> for Source {
+impl From<IpAddr> for ClientNetwork {
     fn from(address: IpAddr) -> Self {
         Self(match address.to_canonical() {
             IpAddr::V6(address) if !address.is_loopback() => {
@@ -39,7 +39,7 @@ impl From<IpAddr> for Source {
     }
 }
 
-impl std::fmt::Display for Source {
+impl std::fmt::Display for ClientNetwork {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.0.fmt(f)
     }
@@ -47,7 +47,7 @@ impl std::fmt::Display for Source {
 
 /// The failed attempts of each source.
 #[derive(Default)]
-pub(crate) struct Attempts(Mutex<BTreeMap<Source, Failures>>);
+pub(crate) struct Attempts(Mutex<BTreeMap<ClientNetwork, Failures>>);
 
 /// The number of failed attempts, and the time of the last.
 struct Failures {
@@ -75,7 +75,7 @@ impl Failures {
 
 impl Attempts {
     /// Counts a failed attempt. If it came during a delay, returns the remaining delay instead.
-    pub(crate) fn wrong(&self, source: Source, now: Instant) -> Option<Duration> {
+    pub(crate) fn wrong(&self, source: ClientNetwork, now: Instant) -> Option<Duration> {
         let mut sources = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(wait) = sources.get(&source).and_then(|failures| failures.wait(now)) {
             return Some(wait);
@@ -124,7 +124,7 @@ impl Guesses {
     }
 }
 
-fn make_room(sources: &mut BTreeMap<Source, Failures>, now: Instant) {
+fn make_room(sources: &mut BTreeMap<ClientNetwork, Failures>, now: Instant) {
     sources.retain(|_, failures| !failures.is_forgotten(now));
     if sources.len() >= REMEMBERED_MAX {
         let quietest = sources.iter().min_by_key(|(_, failures)| failures.last);
@@ -138,7 +138,7 @@ fn make_room(sources: &mut BTreeMap<Source, Failures>, now: Instant) {
 mod tests {
     use super::*;
 
-    fn source(text: &str) -> Source {
+    fn source(text: &str) -> ClientNetwork {
         text.parse::<IpAddr>().unwrap().into()
     }
 
@@ -187,7 +187,7 @@ mod tests {
     #[test]
     fn a_flood_of_sources_takes_no_more_memory() {
         let (attempts, start) = (Attempts::default(), Instant::now());
-        let nth = |n: u32| Source::from(IpAddr::from(std::net::Ipv4Addr::from_bits(n)));
+        let nth = |n: u32| ClientNetwork::from(IpAddr::from(std::net::Ipv4Addr::from_bits(n)));
         let count = 2 * REMEMBERED_MAX as u32;
         for n in 0..count {
             attempts.wrong(nth(n), start + Duration::from_millis(n.into()));

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::attempts::Source;
+use super::attempts::ClientNetwork;
 
 /// How long a read-only URL is reported after a client with edits last used it.
 const STRAY_EDITS_REPORTED: Duration = Duration::from_secs(24 * 3600);
@@ -19,27 +19,27 @@ pub(crate) struct AutomergeClients(Mutex<Seen>);
 #[derive(Default)]
 struct Seen {
     /// The address from which each user last sent changes.
-    editors: BTreeMap<String, Source>,
+    editors: BTreeMap<String, ClientNetwork>,
     /// When and from where each read-only URL last had a client with edits, by the URL's hash.
-    stray_edits: BTreeMap<String, (Instant, Source)>,
+    stray_edits: BTreeMap<String, (Instant, ClientNetwork)>,
 }
 
 impl AutomergeClients {
-    pub(crate) fn note_editor(&self, user: &str, source: Source) {
+    pub(crate) fn note_editor(&self, user: &str, source: ClientNetwork) {
         self.seen().editors.insert(user.to_owned(), source);
     }
 
-    pub(crate) fn address_of(&self, user: &str) -> Option<Source> {
+    pub(crate) fn address_of(&self, user: &str) -> Option<ClientNetwork> {
         self.seen().editors.get(user).copied()
     }
 
     /// Returns whether the URL was not reported yet.
-    pub(crate) fn note_stray_edits(&self, url: &str, source: Source) -> bool {
+    pub(crate) fn note_stray_edits(&self, url: &str, source: ClientNetwork) -> bool {
         self.seen().stray_edits.insert(url.to_owned(), (Instant::now(), source)).is_none()
     }
 
     /// The address of the last client with edits, while a read-only URL is reported.
-    pub(crate) fn stray_edits(&self, url: &str) -> Option<Source> {
+    pub(crate) fn stray_edits(&self, url: &str) -> Option<ClientNetwork> {
         self.seen().stray_edits.get(url).map(|(_, source)| *source)
     }
 

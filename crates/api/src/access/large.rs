@@ -19,7 +19,7 @@ pub(crate) struct LargeRequests {
 
 /// A request's slot. Dropping it frees the slot.
 #[derive(Debug)]
-pub(crate) struct Slot {
+pub(crate) struct LargePermit {
     _of_all: OwnedSemaphorePermit,
     _of_person: OwnedSemaphorePermit,
 }
@@ -32,10 +32,10 @@ impl Default for LargeRequests {
 
 impl LargeRequests {
     /// Waits for a slot for one of this user's requests.
-    pub(crate) async fn wait_for_slot(&self, person: &str) -> Option<Slot> {
+    pub(crate) async fn wait_for_slot(&self, person: &str) -> Option<LargePermit> {
         let of_person = self.semaphore_of(person).acquire_owned().await.ok()?;
         let of_all = Arc::clone(&self.all).acquire_owned().await.ok()?;
-        Some(Slot { _of_all: of_all, _of_person: of_person })
+        Some(LargePermit { _of_all: of_all, _of_person: of_person })
     }
 
     fn semaphore_of(&self, person: &str) -> Arc<Semaphore> {
@@ -59,10 +59,10 @@ mod tests {
     fn one_person_leaves_room_for_others() {
         let large = LargeRequests::default();
         let now = |person: &str| large.wait_for_slot(person).now_or_never().flatten();
-        let mut anns: Vec<Slot> = (0..PER_USER_MAX).filter_map(|_| now("ann")).collect();
+        let mut anns: Vec<LargePermit> = (0..PER_USER_MAX).filter_map(|_| now("ann")).collect();
         assert_eq!(anns.len(), PER_USER_MAX);
         assert!(now("ann").is_none());
-        let bobs: Vec<Slot> = (0..TOTAL_MAX).map_while(|_| now("bob")).collect();
+        let bobs: Vec<LargePermit> = (0..TOTAL_MAX).map_while(|_| now("bob")).collect();
         assert_eq!(bobs.len(), TOTAL_MAX - PER_USER_MAX);
         assert!(now("cleo").is_none());
         anns.pop();

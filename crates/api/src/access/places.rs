@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use tokio::sync::Notify;
 
-use super::attempts::Source;
+use super::attempts::ClientNetwork;
 
 /// The open connections. Each holds one *place*.
-pub(crate) struct Places {
+pub(crate) struct ConnectionPermits {
     limit: usize,
     table: Mutex<Table>,
 }
@@ -22,7 +22,7 @@ struct Table {
 }
 
 struct Connection {
-    source: Source,
+    source: ClientNetwork,
     /// The time of its last request, or else the time at which it opened.
     used: Instant,
     is_authenticated: bool,
@@ -30,8 +30,8 @@ struct Connection {
 }
 
 /// A connection's place. Dropping it frees the place.
-pub(crate) struct Place {
-    places: Arc<Places>,
+pub(crate) struct ConnectionPermit {
+    places: Arc<ConnectionPermits>,
     number: u64,
     evicted: Arc<Notify>,
 }
@@ -44,13 +44,13 @@ struct Share {
     idle_since: Instant,
 }
 
-impl Places {
+impl ConnectionPermits {
     pub(crate) fn new(limit: usize) -> Arc<Self> {
         Arc::new(Self { limit, table: Mutex::default() })
     }
 
     /// Admits a connection. At the limit, it evicts another if there is a suitable one.
-    pub(crate) fn take(self: &Arc<Self>, source: Source, now: Instant) -> Place {
+    pub(crate) fn take(self: &Arc<Self>, source: ClientNetwork, now: Instant) -> ConnectionPermit {
         let mut table = self.lock();
         if table.connections.len() >= self.limit
             && let Some(number) = table.choose_eviction(source)
@@ -71,7 +71,7 @@ impl Places {
         table.connections.insert(number, connection);
         drop(table);
 
-        Place { places: Arc::clone(self), number, evicted }
+        ConnectionPermit { places: Arc::clone(self), number, evicted }
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {
@@ -81,7 +81,7 @@ impl Places {
 
 impl Table {
     /// The connection to close for a new one from `newcomer`.
-    fn choose_eviction(&self, newcomer: Source) -> Option<u64> {
+    fn choose_eviction(&self, newcomer: ClientNetwork) -> Option<u64> {
         if let Some(unauthenticated) = self.largest_share(|connection| !connection.is_authenticated)
         {
             return Some(unauthenticated.idlest);
@@ -99,7 +99,7 @@ impl Table {
 
     /// Groups the matching connections by source, and returns the largest group.
     fn largest_share(&self, matches: impl Fn(&Connection) -> bool) -> Option<Share> {
-        let mut shares: BTreeMap<Source, Share> = BTreeMap::new();
+        let mut shares: BTreeMap<ClientNetwork, Share> = BTreeMap::new();
         for (&number, connection) in
             self.connections.iter().filter(|(_, connection)| matches(connection))
         {
@@ -115,7 +115,7 @@ impl Table {
     }
 }
 
-impl Place {
+impl ConnectionPermit {
     /// Notes that a request has arrived.
     pub(crate) fn touch(&self, now: Instant) {
         if let Some(connection) = self.places.lock().connections.get_mut(&self.number) {
@@ -136,7 +136,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         self.places.lock().connections.remove(&self.number);
     }
@@ -149,21 +149,22 @@ mod tests {
 
     use super::*;
 
-    fn source(last: u8) -> Source {
+    fn source(last: u8) -> ClientNetwork {
         IpAddr::from([192, 0, 2, last]).into()
     }
 
-    fn is_over(place: &Place) -> bool {
+    fn is_over(place: &ConnectionPermit) -> bool {
         !place.places.lock().connections.contains_key(&place.number)
     }
 
     #[test]
     fn silent_strangers_lock_nobody_out() {
-        let (places, start) = (Places::new(4), Instant::now());
+        let (places, start) = (ConnectionPermits::new(4), Instant::now());
         let at = |second: u64| start + Duration::from_secs(second);
         let ann = places.take(source(1), at(0));
         ann.know();
-        let silent: Vec<Place> = (1..4).map(|it| places.take(source(9), at(it))).collect();
+        let silent: Vec<ConnectionPermit> =
+            (1..4).map(|it| places.take(source(9), at(it))).collect();
         silent[0].touch(at(5));
         let bob = places.take(source(2), at(6));
         assert_eq!(silent.iter().map(is_over).collect::<Vec<_>>(), [false, true, false]);
@@ -174,9 +175,9 @@ mod tests {
 
     #[test]
     fn whoever_has_a_password_and_all_places_gives_some_to_others() {
-        let (places, now) = (Places::new(4), Instant::now());
-        let greedy: Vec<Place> = (0..4).map(|_| places.take(source(9), now)).collect();
-        greedy.iter().for_each(Place::know);
+        let (places, now) = (ConnectionPermits::new(4), Instant::now());
+        let greedy: Vec<ConnectionPermit> = (0..4).map(|_| places.take(source(9), now)).collect();
+        greedy.iter().for_each(ConnectionPermit::know);
         let greedier = places.take(source(9), now);
         greedier.know();
         assert_eq!(greedy.iter().filter(|it| is_over(it)).count(), 1, "it takes its own");

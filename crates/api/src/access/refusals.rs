@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::attempts::Source;
+use super::attempts::ClientNetwork;
 
 /// The most records of one user's refusals in a minute.
 const PER_USER_MAX: u64 = 100;
@@ -20,7 +20,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 pub(crate) enum RefusedCaller {
     User(String),
     /// An unauthenticated client.
-    Anonymous(Source),
+    Anonymous(ClientNetwork),
 }
 
 /// Counts the recent refusals.

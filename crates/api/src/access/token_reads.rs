@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::attempts::Source;
+use super::attempts::ClientNetwork;
 
 const INTERVAL: Duration = Duration::from_secs(3600);
 /// At this limit the oldest reads are forgotten, so some are recorded again early.
@@ -12,11 +12,17 @@ const REMEMBERED_MAX: usize = 4096;
 
 /// The time of the last recorded read, by token, address and collection.
 #[derive(Default)]
-pub(crate) struct TokenReads(Mutex<BTreeMap<(String, Source, String), Instant>>);
+pub(crate) struct TokenReads(Mutex<BTreeMap<(String, ClientNetwork, String), Instant>>);
 
 impl TokenReads {
     /// Whether this is a token's first read of a collection, such as `/v1/events`, from an address within an hour.
-    pub(crate) fn is_first(&self, token: &str, source: Source, path: &str, now: Instant) -> bool {
+    pub(crate) fn is_first(
+        &self,
+        token: &str,
+        source: ClientNetwork,
+        path: &str,
+        now: Instant,
+    ) -> bool {
         let collection = path.strip_prefix("/v1/").and_then(|rest| rest.split('/').next());
         let Some(collection) = collection else { return false };
         let key = (token.to_owned(), source, collection.to_owned());
@@ -42,7 +48,7 @@ mod tests {
     #[test]
     fn each_token_address_and_collection_is_recorded_once_an_hour() {
         let (reads, now) = (TokenReads::default(), Instant::now());
-        let [here, there] = [1, 2].map(|last| Source::from(IpAddr::from([192, 0, 2, last])));
+        let [here, there] = [1, 2].map(|last| ClientNetwork::from(IpAddr::from([192, 0, 2, last])));
         assert!(reads.is_first("crm", here, "/v1/events", now));
         assert!(!reads.is_first("crm", here, "/v1/events/a", now + INTERVAL / 2));
         assert!(reads.is_first("crm", there, "/v1/events", now));

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 
 use super::event::Event;
 use super::filter::{BadFilter, TimeRange, time_range};
-use super::path::Target;
+use super::path::DavPath;
 use super::reports::{is_inside, zone_named_by_calendar};
 use super::request::{Context, Refusal};
 use super::view::View;
@@ -31,7 +31,7 @@ pub(crate) struct Busy {
 
 pub(crate) async fn query(
     context: &Context,
-    target: Target,
+    target: DavPath,
     body: Element,
 ) -> Result<Response, Refusal> {
     let Some(range) = body.child(CALDAV, "time-range") else {
@@ -53,7 +53,7 @@ pub(crate) async fn query(
 /// An event without a time zone is in that of its booking, or else of its calendar, or else in `office_zone`.
 pub(crate) fn periods(
     view: &View<'_>,
-    target: &Target,
+    target: &DavPath,
     uids: Vec<String>,
     range: &TimeRange,
     office_zone: &Zone,

@@ -19,7 +19,7 @@ use fasti_core::{CommandError, UserRole};
 use serde_json::{Value, json};
 
 use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED};
-use super::path::Target;
+use super::path::DavPath;
 use super::properties::{DEAD, ORDER, TIME_ZONE, TRANSPARENCY, dead_key};
 use super::reports::zone_in;
 use super::request::{Context, Refusal, names_of, prefers};
@@ -39,7 +39,7 @@ const DEAD_MAX: usize = 64;
 
 pub(crate) async fn propfind(
     context: &Context,
-    target: Target,
+    target: DavPath,
     headers: &HeaderMap,
     body: Option<Element>,
 ) -> Result<Response, Refusal> {
@@ -57,7 +57,7 @@ pub(crate) async fn propfind(
             let found = if let Some(target) = root.take() {
                 if with_members {
                     members = view.members(&target)?.into_iter();
-                    if let Target::Calendar(id) = &target {
+                    if let DavPath::Calendar(id) = &target {
                         events = Listing::new([id.clone()], String::new());
                     }
                 }
@@ -227,7 +227,7 @@ impl Changes {
     }
 
     /// The response when the changes are not applied. The accepted ones fail because of the refused ones.
-    fn into_failure(self, target: &Target) -> Response {
+    fn into_failure(self, target: &DavPath) -> Response {
         let mut statuses = Vec::new();
         for (status, name) in self.refused {
             statuses.push((status, without_values(vec![name])));
@@ -244,7 +244,7 @@ fn known_components(set: &Element) -> Vec<&'static str> {
     Kind::ALL.into_iter().map(Kind::component).filter(|kind| names.contains(kind)).collect()
 }
 
-fn multistatus(target: &Target, statuses: &[(StatusCode, Vec<Found>)]) -> Response {
+fn multistatus(target: &DavPath, statuses: &[(StatusCode, Vec<Found>)]) -> Response {
     let mut answer = Multistatus::new(false);
     answer.statuses(target, statuses);
     answer.finish()
@@ -252,7 +252,7 @@ fn multistatus(target: &Target, statuses: &[(StatusCode, Vec<Found>)]) -> Respon
 
 pub(crate) async fn proppatch(
     context: &Context,
-    target: &Target,
+    target: &DavPath,
     body: Option<Element>,
 ) -> Result<Response, Refusal> {
     let Some(body) = body.filter(|body| body.is(DAV, "propertyupdate")) else {
@@ -260,7 +260,7 @@ pub(crate) async fn proppatch(
     };
     let mut changes = read_property_update(&body, target);
 
-    if let Target::Calendar(id) = target {
+    if let DavPath::Calendar(id) = target {
         let stored = count_dead_properties(context, id.clone()).await?;
         if stored + changes.dead.len() > DEAD_MAX {
             for name in std::mem::take(&mut changes.accepted) {
@@ -273,7 +273,7 @@ pub(crate) async fn proppatch(
     }
 
     let accepted = without_values(std::mem::take(&mut changes.accepted));
-    if let Target::Calendar(id) = target
+    if let DavPath::Calendar(id) = target
         && !accepted.is_empty()
     {
         let edit = EditCalendar { calendar: id.clone(), patch: Some(changes.into_patch()) };
@@ -283,7 +283,7 @@ pub(crate) async fn proppatch(
 }
 
 /// Reads the `set` and `remove` instructions of a PROPPATCH. Only calendars have writable properties.
-fn read_property_update(body: &Element, target: &Target) -> Changes {
+fn read_property_update(body: &Element, target: &DavPath) -> Changes {
     let mut changes = Changes::default();
     for instruction in body.elements() {
         let is_set = instruction.is(DAV, "set");
@@ -294,7 +294,7 @@ fn read_property_update(body: &Element, target: &Target) -> Changes {
 
         for element in prop.elements() {
             let is_fixed_at_creation = element.is(CALDAV, "supported-calendar-component-set");
-            if matches!(target, Target::Calendar(_)) && !is_fixed_at_creation {
+            if matches!(target, DavPath::Calendar(_)) && !is_fixed_at_creation {
                 changes.add(&element.name, is_set.then_some(element));
             } else {
                 changes.refused.push((StatusCode::FORBIDDEN, element.name.clone()));
@@ -313,7 +313,7 @@ async fn count_dead_properties(context: &Context, calendar: String) -> Result<us
 /// Handles MKCALENDAR, and MKCOL with a calendar's resource type.
 pub(crate) async fn make_calendar(
     context: &Context,
-    target: &Target,
+    target: &DavPath,
     body: Option<Element>,
     is_mkcol: bool,
 ) -> Result<Response, Refusal> {
@@ -353,16 +353,16 @@ pub(crate) async fn make_calendar(
 /// Checks that a calendar can be created at `target`, and returns its ID.
 async fn check_new_url<'a>(
     context: &Context,
-    target: &'a Target,
+    target: &'a DavPath,
     is_mkcol: bool,
 ) -> Result<&'a str, Refusal> {
     const LOCATION_OK: &str = "c:calendar-collection-location-ok";
 
-    let Target::Calendar(id) = target else {
+    let DavPath::Calendar(id) = target else {
         let detail = "calendars must be created under /dav/calendars/";
         // A missing parent collection is a conflict (RFC 4918, section 9.3).
-        if let Target::Object(parent, _) = target
-            && !context.has(&Target::Calendar(parent.clone())).await?
+        if let DavPath::Object(parent, _) = target
+            && !context.has(&DavPath::Calendar(parent.clone())).await?
         {
             return Err(Refusal::precondition(StatusCode::CONFLICT, LOCATION_OK, detail));
         }

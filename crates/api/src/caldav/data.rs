@@ -33,17 +33,17 @@ pub(crate) struct DataRequest {
     /// Omit the overrides outside this range.
     limit: Option<TimeRange>,
     /// Keep only these components and properties.
-    part: Option<Part>,
+    part: Option<ComponentRequest>,
 }
 
 /// The requested parts of a component: a `comp` element.
 #[derive(Clone, Debug, Default)]
-struct Part {
+struct ComponentRequest {
     name: String,
     /// The properties to keep, each with whether to omit its value. `None` keeps all.
     props: Option<BTreeMap<String, bool>>,
     /// The subcomponents to keep. `None` keeps all.
-    comps: Option<Vec<Part>>,
+    comps: Option<Vec<ComponentRequest>>,
 }
 
 /// An expansion exceeds [`INSTANCES_MAX`] or [`EXPANSION_BYTES_MAX`].
@@ -63,7 +63,7 @@ impl DataRequest {
         Ok(Self {
             expand: range("expand")?,
             limit: range("limit-recurrence-set")?,
-            part: element.child(CALDAV, "comp").map(|comp| Part::read(comp, 0)),
+            part: element.child(CALDAV, "comp").map(|comp| ComponentRequest::read(comp, 0)),
         })
     }
 
@@ -92,7 +92,7 @@ impl DataRequest {
     }
 }
 
-impl Part {
+impl ComponentRequest {
     fn read(element: &Element, depth: usize) -> Self {
         let mut props = BTreeMap::new();
         for prop in element.children(CALDAV, "prop") {
@@ -186,7 +186,7 @@ fn expanded(
     series: &Series,
     range: &TimeRange,
     zone: &Zone,
-    part: Option<&Part>,
+    part: Option<&ComponentRequest>,
 ) -> Result<Component, TooMany> {
     let found = series.occurrences(range.clone(), zone, INSTANCES_MAX);
     if found.is_partial {

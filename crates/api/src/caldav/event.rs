@@ -9,7 +9,7 @@ use fasti_core::command::{Object, Rsvp};
 use fasti_core::reader::Item;
 use fasti_core::scheduling;
 
-use super::path::Target;
+use super::path::DavPath;
 use super::rsvp;
 use crate::listing;
 
@@ -40,8 +40,8 @@ impl Event {
         Kind::of(&self.object)
     }
 
-    pub(crate) fn target(&self) -> Target {
-        Target::Object(self.place.calendar.clone(), self.place.name.clone())
+    pub(crate) fn target(&self) -> DavPath {
+        DavPath::Object(self.place.calendar.clone(), self.place.name.clone())
     }
 
     /// The event in iCalendar.

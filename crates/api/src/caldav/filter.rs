@@ -167,7 +167,7 @@ impl CompFilter {
     pub(crate) fn matches(&self, event: &Event, zone: &Zone) -> bool {
         let calendar =
             if self.is_plain() { None } else { components_of(event.text().as_bytes()).pop() };
-        let scope = Scope { event, zone, calendar: calendar.as_ref(), parent: None };
+        let scope = FilterContext { event, zone, calendar: calendar.as_ref(), parent: None };
         match &calendar {
             Some(calendar) => self.holds(&[calendar], &scope),
             None => self.comps.iter().all(|comp| {
@@ -178,7 +178,7 @@ impl CompFilter {
     }
 
     /// Whether the filter holds for `candidates`, which are the components with its name.
-    fn holds(&self, candidates: &[&Component], scope: &Scope<'_>) -> bool {
+    fn holds(&self, candidates: &[&Component], scope: &FilterContext<'_>) -> bool {
         if self.is_not_defined {
             return candidates.is_empty();
         }
@@ -197,12 +197,12 @@ impl CompFilter {
     }
 
     /// Whether the nested filters hold for the lines and subcomponents of one component.
-    fn holds_inside(&self, component: &Component, scope: &Scope<'_>) -> bool {
+    fn holds_inside(&self, component: &Component, scope: &FilterContext<'_>) -> bool {
         if !self.props.iter().all(|filter| filter.holds(component, scope)) {
             return false;
         }
 
-        let inner_scope = Scope { parent: Some(component), ..*scope };
+        let inner_scope = FilterContext { parent: Some(component), ..*scope };
         self.comps.iter().all(|filter| {
             let candidates: Vec<&Component> =
                 component.components.iter().filter(|inner| inner.name == filter.name).collect();
@@ -217,7 +217,7 @@ fn count_descendants(element: &Element) -> usize {
 
 /// The event that is being tested, and the position in its tree of components.
 #[derive(Clone, Copy)]
-struct Scope<'a> {
+struct FilterContext<'a> {
     event: &'a Event,
     zone: &'a Zone,
     /// The event's parsed VCALENDAR. `None` for a plain filter.
@@ -259,7 +259,7 @@ fn is_task_in(event: &Event, occurrence: &Occurrence, range: &TimeRange) -> bool
     }
 }
 
-impl Scope<'_> {
+impl FilterContext<'_> {
     /// Whether the event has an occurrence in the range. An incomplete search counts as a match.
     fn occurs_in(&self, range: &TimeRange) -> bool {
         match self.event.series() {
@@ -391,7 +391,7 @@ impl PropFilter {
         })
     }
 
-    fn holds(&self, component: &Component, scope: &Scope<'_>) -> bool {
+    fn holds(&self, component: &Component, scope: &FilterContext<'_>) -> bool {
         let mut lines = component.lines_of(&self.name).peekable();
         if self.is_not_defined {
             return lines.peek().is_none();

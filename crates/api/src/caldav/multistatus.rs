@@ -5,7 +5,7 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 
-use super::path::Target;
+use super::path::DavPath;
 use super::xml::{Name, Xml};
 
 /// A multistatus that is being written.
@@ -29,7 +29,7 @@ impl Multistatus {
     }
 
     /// Adds a resource with the requested properties that it has, and those that it lacks.
-    pub(crate) fn properties(&mut self, target: &Target, found: &[Found], missing: &[Name]) {
+    pub(crate) fn properties(&mut self, target: &DavPath, found: &[Found], missing: &[Name]) {
         self.xml.open("d:response");
         self.xml.leaf("d:href", &target.href());
         let lists_missing = !missing.is_empty() && !self.is_minimal;
@@ -46,7 +46,7 @@ impl Multistatus {
     }
 
     /// Adds a resource with its properties grouped by status.
-    pub(crate) fn statuses(&mut self, target: &Target, all: &[(StatusCode, Vec<Found>)]) {
+    pub(crate) fn statuses(&mut self, target: &DavPath, all: &[(StatusCode, Vec<Found>)]) {
         self.xml.open("d:response");
         self.xml.leaf("d:href", &target.href());
         for (status, properties) in all.iter().filter(|(_, properties)| !properties.is_empty()) {

@@ -18,7 +18,7 @@ use fasti_core::reader::Item;
 
 use super::event::Event;
 use super::multistatus::{PREFERENCE_APPLIED, error, forbidden_change};
-use super::path::Target;
+use super::path::DavPath;
 use super::properties::{content_type, http_date};
 use super::reports::zone_of_calendar;
 use super::request::{Context, Refusal, prefers};
@@ -32,17 +32,17 @@ const SCHEDULE_TAG: HeaderName = HeaderName::from_static("schedule-tag");
 
 pub(crate) async fn get(
     context: &Context,
-    target: &Target,
+    target: &DavPath,
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
     match target {
-        Target::Object(..) | Target::Message(..) => {
+        DavPath::Object(..) | DavPath::Message(..) => {
             let target = target.clone();
             let headers = headers.clone();
             context.read(move |view| get_event(view, &target, &headers)).await
         }
-        Target::Calendar(_) if !context.has(target).await? => Err(Refusal::not_found()),
-        Target::Calendar(id) => {
+        DavPath::Calendar(_) if !context.has(target).await? => Err(Refusal::not_found()),
+        DavPath::Calendar(id) => {
             let calendars = vec![id.clone()];
             let read = |reader: Reader<'_>, uid: &str| reader.item_of(uid);
             let file =
@@ -57,7 +57,7 @@ pub(crate) async fn get(
     }
 }
 
-fn get_event(view: &View<'_>, target: &Target, headers: &HeaderMap) -> Result<Response, Refusal> {
+fn get_event(view: &View<'_>, target: &DavPath, headers: &HeaderMap) -> Result<Response, Refusal> {
     let resource = view.find(target)?;
     let event = resource.as_ref().and_then(Resource::event).ok_or_else(Refusal::not_found)?;
 
@@ -136,7 +136,7 @@ fn refused(refusal: CommandError) -> Refusal {
             (StatusCode::FORBIDDEN, "c:supported-calendar-component")
         }
         CommandError::Collection(CollectionError::UidConflict { calendar, name }) => {
-            content.leaf("d:href", &Target::Object(calendar, name).href());
+            content.leaf("d:href", &DavPath::Object(calendar, name).href());
             (StatusCode::FORBIDDEN, "c:no-uid-conflict")
         }
         CommandError::Collection(CollectionError::SameAddress) => {
@@ -163,7 +163,8 @@ fn without_own_principal(view: &View<'_>, body: &[u8]) -> Option<String> {
     let uri = format!("mailto:{}", view.addresses(name).first()?);
     for line in calendar.components.iter_mut().flat_map(|component| &mut component.lines) {
         let is_participant = line.name == "ORGANIZER" || line.name == "ATTENDEE";
-        if is_participant && Target::of(line.value.trim()) == Some(Target::Principal(name.clone()))
+        if is_participant
+            && DavPath::of(line.value.trim()) == Some(DavPath::Principal(name.clone()))
         {
             line.text = format!("{}{uri}", line.text.strip_suffix(line.value.as_str())?);
         }
@@ -173,7 +174,7 @@ fn without_own_principal(view: &View<'_>, body: &[u8]) -> Option<String> {
 
 pub(crate) async fn put(
     context: &Context,
-    target: &Target,
+    target: &DavPath,
     headers: &HeaderMap,
     body: Bytes,
 ) -> Result<Response, Refusal> {
@@ -220,8 +221,8 @@ pub(crate) async fn put(
     Ok(response)
 }
 
-fn upload_place(target: &Target) -> Result<Place, Refusal> {
-    let Target::Object(calendar, name) = target else { return Err(Refusal::not_allowed()) };
+fn upload_place(target: &DavPath) -> Result<Place, Refusal> {
+    let DavPath::Object(calendar, name) = target else { return Err(Refusal::not_allowed()) };
     if !is_name(name) {
         let detail = "an event's name in its URL must be at most 259 bytes long";
         return Err(Refusal::forbidden("c:calendar-collection-location-ok", detail));
@@ -311,14 +312,14 @@ pub(crate) async fn delete(
 /// Copies or moves an event to the name and calendar in the `Destination` header (RFC 4918, sections 9.8 and 9.9).
 pub(crate) async fn relocate(
     context: &Context,
-    from: &Target,
+    from: &DavPath,
     headers: &HeaderMap,
     is_copy: bool,
 ) -> Result<Response, Refusal> {
-    let Target::Object(calendar, name) = from.clone() else { return Err(Refusal::not_allowed()) };
+    let DavPath::Object(calendar, name) = from.clone() else { return Err(Refusal::not_allowed()) };
     let destination = headers.get("destination").and_then(|value| value.to_str().ok());
-    let to = match destination.and_then(Target::of) {
-        Some(Target::Object(calendar, name)) if is_name(&name) => Place { calendar, name },
+    let to = match destination.and_then(DavPath::of) {
+        Some(DavPath::Object(calendar, name)) if is_name(&name) => Place { calendar, name },
         _ => {
             return Err(Refusal::malformed(
                 "Destination must be an event URL in a calendar on this node",

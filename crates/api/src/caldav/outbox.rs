@@ -24,7 +24,7 @@ use jiff::Timestamp;
 use super::busy::{self, Busy};
 use super::filter::TimeRange;
 use super::multistatus::xml;
-use super::path::Target;
+use super::path::DavPath;
 use super::request::{Context, Refusal};
 use super::view::View;
 use super::xml::Xml;
@@ -187,10 +187,10 @@ pub(super) fn of_people(
 
         let attends = |event: &Object| takes_part(event, own_addresses);
         let mut busy =
-            busy::periods(&their_view, &Target::Home, own.meetings, range, zone, attends)?;
+            busy::periods(&their_view, &DavPath::Home, own.meetings, range, zone, attends)?;
         busy.extend(busy::periods(
             &their_view,
-            &Target::Home,
+            &DavPath::Home,
             own.appointments,
             range,
             zone,

@@ -4,7 +4,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 
 /// A parsed path, which names a WebDAV resource. The resource may not exist.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Target {
+pub(crate) enum DavPath {
     /// `/dav/`
     Root,
     /// `/dav/principals/`
@@ -31,7 +31,7 @@ pub(crate) enum Target {
 const SEGMENT: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'@');
 
-impl Target {
+impl DavPath {
     /// Parses a path or an absolute URL. `None` if it names nothing under `/dav/`.
     pub(crate) fn of(url: &str) -> Option<Self> {
         let path = match url.split_once("://") {
@@ -95,25 +95,25 @@ mod tests {
     fn paths_lead_to_what_they_were_made_of() {
         let name = || "ü/?#%.ics@x".to_owned();
         for target in [
-            Target::Root,
-            Target::Principals,
-            Target::Principal(name()),
-            Target::Bookable(name()),
-            Target::Inbox(name()),
-            Target::Message(name(), name()),
-            Target::Outbox(name()),
-            Target::Home,
-            Target::Calendar(name()),
-            Target::Object(name(), name()),
+            DavPath::Root,
+            DavPath::Principals,
+            DavPath::Principal(name()),
+            DavPath::Bookable(name()),
+            DavPath::Inbox(name()),
+            DavPath::Message(name(), name()),
+            DavPath::Outbox(name()),
+            DavPath::Home,
+            DavPath::Calendar(name()),
+            DavPath::Object(name(), name()),
         ] {
             let href = target.href();
-            assert_eq!(Target::of(&href), Some(target.clone()), "{href}");
-            assert_eq!(Target::of(&format!("http://host:1{href}")), Some(target), "{href}");
+            assert_eq!(DavPath::of(&href), Some(target.clone()), "{href}");
+            assert_eq!(DavPath::of(&format!("http://host:1{href}")), Some(target), "{href}");
         }
-        assert_eq!(Target::of("/dav"), Some(Target::Root));
-        assert_eq!(Target::of("/dav/calendars"), Some(Target::Home));
+        assert_eq!(DavPath::of("/dav"), Some(DavPath::Root));
+        assert_eq!(DavPath::of("/dav/calendars"), Some(DavPath::Home));
         for nothing in ["/davx", "/dav/other/", "/dav/calendars/a/b/c", "/dav/calendars/%ff/"] {
-            assert_eq!(Target::of(nothing), None, "{nothing}");
+            assert_eq!(DavPath::of(nothing), None, "{nothing}");
         }
     }
 }

@@ -6,7 +6,7 @@ use axum::response::Response;
 use fasti_core::DiskError;
 
 use super::multistatus::{Found, Multistatus, xml};
-use super::path::Target;
+use super::path::DavPath;
 use super::request::{Context, Refusal};
 use super::view::{Resource, View};
 use super::xml::{CALDAV, CALENDARSERVER, DAV, Element, Name, Xml};
@@ -26,7 +26,7 @@ const SEARCHED: [(&str, &str, &str); 4] = [
 /// Answers `expand-property`, which replaces the links in a property with properties of the linked resources.
 pub(crate) async fn expand_property(
     context: &Context,
-    target: Target,
+    target: DavPath,
     body: Element,
 ) -> Result<Response, Refusal> {
     context
@@ -75,13 +75,13 @@ fn expanded(
 }
 
 /// The targets of the `href` elements in a property's value.
-fn links_in(value: &str) -> Vec<Target> {
+fn links_in(value: &str) -> Vec<DavPath> {
     let mut document = Xml::document("d:prop");
     document.text.push_str(value);
     document.close("d:prop");
 
     let Ok(Some(prop)) = super::xml::parse(document.text.as_bytes()) else { return Vec::new() };
-    prop.children(DAV, "href").filter_map(|href| Target::of(&href.text())).collect()
+    prop.children(DAV, "href").filter_map(|href| DavPath::of(&href.text())).collect()
 }
 
 /// Answers `principal-property-search`.
@@ -135,7 +135,7 @@ impl Criterion {
 fn values_of(view: &View<'_>, principal: &Resource, name: &Name) -> Vec<String> {
     let addresses = || view.addresses_of(principal).unwrap_or_default();
     match (name.local.as_str(), &principal.target) {
-        ("displayname", Target::Principal(name)) => vec![name.clone()],
+        ("displayname", DavPath::Principal(name)) => vec![name.clone()],
         ("displayname", _) => Vec::from_iter(principal.bookable().map(name_with_office)),
         ("calendar-user-type", _) => Vec::from_iter(view.value(principal, name)),
         ("email-address-set", _) => addresses(),
@@ -147,19 +147,19 @@ fn values_of(view: &View<'_>, principal: &Resource, name: &Name) -> Vec<String> 
 /// belongs to a single user.
 pub(crate) async fn match_own(
     context: &Context,
-    target: Target,
+    target: DavPath,
     body: Element,
 ) -> Result<Response, Refusal> {
     let names = context.names_in(&body)?;
     let own = context.person.clone();
     let target_contains_own = match target {
-        Target::Root | Target::Principals => true,
-        Target::Principal(name) => name == own,
+        DavPath::Root | DavPath::Principals => true,
+        DavPath::Principal(name) => name == own,
         _ => false,
     };
     let can_match = target_contains_own && body.child(DAV, "self").is_some();
 
-    let own = Target::Principal(own);
+    let own = DavPath::Principal(own);
     list_principals(context, names, move |_, principal| can_match && principal.target == own).await
 }
 
@@ -172,7 +172,7 @@ async fn list_principals(
     context
         .read(move |view| {
             let mut answer = Multistatus::new(view.context.is_minimal);
-            for target in view.members(&Target::Principals)? {
+            for target in view.members(&DavPath::Principals)? {
                 if let Some(principal) = view.find(&target)?
                     && is_match(view, &principal)
                 {

@@ -4,7 +4,7 @@
 //! A *live* property is computed by the server. A *dead* one is only stored for a client, and only calendars have any.
 //!
 //! PROPFIND and the reports call these methods of [`View`], which is one snapshot as the caller sees it. A [`Resource`] is a
-//! parsed path ([`Target`]) with its loaded data. Its accessors, such as `calendar()` and `event()`, return `None` for another
+//! parsed path ([`DavPath`]) with its loaded data. Its accessors, such as `calendar()` and `event()`, return `None` for another
 //! kind of resource, so `?` here means "this resource lacks the property". In XML, `d:` is WebDAV and `c:` is CalDAV.
 
 use axum::http::StatusCode;
@@ -18,9 +18,9 @@ use serde_json::Value;
 
 use super::filter::COLLATIONS;
 use super::multistatus::Multistatus;
-use super::path::Target;
+use super::path::DavPath;
 use super::rsvp::user_type;
-use super::token::Token;
+use super::token::SyncToken;
 use super::view::{Content, Resource, View};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Name, Xml, checked, is_name};
 use crate::listing::text;
@@ -102,9 +102,9 @@ impl View<'_> {
     /// The names of a resource's properties. With `allprop_only`, it omits those that a client must request by name.
     pub(crate) fn names(&self, of: &Resource, allprop_only: bool) -> Vec<Name> {
         let own: &[Live] = match &of.target {
-            Target::Principal(_) | Target::Bookable(_) => &OF_PRINCIPAL,
-            Target::Calendar(_) => &OF_CALENDAR,
-            Target::Object(..) | Target::Message(..) => &OF_OBJECT,
+            DavPath::Principal(_) | DavPath::Bookable(_) => &OF_PRINCIPAL,
+            DavPath::Calendar(_) => &OF_CALENDAR,
+            DavPath::Object(..) | DavPath::Message(..) => &OF_OBJECT,
             _ => &[],
         };
         let live = COMMON.iter().chain(own).filter(|live| !allprop_only || live.is_in_allprop);
@@ -173,13 +173,13 @@ impl View<'_> {
         match local {
             "resourcetype" => write_resource_type(xml, target),
             "displayname" => match target {
-                Target::Principal(name) => xml.write_text(name),
-                Target::Calendar(id) => {
+                DavPath::Principal(name) => xml.write_text(name),
+                DavPath::Calendar(id) => {
                     xml.write_text(fasti_core::names::calendar_title(id, of.calendar()?));
                 }
-                Target::Bookable(_) => xml.write_text(&name_with_office(of.bookable()?)),
-                Target::Home => xml.write_text("Calendars"),
-                Target::Object(..) => xml.write_text(of.event()?.member("title")?),
+                DavPath::Bookable(_) => xml.write_text(&name_with_office(of.bookable()?)),
+                DavPath::Home => xml.write_text("Calendars"),
+                DavPath::Object(..) => xml.write_text(of.event()?.member("title")?),
                 _ => return None,
             },
             "getetag" => xml.write_text(&format!("\"{}\"", of.etag()?)),
@@ -194,24 +194,24 @@ impl View<'_> {
             "lockdiscovery" | "supportedlock" | "alternate-URI-set" | "group-member-set"
             | "group-membership" => {}
             "owner" => match target {
-                Target::Principal(name) | Target::Inbox(name) | Target::Outbox(name) => {
-                    href(xml, &Target::Principal(name.clone()));
+                DavPath::Principal(name) | DavPath::Inbox(name) | DavPath::Outbox(name) => {
+                    href(xml, &DavPath::Principal(name.clone()));
                 }
                 _ => href(xml, &self.principal()),
             },
             "current-user-principal" => href(xml, &self.principal()),
             "principal-URL" => match target {
-                Target::Principal(_) | Target::Bookable(_) => href(xml, target),
+                DavPath::Principal(_) | DavPath::Bookable(_) => href(xml, target),
                 _ => return None,
             },
-            "principal-collection-set" => href(xml, &Target::Principals),
+            "principal-collection-set" => href(xml, &DavPath::Principals),
             "current-user-privilege-set" => write_privileges(xml, self.privileges(target)),
             "supported-privilege-set" => supported_privileges(xml),
             "acl" => write_acl(xml, self.privileges(target)),
             "supported-report-set" => write_supported_reports(xml, target),
             "sync-token" => match target {
-                Target::Calendar(id) => {
-                    xml.write_text(&Token::now(self.reader, id).ok()?.to_string());
+                DavPath::Calendar(id) => {
+                    xml.write_text(&SyncToken::now(self.reader, id).ok()?.to_string());
                 }
                 _ => return None,
             },
@@ -223,8 +223,8 @@ impl View<'_> {
     /// Writes a live property in CalDAV's namespace. `None` if the resource lacks it.
     fn of_caldav(&self, of: &Resource, local: &str, xml: &mut Xml) -> Option<()> {
         match (&of.target, local) {
-            (Target::Object(..), "schedule-tag") => xml.write_text(&of.event()?.schedule_tag()?),
-            (Target::Object(..) | Target::Message(..), "calendar-data") => {
+            (DavPath::Object(..), "schedule-tag") => xml.write_text(&of.event()?.schedule_tag()?),
+            (DavPath::Object(..) | DavPath::Message(..), "calendar-data") => {
                 let event = of.event()?;
                 match &self.context.data_request {
                     Some(request) => {
@@ -233,53 +233,53 @@ impl View<'_> {
                     None => xml.write_text(event.text()),
                 }
             }
-            (Target::Principal(_) | Target::Bookable(_), "calendar-home-set") => {
-                href(xml, &Target::Home);
+            (DavPath::Principal(_) | DavPath::Bookable(_), "calendar-home-set") => {
+                href(xml, &DavPath::Home);
             }
-            (Target::Principal(name), "schedule-inbox-URL") => {
-                href(xml, &Target::Inbox(name.clone()));
+            (DavPath::Principal(name), "schedule-inbox-URL") => {
+                href(xml, &DavPath::Inbox(name.clone()));
             }
-            (Target::Principal(name), "schedule-outbox-URL") => {
-                href(xml, &Target::Outbox(name.clone()));
+            (DavPath::Principal(name), "schedule-outbox-URL") => {
+                href(xml, &DavPath::Outbox(name.clone()));
             }
             (_, "calendar-user-address-set") => {
                 for address in self.addresses_of(of)? {
                     xml.leaf("d:href", &format!("mailto:{address}"));
                 }
             }
-            (Target::Bookable(_), "calendar-user-type") => {
+            (DavPath::Bookable(_), "calendar-user-type") => {
                 xml.write_text(user_type(of.bookable()?.description.kind));
             }
-            (Target::Principal(_), "calendar-user-type") => xml.write_text("INDIVIDUAL"),
-            (Target::Inbox(_), "schedule-default-calendar-URL") => {
-                href(xml, &Target::Calendar(DEFAULT_CALENDAR.into()));
+            (DavPath::Principal(_), "calendar-user-type") => xml.write_text("INDIVIDUAL"),
+            (DavPath::Inbox(_), "schedule-default-calendar-URL") => {
+                href(xml, &DavPath::Calendar(DEFAULT_CALENDAR.into()));
             }
-            (Target::Inbox(_), "calendar-free-busy-set") => {
+            (DavPath::Inbox(_), "calendar-free-busy-set") => {
                 let Content::Calendars(ids) = &of.content else { return None };
-                ids.iter().for_each(|id| href(xml, &Target::Calendar(id.clone())));
+                ids.iter().for_each(|id| href(xml, &DavPath::Calendar(id.clone())));
             }
-            (Target::Calendar(_) | Target::Home, "supported-calendar-component-set") => {
+            (DavPath::Calendar(_) | DavPath::Home, "supported-calendar-component-set") => {
                 write_supported_components(xml, of);
             }
-            (Target::Calendar(_), "supported-calendar-data") => xml
+            (DavPath::Calendar(_), "supported-calendar-data") => xml
                 .text
                 .push_str("<c:calendar-data content-type=\"text/calendar\" version=\"2.0\"/>"),
-            (Target::Calendar(_), "supported-collation-set") => {
+            (DavPath::Calendar(_), "supported-collation-set") => {
                 COLLATIONS.iter().for_each(|name| xml.leaf("c:supported-collation", name));
             }
-            (Target::Calendar(_), "max-resource-size") => {
+            (DavPath::Calendar(_), "max-resource-size") => {
                 xml.write_text(&self.reader.upload_bytes_max().ok()?.to_string());
             }
-            (Target::Calendar(_), "max-instances") => {
+            (DavPath::Calendar(_), "max-instances") => {
                 xml.write_text(&super::data::INSTANCES_MAX.to_string());
             }
-            (Target::Calendar(_), "calendar-description") => {
+            (DavPath::Calendar(_), "calendar-description") => {
                 xml.write_text(text(of.calendar()?, "description")?);
             }
-            (Target::Calendar(_), "calendar-timezone") => {
+            (DavPath::Calendar(_), "calendar-timezone") => {
                 xml.write_text(text(of.calendar()?, TIME_ZONE)?);
             }
-            (Target::Calendar(_), "schedule-calendar-transp") => {
+            (DavPath::Calendar(_), "schedule-calendar-transp") => {
                 let is_transparent = text(of.calendar()?, TRANSPARENCY) == Some("transparent");
                 xml.empty(if is_transparent { "c:transparent" } else { "c:opaque" });
             }
@@ -291,25 +291,25 @@ impl View<'_> {
     /// The addresses under which a user or a bookable resource is invited.
     pub(crate) fn addresses_of(&self, of: &Resource) -> Option<Vec<String>> {
         match &of.target {
-            Target::Principal(name) => Some(self.addresses(name)),
+            DavPath::Principal(name) => Some(self.addresses(name)),
             _ => of.bookable().map(|resource| vec![resource.address.clone()]),
         }
     }
 
-    fn principal(&self) -> Target {
-        Target::Principal(self.context.person.clone())
+    fn principal(&self) -> DavPath {
+        DavPath::Principal(self.context.person.clone())
     }
 
     /// The caller's privileges on a resource, from which apps decide what to offer.
-    fn privileges(&self, target: &Target) -> &'static [&'static str] {
+    fn privileges(&self, target: &DavPath) -> &'static [&'static str] {
         // Staff create no calendars, and have no events among the policies.
         let is_open_to_staff =
-            matches!(target, Target::Calendar(id) | Target::Object(id, _) if id != POLICIES);
+            matches!(target, DavPath::Calendar(id) | DavPath::Object(id, _) if id != POLICIES);
         let role_may_write = is_open_to_staff || self.context.role >= UserRole::Editor;
         let may_write = self.may_write && role_may_write;
 
         match target {
-            Target::Home | Target::Calendar(_) | Target::Object(..) if may_write => &[
+            DavPath::Home | DavPath::Calendar(_) | DavPath::Object(..) if may_write => &[
                 "d:read",
                 "d:read-acl",
                 "d:read-current-user-privilege-set",
@@ -321,7 +321,7 @@ impl View<'_> {
                 "d:unbind",
             ],
             // Apps offer responses and reminders only in calendars whose content is writable.
-            Target::Calendar(_) | Target::Object(..) if self.may_respond => &[
+            DavPath::Calendar(_) | DavPath::Object(..) if self.may_respond => &[
                 "d:read",
                 "d:read-acl",
                 "d:read-current-user-privilege-set",
@@ -329,10 +329,10 @@ impl View<'_> {
                 "d:write-content",
                 "d:write-properties",
             ],
-            Target::Inbox(name) | Target::Message(name, _) if *name == self.context.person => {
+            DavPath::Inbox(name) | DavPath::Message(name, _) if *name == self.context.person => {
                 &["d:read", "d:read-current-user-privilege-set", "d:unbind", "c:schedule-deliver"]
             }
-            Target::Outbox(name) if *name == self.context.person => match self.may_write {
+            DavPath::Outbox(name) if *name == self.context.person => match self.may_write {
                 true => &[
                     "d:read",
                     "c:schedule-send",
@@ -374,20 +374,20 @@ fn dead_name(key: &str) -> Option<Name> {
     is_name(local).then(|| Name::new(space, local))
 }
 
-fn write_resource_type(xml: &mut Xml, target: &Target) {
-    if !matches!(target, Target::Object(..) | Target::Message(..)) {
+fn write_resource_type(xml: &mut Xml, target: &DavPath) {
+    if !matches!(target, DavPath::Object(..) | DavPath::Message(..)) {
         xml.empty("d:collection");
     }
     match target {
-        Target::Principal(_) | Target::Bookable(_) => xml.empty("d:principal"),
-        Target::Calendar(_) => xml.empty("c:calendar"),
-        Target::Inbox(_) => xml.empty("c:schedule-inbox"),
-        Target::Outbox(_) => xml.empty("c:schedule-outbox"),
-        Target::Root
-        | Target::Principals
-        | Target::Home
-        | Target::Object(..)
-        | Target::Message(..) => {}
+        DavPath::Principal(_) | DavPath::Bookable(_) => xml.empty("d:principal"),
+        DavPath::Calendar(_) => xml.empty("c:calendar"),
+        DavPath::Inbox(_) => xml.empty("c:schedule-inbox"),
+        DavPath::Outbox(_) => xml.empty("c:schedule-outbox"),
+        DavPath::Root
+        | DavPath::Principals
+        | DavPath::Home
+        | DavPath::Object(..)
+        | DavPath::Message(..) => {}
     }
 }
 
@@ -412,7 +412,7 @@ fn write_acl(xml: &mut Xml, privileges: &[&str]) {
     xml.close("d:ace");
 }
 
-fn write_supported_reports(xml: &mut Xml, target: &Target) {
+fn write_supported_reports(xml: &mut Xml, target: &DavPath) {
     for report in reports(target) {
         xml.open("d:supported-report");
         xml.open("d:report");
@@ -437,30 +437,30 @@ fn write_supported_components(xml: &mut Xml, of: &Resource) {
     }
 }
 
-fn href(xml: &mut Xml, target: &Target) {
+fn href(xml: &mut Xml, target: &DavPath) {
     xml.leaf("d:href", &target.href());
 }
 
-fn reports(target: &Target) -> &'static [&'static str] {
+fn reports(target: &DavPath) -> &'static [&'static str] {
     match target {
-        Target::Calendar(_) => &[
+        DavPath::Calendar(_) => &[
             "c:calendar-query",
             "c:calendar-multiget",
             "c:free-busy-query",
             "d:sync-collection",
             "d:expand-property",
         ],
-        Target::Object(..) => &["c:calendar-query", "c:calendar-multiget", "d:expand-property"],
-        Target::Home | Target::Inbox(_) => {
+        DavPath::Object(..) => &["c:calendar-query", "c:calendar-multiget", "d:expand-property"],
+        DavPath::Home | DavPath::Inbox(_) => {
             &["c:calendar-query", "c:calendar-multiget", "d:expand-property"]
         }
-        Target::Root | Target::Principals | Target::Principal(_) | Target::Bookable(_) => &[
+        DavPath::Root | DavPath::Principals | DavPath::Principal(_) | DavPath::Bookable(_) => &[
             "d:expand-property",
             "d:principal-match",
             "d:principal-property-search",
             "d:principal-search-property-set",
         ],
-        Target::Message(..) | Target::Outbox(_) => &["d:expand-property"],
+        DavPath::Message(..) | DavPath::Outbox(_) => &["d:expand-property"],
     }
 }
 

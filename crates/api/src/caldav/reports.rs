@@ -12,7 +12,7 @@ use fasti_core::reader::ItemHead;
 
 use super::event::Event;
 use super::filter::{BadFilter, CompFilter, with_edges};
-use super::path::Target;
+use super::path::DavPath;
 use super::properties::TIME_ZONE;
 use super::request::{Context, Refusal};
 use super::view::{Resource, View};
@@ -41,12 +41,12 @@ impl From<BadFilter> for Refusal {
 pub(crate) async fn zone_of(
     context: &Context,
     body: &Element,
-    target: &Target,
+    target: &DavPath,
 ) -> Result<Zone, Refusal> {
     let requested = body.child(CALDAV, "timezone").and_then(|element| zone_in(&element.text()));
     match (requested, target.clone()) {
         (Some(zone), _) => Ok(zone),
-        (None, Target::Calendar(id) | Target::Object(id, _)) => {
+        (None, DavPath::Calendar(id) | DavPath::Object(id, _)) => {
             context.read(move |view| Ok(zone_of_calendar(view, &id)?)).await
         }
         _ => Ok(context.zone.clone()),
@@ -78,23 +78,23 @@ enum Candidates {
     /// Events by UID, usually from the time index. They may be in calendars outside the target.
     Uids(VecDeque<String>),
     /// The messages of an inbox.
-    Messages(VecDeque<Target>),
+    Messages(VecDeque<DavPath>),
 }
 
 enum Candidate {
     /// A calendar's ID, and an event's entry in its list.
     Listed(String, ItemHead),
     Uid(String),
-    Message(Target),
+    Message(DavPath),
 }
 
 impl Candidates {
-    fn of(view: &View<'_>, target: &Target, filter: &CompFilter) -> Result<Self, DiskError> {
+    fn of(view: &View<'_>, target: &DavPath, filter: &CompFilter) -> Result<Self, DiskError> {
         let reader = view.reader;
-        if let Target::Inbox(_) = target {
+        if let DavPath::Inbox(_) = target {
             return Ok(Self::Messages(view.members(target)?.into()));
         }
-        if let Target::Object(id, name) = target {
+        if let DavPath::Object(id, name) = target {
             let found = reader.item(id, name)?;
             return Ok(Self::Uids(found.into_iter().map(|item| item.uid).collect()));
         }
@@ -112,7 +112,7 @@ impl Candidates {
         }
 
         let calendars = match target {
-            Target::Calendar(id) => vec![id.clone()],
+            DavPath::Calendar(id) => vec![id.clone()],
             _ => view.calendars()?,
         };
         Ok(Self::Listed(Listing::new(calendars, String::new())))
@@ -131,7 +131,7 @@ impl Candidates {
 fn load_if_matching(
     view: &View<'_>,
     candidate: Candidate,
-    target: &Target,
+    target: &DavPath,
     filter: &CompFilter,
     names: &[Name],
 ) -> Result<Option<Resource>, DiskError> {
@@ -155,18 +155,18 @@ fn load_if_matching(
 }
 
 /// Whether the target is the event, or contains it.
-pub(crate) fn is_inside(event: &Event, target: &Target) -> bool {
+pub(crate) fn is_inside(event: &Event, target: &DavPath) -> bool {
     match target {
-        Target::Calendar(id) => event.place.calendar == *id,
-        Target::Object(..) => event.target() == *target,
-        Target::Home => true,
+        DavPath::Calendar(id) => event.place.calendar == *id,
+        DavPath::Object(..) => event.target() == *target,
+        DavPath::Home => true,
         _ => false,
     }
 }
 
 pub(crate) async fn query(
     context: &Context,
-    target: Target,
+    target: DavPath,
     body: Element,
 ) -> Result<Response, Refusal> {
     let names = context.names_in(&body)?;
@@ -193,7 +193,7 @@ pub(crate) async fn query(
 
 pub(crate) async fn multiget(
     context: &Context,
-    target: Target,
+    target: DavPath,
     body: Element,
 ) -> Result<Response, Refusal> {
     let names = context.names_in(&body)?;
@@ -207,7 +207,7 @@ pub(crate) async fn multiget(
     context
         .stream(move |view, answer| {
             let Some(href) = hrefs.next() else { return Ok(Rest::Nothing) };
-            let found = match Target::of(href.trim()) {
+            let found = match DavPath::of(href.trim()) {
                 Some(requested) if can_fetch(&target, &requested) => view.find(&requested)?,
                 _ => None,
             };
@@ -222,11 +222,11 @@ pub(crate) async fn multiget(
 }
 
 /// Whether a multiget that was sent to `target` may return `requested`.
-fn can_fetch(target: &Target, requested: &Target) -> bool {
+fn can_fetch(target: &DavPath, requested: &DavPath) -> bool {
     match (target, requested) {
-        (Target::Calendar(id), Target::Object(calendar, _)) => id == calendar,
-        (Target::Object(..), Target::Object(..)) => target == requested,
-        (Target::Home, Target::Object(..)) | (Target::Inbox(_), Target::Message(..)) => true,
+        (DavPath::Calendar(id), DavPath::Object(calendar, _)) => id == calendar,
+        (DavPath::Object(..), DavPath::Object(..)) => target == requested,
+        (DavPath::Home, DavPath::Object(..)) | (DavPath::Inbox(_), DavPath::Message(..)) => true,
         _ => false,
     }
 }

@@ -1,6 +1,6 @@
 //! `sync-collection` (RFC 6578): a calendar's changes since a sync token.
 //!
-//! The node numbers its changes, and a [`Token`] holds the last number that a client has. A client without a token first
+//! The node numbers its changes, and a [`SyncToken`] holds the last number that a client has. A client without a token first
 //! gets a list of all events. Either response can be truncated at the client's limit, with a token that continues it.
 
 use std::collections::VecDeque;
@@ -11,9 +11,9 @@ use fasti_core::DiskError;
 use fasti_core::reader::News;
 
 use super::multistatus::Multistatus;
-use super::path::Target;
+use super::path::DavPath;
 use super::request::{Context, Refusal};
-use super::token::Token;
+use super::token::SyncToken;
 use super::view::View;
 use super::xml::{DAV, Element, Name};
 use crate::client::Rest;
@@ -32,11 +32,11 @@ pub(crate) async fn answer(
     let names = context.names_in(body)?;
 
     let id = calendar.clone();
-    let now = context.read(move |view| Ok(Token::now(view.reader, &id)?)).await?;
+    let now = context.read(move |view| Ok(SyncToken::now(view.reader, &id)?)).await?;
     let sent = body.child(DAV, "sync-token").map(Element::text).unwrap_or_default();
     let token = match sent.trim() {
-        "" => Token { after: Some(String::new()), ..now.clone() },
-        text => Token::parse(text).filter(|token| token.is_good(&now)).ok_or_else(|| {
+        "" => SyncToken { after: Some(String::new()), ..now.clone() },
+        text => SyncToken::parse(text).filter(|token| token.is_good(&now)).ok_or_else(|| {
             let detail = "invalid or expired sync token; repeat the request without one";
             Refusal::forbidden("d:valid-sync-token", detail)
         })?,
@@ -93,7 +93,7 @@ impl Results {
                 }
             }
             News::Departed(name) => {
-                let href = Target::Object(self.calendar.clone(), name).href();
+                let href = DavPath::Object(self.calendar.clone(), name).href();
                 answer.status(&href, StatusCode::NOT_FOUND, None);
             }
         }
@@ -101,8 +101,8 @@ impl Results {
     }
 
     /// Ends a response that has reached its limit while more results remain.
-    fn truncate(&self, answer: &mut Multistatus, token: &Token) -> Rest {
-        let href = Target::Calendar(self.calendar.clone()).href();
+    fn truncate(&self, answer: &mut Multistatus, token: &SyncToken) -> Rest {
+        let href = DavPath::Calendar(self.calendar.clone()).href();
         let cause = Some("d:number-of-matches-within-limits");
         answer.status(&href, StatusCode::INSUFFICIENT_STORAGE, cause);
         finish(answer, token)
@@ -110,7 +110,7 @@ impl Results {
 }
 
 /// Ends a response with the token for the client's next request.
-fn finish(answer: &mut Multistatus, token: &Token) -> Rest {
+fn finish(answer: &mut Multistatus, token: &SyncToken) -> Rest {
     answer.sync_token(&token.to_string());
     Rest::Nothing
 }
@@ -120,7 +120,7 @@ fn finish(answer: &mut Multistatus, token: &Token) -> Rest {
 async fn list_events(
     context: &Context,
     mut results: Results,
-    mut token: Token,
+    mut token: SyncToken,
     after: String,
 ) -> Result<Response, Refusal> {
     let mut events = Listing::new([results.calendar.clone()], after);
@@ -145,8 +145,8 @@ async fn list_events(
 async fn list_changes(
     context: &Context,
     mut results: Results,
-    mut token: Token,
-    now: Token,
+    mut token: SyncToken,
+    now: SyncToken,
 ) -> Result<Response, Refusal> {
     let mut page = VecDeque::new();
     let mut read_until = token.number;
@@ -181,15 +181,15 @@ mod tests {
     #[test]
     fn tokens_are_read_as_they_are_written() {
         for token in [
-            Token { numbering: 7, number: 3, after: None },
-            Token { numbering: u64::MAX, number: 9, after: Some("ü-1.ics".into()) },
+            SyncToken { numbering: 7, number: 3, after: None },
+            SyncToken { numbering: u64::MAX, number: 9, after: Some("ü-1.ics".into()) },
         ] {
-            assert_eq!(Token::parse(&token.to_string()), Some(token));
+            assert_eq!(SyncToken::parse(&token.to_string()), Some(token));
         }
         for bad in
             ["", "data:,", "data:,7", "data:,7-1-2", "data:,7-2-61-61", "http://x/7-1", "data:,x-1"]
         {
-            assert_eq!(Token::parse(bad), None, "{bad}");
+            assert_eq!(SyncToken::parse(bad), None, "{bad}");
         }
     }
 }

@@ -7,7 +7,7 @@ use fasti_core::query::Reader;
 
 /// A client's position in the node's numbered changes. Its text is `data:,NUMBERING-NUMBER`, optionally with `-AFTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Token {
+pub(crate) struct SyncToken {
     /// Identifies the sequence of change numbers. When it changes, earlier tokens are invalid.
     pub(crate) numbering: u64,
     /// The client has all changes up to this number.
@@ -16,14 +16,14 @@ pub(crate) struct Token {
     pub(crate) after: Option<String>,
 }
 
-impl fmt::Display for Token {
+impl fmt::Display for SyncToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "data:,{:016x}-{}", self.numbering, self.number)?;
         self.after.as_ref().map_or(Ok(()), |name| write!(f, "-{}", hex::encode(name)))
     }
 }
 
-impl Token {
+impl SyncToken {
     /// The token of a client that is up to date. Changes in other calendars do not affect it, so they cause no needless sync.
     pub(crate) fn now(reader: Reader<'_>, calendar: &str) -> Result<Self, DiskError> {
         let numbering = reader.numbering()?;

@@ -1,6 +1,6 @@
 //! The resources under `/dav/` in one database snapshot.
 //!
-//! A [`Target`] is a parsed path. A [`View`] resolves it to a [`Resource`], if that exists and the caller may see it.
+//! A [`DavPath`] is a parsed path. A [`View`] resolves it to a [`Resource`], if that exists and the caller may see it.
 //! Handlers get a view from their request's [`Context`], either once (`read`) or for each piece of a long response (`stream`).
 //!
 //! A *principal* is a user or a bookable resource, such as a room. Each local user has an inbox and an outbox for scheduling.
@@ -21,7 +21,7 @@ use crate::client::{PIECE_BYTES, PIECE_TIME, Rest};
 use super::event::Event;
 use super::inbox::{self, Message};
 use super::multistatus::{self, Multistatus};
-use super::path::Target;
+use super::path::DavPath;
 use super::request::{Context, Refusal};
 use super::xml::{DAV, Name};
 
@@ -39,7 +39,7 @@ pub(crate) struct View<'a> {
 
 /// An existing resource under `/dav/`, with the data that was loaded for it.
 pub(crate) struct Resource {
-    pub(crate) target: Target,
+    pub(crate) target: DavPath,
     pub(crate) content: Content,
 }
 
@@ -106,7 +106,7 @@ impl Context {
     }
 
     /// Whether the target exists.
-    pub(crate) async fn has(&self, target: &Target) -> Result<bool, Refusal> {
+    pub(crate) async fn has(&self, target: &DavPath) -> Result<bool, Refusal> {
         let target = target.clone();
         self.read(move |view| Ok(view.find(&target)?.is_some())).await
     }
@@ -145,35 +145,35 @@ impl<'a> View<'a> {
     }
 
     /// Loads the resource at a path. `None` if there is none.
-    pub(crate) fn find(&self, target: &Target) -> Result<Option<Resource>, DiskError> {
+    pub(crate) fn find(&self, target: &DavPath) -> Result<Option<Resource>, DiskError> {
         let content = match target {
-            Target::Root | Target::Principals | Target::Home => Some(Content::Plain),
+            DavPath::Root | DavPath::Principals | DavPath::Home => Some(Content::Plain),
             // Another office's user can be looked up and invited, but has no inbox or outbox here.
-            Target::Principal(name) if self.context.remote_users.binary_search(name).is_ok() => {
+            DavPath::Principal(name) if self.context.remote_users.binary_search(name).is_ok() => {
                 Some(Content::Plain)
             }
-            Target::Principal(name) | Target::Inbox(name) | Target::Outbox(name)
+            DavPath::Principal(name) | DavPath::Inbox(name) | DavPath::Outbox(name)
                 if !self.is_local_user(name) =>
             {
                 None
             }
-            Target::Principal(_) | Target::Outbox(_) => Some(Content::Plain),
-            Target::Bookable(id) => {
+            DavPath::Principal(_) | DavPath::Outbox(_) => Some(Content::Plain),
+            DavPath::Bookable(id) => {
                 let id = id.parse().ok();
                 let found = self.context.resources.iter().find(|resource| Some(resource.id) == id);
                 found.map(|resource| Content::Bookable(Box::new(resource.clone())))
             }
-            Target::Message(person, name) => {
+            DavPath::Message(person, name) => {
                 self.message(person, name)?.map(|message| Content::Event(Box::new(message.event)))
             }
-            Target::Inbox(_) => Some(Content::Calendars(self.calendars()?)),
-            Target::Calendar(id) => match self.reader.calendar(id)? {
+            DavPath::Inbox(_) => Some(Content::Calendars(self.calendars()?)),
+            DavPath::Calendar(id) => match self.reader.calendar(id)? {
                 Some(group) => Some(Content::Calendar(group)),
                 // This calendar is always listed. See `calendars`.
                 None if id == POLICIES => Some(Content::Calendar(Object::new())),
                 None => None,
             },
-            Target::Object(id, name) => {
+            DavPath::Object(id, name) => {
                 self.reader.item(id, name)?.map(|item| Content::Event(Box::new(item.into())))
             }
         };
@@ -204,42 +204,42 @@ impl<'a> View<'a> {
             return Ok(item.map(|item| Event::from(item).into()));
         }
 
-        let target = Target::Object(calendar, head.name.clone());
+        let target = DavPath::Object(calendar, head.name.clone());
         Ok(Some(Resource { target, content: Content::Listed(head) }))
     }
 
     /// A collection's direct members. A calendar can have too many, so its events come from a
     /// [`Listing`](crate::listing::Listing) instead.
-    pub(crate) fn members(&self, target: &Target) -> Result<Vec<Target>, DiskError> {
+    pub(crate) fn members(&self, target: &DavPath) -> Result<Vec<DavPath>, DiskError> {
         Ok(match target {
-            Target::Root => vec![Target::Principals, Target::Home],
-            Target::Principals => {
+            DavPath::Root => vec![DavPath::Principals, DavPath::Home],
+            DavPath::Principals => {
                 let Context { person, people, remote_users, resources, .. } = self.context;
                 // The node's token has a principal, but is not among the users.
                 let unlisted_caller = (!people.contains(person)).then_some(person);
                 let names = people.iter().chain(unlisted_caller).chain(remote_users.iter());
 
-                let users = names.map(|name| Target::Principal(name.clone()));
+                let users = names.map(|name| DavPath::Principal(name.clone()));
                 let bookable =
-                    resources.iter().map(|resource| Target::Bookable(resource.id.to_string()));
+                    resources.iter().map(|resource| DavPath::Bookable(resource.id.to_string()));
                 users.chain(bookable).collect()
             }
-            Target::Principal(name) => {
-                vec![Target::Inbox(name.clone()), Target::Outbox(name.clone())]
+            DavPath::Principal(name) => {
+                vec![DavPath::Inbox(name.clone()), DavPath::Outbox(name.clone())]
             }
-            Target::Home => self.calendars()?.into_iter().map(Target::Calendar).collect(),
-            Target::Inbox(person) => {
+            DavPath::Home => self.calendars()?.into_iter().map(DavPath::Calendar).collect(),
+            DavPath::Inbox(person) => {
                 let all = inbox::all(self.reader, &self.addresses(person))?.into_iter();
                 let shown = all.filter(|message| self.shows(person, message));
                 shown
-                    .map(|message| Target::Message(person.clone(), message.event.place.name))
+                    .map(|message| DavPath::Message(person.clone(), message.event.place.name))
                     .collect()
             }
-            Target::Calendar(_)
-            | Target::Bookable(_)
-            | Target::Message(..)
-            | Target::Outbox(_)
-            | Target::Object(..) => Vec::new(),
+            DavPath::Calendar(_)
+            | DavPath::Bookable(_)
+            | DavPath::Message(..)
+            | DavPath::Outbox(_)
+            | DavPath::Object(..) => Vec::new(),
         })
     }
 }

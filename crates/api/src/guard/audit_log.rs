@@ -21,7 +21,7 @@ use fasti_core::{Requester, UserRole};
 use jiff::Timestamp;
 use tracing::Instrument as _;
 
-use crate::access::attempts::Source;
+use crate::access::attempts::ClientNetwork;
 use crate::access::refusals::RefusedCaller;
 use crate::guard::audit::{Claimed, Did, RequiredRole};
 use crate::guard::auth::{self, Caller};
@@ -70,7 +70,7 @@ pub(crate) async fn write_internal(app: ServerState, did: String) {
 pub(crate) async fn write_for_socket(
     app: ServerState,
     Requester { name, role }: Requester,
-    from: Option<Source>,
+    from: Option<ClientNetwork>,
     did: String,
 ) {
     let record = Record {
@@ -102,7 +102,7 @@ fn now() -> String {
 
 /// The facts about a request that are needed after its handler has consumed it.
 struct RequestSummary {
-    source: Source,
+    source: ClientNetwork,
     uri: Uri,
     method_and_path: String,
     authorization: Option<HeaderValue>,

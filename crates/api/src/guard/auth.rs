@@ -26,9 +26,9 @@ use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
 use self::admitted::Admitted;
-use crate::access::attempts::Source;
+use crate::access::attempts::ClientNetwork;
 use crate::access::people::{CredentialError, Hash, Proof};
-use crate::access::places::Place;
+use crate::access::places::ConnectionPermit;
 use crate::access::scopes::Scope;
 use crate::access::sessions::{SessionId, Whose};
 use crate::access::tokens::Token;
@@ -134,7 +134,7 @@ pub(crate) async fn pass(
 
     // At the connection limit, unauthenticated connections are evicted first.
     if known.is_ok()
-        && let Some(place) = request.extensions().get::<Arc<Place>>()
+        && let Some(place) = request.extensions().get::<Arc<ConnectionPermit>>()
     {
         place.know();
     }
@@ -196,7 +196,7 @@ pub(crate) async fn identify(
     app: &ServerState,
     method: &Method,
     headers: &HeaderMap,
-    source: Source,
+    source: ClientNetwork,
 ) -> Result<Known, Problem> {
     // A restored backup may have credentials that were revoked after it. A write waits until the node knows, and is then
     // authenticated again.
@@ -227,7 +227,7 @@ async fn authenticate(
     app: &ServerState,
     method: &Method,
     headers: &HeaderMap,
-    source: Source,
+    source: ClientNetwork,
 ) -> Result<Known, Problem> {
     if let Some(known) = proxy::authenticate(app, method, headers, source).await? {
         return Ok(known);
@@ -251,7 +251,7 @@ async fn authenticate(
 }
 
 /// Accepts a named token, or else the node's token.
-fn by_token(app: &ServerState, secret: &str, source: Source) -> Result<Known, Problem> {
+fn by_token(app: &ServerState, secret: &str, source: ClientNetwork) -> Result<Known, Problem> {
     let Some((person, token)) = app.tokens.find(secret) else {
         check_token(app, secret, source)?;
         return Ok(Known::new(operator(), By::Token, None));
@@ -294,7 +294,11 @@ fn by_cookie(app: &ServerState, method: &Method, headers: &HeaderMap) -> Result<
 }
 
 /// Checks the node's token.
-pub(crate) fn check_token(app: &ServerState, token: &str, source: Source) -> Result<(), Problem> {
+pub(crate) fn check_token(
+    app: &ServerState,
+    token: &str,
+    source: ClientNetwork,
+) -> Result<(), Problem> {
     if token.as_bytes().ct_eq(app.token.as_bytes()).into() {
         return Ok(());
     }
@@ -306,7 +310,7 @@ pub(crate) async fn check_sign_in(
     app: &ServerState,
     name: &str,
     password: Zeroizing<String>,
-    source: Source,
+    source: ClientNetwork,
 ) -> Result<(Requester, Proof), Problem> {
     let Some(chosen) = app.people.chosen_password(name) else {
         let hash = Hash::of(&password);
@@ -324,7 +328,7 @@ fn check_password(
     app: &ServerState,
     name: &str,
     password: &Hash,
-    source: Source,
+    source: ClientNetwork,
 ) -> Result<Requester, Problem> {
     app.people.find(name, &Proof::Password(password.clone())).map_err(|why| match why {
         CredentialError::Wrong => {
@@ -341,7 +345,7 @@ fn check_password(
 /// Counts a failed attempt. Returns `problem`, or a 429 error if the address is being rate-limited.
 pub(crate) fn wrong(
     app: &ServerState,
-    source: Source,
+    source: ClientNetwork,
     problem: impl FnOnce() -> Problem,
 ) -> Problem {
     let Some(wait) = app.attempts.wrong(source, Instant::now()) else { return problem() };
@@ -382,10 +386,10 @@ fn name_and_password(encoded: &str) -> Option<(String, Zeroizing<String>)> {
 }
 
 /// The client's address: the other end of the connection, or the address that a configured proxy forwards.
-pub(crate) fn source(app: &ServerState, request: &Request) -> Source {
+pub(crate) fn source(app: &ServerState, request: &Request) -> ClientNetwork {
     let peer = request.extensions().get().map_or(IpAddr::from([0; 4]), |Peer(address)| *address);
     let forwarded = if app.behind_proxy { forwarded_for(request.headers()) } else { None };
-    Source::from(forwarded.unwrap_or(peer))
+    ClientNetwork::from(forwarded.unwrap_or(peer))
 }
 
 /// The last address in `X-Forwarded-For`, which the proxy added. A client can forge the earlier ones.

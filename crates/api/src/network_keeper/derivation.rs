@@ -5,7 +5,7 @@
 //!
 //! 1. It asks the engine for a *plan*: the facts about the log and some policies that a snapshot lacks.
 //! 2. It runs the round on a snapshot.
-//! 3. It stores the new *rows*, which hold the Automerge changes and their indexes, with a [`Checkpoint`] to continue from.
+//! 3. It stores the new *rows*, which hold the Automerge changes and their indexes, with a [`DerivationProgress`] to continue from.
 //!
 //! A *receipt* is a log entry by which an office acknowledges others. Because it follows them, it also merges their
 //! concurrent edits in the document.
@@ -21,7 +21,7 @@ use fasti_document::Error;
 use fasti_document::network::{FORMAT, MissingMerges, Position, Release, RowBatch};
 
 use super::log::{SnapshotLog, StoredRows};
-use super::round::{Checkpoint, Next, Outcome, Round};
+use super::round::{DerivationProgress, Next, Outcome, Round};
 use crate::document::unavailable;
 use crate::handle::Handle;
 use crate::network_document::{NetworkStore, SIZE_MAX, Unserved};
@@ -34,7 +34,7 @@ pub(super) struct Derivation {
     node: Handle,
     pub(super) rows: StoredRows,
     /// `None` before the first round, and after an error.
-    checkpoint: Option<Checkpoint>,
+    checkpoint: Option<DerivationProgress>,
     /// The position of the checkpoint that was last stored, which can be behind the one in memory.
     stored_position: Position,
     /// The IDs of the policies that the next round needs.
@@ -50,7 +50,7 @@ pub(super) struct Derivation {
 }
 
 /// The result of a round.
-pub(super) enum Step {
+pub(super) enum RoundOutcome {
     /// The stored document was destroyed, and a new one begins.
     Restarted,
     /// More rounds are needed.
@@ -120,7 +120,7 @@ impl Derivation {
         self.node.follow().is_ok()
     }
 
-    pub(super) fn run_round(&mut self) -> Result<Step, Unserved> {
+    pub(super) fn run_round(&mut self) -> Result<RoundOutcome, Unserved> {
         if self.checkpoint.is_none() || self.doubts_store {
             self.load_checkpoint()?;
         }
@@ -142,15 +142,17 @@ impl Derivation {
         self.store(checkpoint, rows, replaces_rows)?;
 
         match next {
-            Next::Continue(_) if replaces_rows => Ok(Step::Restarted),
+            Next::Continue(_) if replaces_rows => Ok(RoundOutcome::Restarted),
             Next::Continue(policies) => {
                 self.next_policies = policies;
-                Ok(Step::Advanced)
+                Ok(RoundOutcome::Advanced)
             }
-            Next::AwaitMerging => Ok(Step::Blocked),
+            Next::AwaitMerging => Ok(RoundOutcome::Blocked),
             Next::AwaitErasureReceipt => Err(Unserved::AwaitsErasureReceipt),
             Next::TooLarge => Err(Unserved::TooLarge { limit: SIZE_MAX }),
-            Next::Done(missing) => Ok(Step::Done { held_back: self.hold_back(&plan, missing)? }),
+            Next::Done(missing) => {
+                Ok(RoundOutcome::Done { held_back: self.hold_back(&plan, missing)? })
+            }
         }
     }
 
@@ -223,7 +225,8 @@ impl Derivation {
             Err(error) if is_damage(&error) => self.destroy_damaged(&error).map(|()| None)?,
             Err(error) => return Err(unavailable(error)),
         };
-        let stored: Option<Checkpoint> = row.and_then(|row| postcard::from_bytes(&row).ok());
+        let stored: Option<DerivationProgress> =
+            row.and_then(|row| postcard::from_bytes(&row).ok());
 
         // The checkpoint in memory can be ahead, which is right only if the store has lost nothing.
         let stored_position = stored.as_ref().map(|checkpoint| checkpoint.position);
@@ -237,7 +240,7 @@ impl Derivation {
     /// Adopts a round's checkpoint, and stores it with the new rows unless only its position has moved a little.
     fn store(
         &mut self,
-        checkpoint: Checkpoint,
+        checkpoint: DerivationProgress,
         mut rows: RowBatch,
         replaces_rows: bool,
     ) -> Result<(), Unserved> {

@@ -31,7 +31,7 @@ const ROUND_SIZE_MAX: u64 = 1_000_000;
 
 /// How far the derivation has come. It is stored with the rows.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Checkpoint {
+pub(super) struct DerivationProgress {
     pub(super) id: String,
     generation: Generation,
     /// Identifies the database. A restored one may have its entries in another order.
@@ -52,7 +52,7 @@ pub(super) struct Round<'a> {
     pub(super) plan: &'a NetworkPlan,
     /// The IDs of the plan's policies.
     pub(super) planned: &'a BTreeSet<String>,
-    /// See [`Checkpoint::numbering`].
+    /// See [`DerivationProgress::numbering`].
     pub(super) numbering: u64,
     /// The number of entries that the whole update reads.
     pub(super) target: Position,
@@ -60,7 +60,7 @@ pub(super) struct Round<'a> {
 
 /// What to store after a round, and how to go on.
 pub(super) struct Outcome {
-    pub(super) checkpoint: Checkpoint,
+    pub(super) checkpoint: DerivationProgress,
     pub(super) rows: RowBatch,
     /// Whether all earlier rows must be destroyed first.
     pub(super) replaces_rows: bool,
@@ -84,7 +84,7 @@ impl Round<'_> {
     /// Continues from the `stored` checkpoint, or starts a new document if that belongs to another log or ID.
     pub(super) fn run(
         &self,
-        stored: Option<&Checkpoint>,
+        stored: Option<&DerivationProgress>,
         rows: &mut StoredRows,
     ) -> Result<Outcome, Error> {
         let log = self.log.0;
@@ -95,7 +95,7 @@ impl Round<'_> {
         let Some(stored) = stored.filter(|checkpoint| checkpoint.id == id) else {
             return Ok(self.start(id, generation, rows));
         };
-        let mut checkpoint = Checkpoint { generation, ..stored.clone() };
+        let mut checkpoint = DerivationProgress { generation, ..stored.clone() };
         let Some(progress) = checkpoint.progress.take() else {
             return Ok(Outcome::without_rows(checkpoint, Next::AwaitErasureReceipt));
         };
@@ -121,7 +121,7 @@ impl Round<'_> {
 
     /// Whether a checkpoint was made from the start of this very log. After an upgrade, the number of skipped entries can
     /// fall, and those must then be read.
-    fn continues(&self, checkpoint: &Checkpoint) -> bool {
+    fn continues(&self, checkpoint: &DerivationProgress) -> bool {
         checkpoint.numbering == self.numbering
             && checkpoint.deferred == self.plan.deferred
             && checkpoint.position <= self.plan.length
@@ -131,7 +131,7 @@ impl Round<'_> {
     /// An empty document, which replaces the stored one.
     fn start(&self, id: String, generation: Generation, stored: &mut StoredRows) -> Outcome {
         let (progress, rows) = Progress::start(&id, stored);
-        let checkpoint = Checkpoint {
+        let checkpoint = DerivationProgress {
             id,
             generation,
             numbering: self.numbering,
@@ -147,7 +147,7 @@ impl Round<'_> {
     fn derive(
         &self,
         deriver: &mut Deriver<'_>,
-        checkpoint: &mut Checkpoint,
+        checkpoint: &mut DerivationProgress,
     ) -> Result<Next, Error> {
         let unplanned = self.add_entries(deriver, checkpoint)?;
         checkpoint.last_entry = self.entry_before(checkpoint.position);
@@ -171,7 +171,7 @@ impl Round<'_> {
     fn add_entries(
         &self,
         deriver: &mut Deriver<'_>,
-        checkpoint: &mut Checkpoint,
+        checkpoint: &mut DerivationProgress,
     ) -> Result<BTreeSet<String>, Error> {
         let size = |deriver: &Deriver<'_>| deriver.progress().derived().size;
         let size_max = SIZE_MAX.min(size(deriver) + ROUND_SIZE_MAX);
@@ -236,7 +236,7 @@ impl Round<'_> {
 }
 
 impl Outcome {
-    fn without_rows(checkpoint: Checkpoint, next: Next) -> Self {
+    fn without_rows(checkpoint: DerivationProgress, next: Next) -> Self {
         Self { checkpoint, rows: RowBatch::new(), replaces_rows: false, next }
     }
 }

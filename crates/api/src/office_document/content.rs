@@ -1,6 +1,6 @@
 //! The Automerge documents in memory ([`Content`]), and how they are saved and loaded. Only the keeper's thread uses them.
 //!
-//! The store has *chunks*, which are pieces of the documents' histories, and one [`Checkpoint`]. Its *catalog* lists the
+//! The store has *chunks*, which are pieces of the documents' histories, and one [`DocumentProgress`]. Its *catalog* lists the
 //! stored documents, and its position says how far they reflect the *change feed*, the database's numbered list of changes.
 //! An erasure or a restore replaces all documents.
 
@@ -22,7 +22,7 @@ const UNSTORED_CHANGES_MAX: u64 = 10_000;
 
 /// The facts that are stored with the documents.
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Checkpoint {
+pub(crate) struct DocumentProgress {
     /// Identifies the change feed. A restored database has a new one.
     pub(crate) numbering: u64,
     /// The number of erasures that preceded the documents or do not concern them.
@@ -49,7 +49,7 @@ struct Previous {
 
 /// The loaded documents.
 pub(crate) struct Content {
-    pub(crate) checkpoint: Checkpoint,
+    pub(crate) checkpoint: DocumentProgress,
     /// The shared document, and those of the users who edit.
     pub(crate) library: Library,
     /// The policies that the documents may name, in their histories too. `None` until the first update.
@@ -58,7 +58,7 @@ pub(crate) struct Content {
     stored: Progress,
 }
 
-/// The parts of a [`Checkpoint`] that can advance without a change of any document.
+/// The parts of a [`DocumentProgress`] that can advance without a change of any document.
 #[derive(Clone, Copy)]
 struct Progress {
     position: u64,
@@ -66,7 +66,7 @@ struct Progress {
     person_erasures: u64,
 }
 
-impl Checkpoint {
+impl DocumentProgress {
     /// Reads it, and converts the documents of an earlier release. `None` if nothing is stored.
     pub(crate) fn load(store: &mut dyn DocumentStore) -> Result<Option<Self>, CommandError> {
         let Some(bytes) = store.load(&mut |_| {}).map_err(unavailable)? else { return Ok(None) };
@@ -128,17 +128,24 @@ impl Content {
         host: &mut dyn Host,
     ) -> Result<Self, CommandError> {
         let PolicyCalendarPlan { erasures, person_erasures, .. } = *plan;
-        let checkpoint =
-            Checkpoint { numbering, erasures, person_erasures, ..Checkpoint::default() };
+        let checkpoint = DocumentProgress {
+            numbering,
+            erasures,
+            person_erasures,
+            ..DocumentProgress::default()
+        };
         Ok(Self::of(checkpoint, Library::new(host).map_err(unavailable)?))
     }
 
-    pub(crate) fn load(checkpoint: Checkpoint, host: &mut dyn Host) -> Result<Self, CommandError> {
+    pub(crate) fn load(
+        checkpoint: DocumentProgress,
+        host: &mut dyn Host,
+    ) -> Result<Self, CommandError> {
         let library = Library::load(checkpoint.catalog.clone(), host).map_err(unavailable)?;
         Ok(Self::of(checkpoint, library))
     }
 
-    fn of(checkpoint: Checkpoint, library: Library) -> Self {
+    fn of(checkpoint: DocumentProgress, library: Library) -> Self {
         let stored = checkpoint.progress();
         Self { checkpoint, library, policy_ids: None, stored }
     }

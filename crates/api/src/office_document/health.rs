@@ -3,7 +3,7 @@
 //! They report failed updates, and *stray edits*: changes that a client has made to its copy of a read-only URL's document.
 //! Such a URL is stored as a [`Feed`], and identified here by the hash of its secret.
 
-use crate::access::attempts::Source;
+use crate::access::attempts::ClientNetwork;
 use crate::access::feeds::Feed;
 use crate::doctor::{self, Check};
 use crate::services::Metric;
@@ -13,7 +13,7 @@ use crate::state::{AppState, ServerState};
 const LOG_TARGET: &str = "fasti_api::v1::automerge::health";
 
 /// Logs a client that has edited through a read-only URL, unless that URL is reported already.
-pub(super) fn note_stray_edits(app: &ServerState, feed: &Feed, source: Source) {
+pub(super) fn note_stray_edits(app: &ServerState, feed: &Feed, source: ClientNetwork) {
     if app.automerge_clients.note_stray_edits(&feed.hash, source) {
         let mut feeds = app.feeds.list().into_iter();
         let url = feeds.find(|(_, other)| other.hash == feed.hash).map(|(id, _)| id);

@@ -13,7 +13,7 @@ use automerge::sync::{self, Message};
 use fasti_core::CommandError;
 use fasti_document::{Connection, Error, Owner, Refusal, Strings, with_read_only_notice};
 
-use crate::access::attempts::Source;
+use crate::access::attempts::ClientNetwork;
 use crate::access::feeds::{Feed, UrlKind};
 use crate::document::SyncError;
 use crate::guard::restored;
@@ -30,7 +30,7 @@ pub(crate) struct Access {
     /// The stored URL, with its user and kind.
     pub(crate) feed: Feed,
     /// The client's address.
-    pub(crate) source: Source,
+    pub(crate) source: ClientNetwork,
 }
 
 pub(crate) struct Peer {

@@ -42,11 +42,11 @@ pub(crate) struct Credential {
     #[serde(skip)]
     author: String,
     #[serde(skip)]
-    target: Target,
+    target: Revocable,
 }
 
 /// The object to revoke. A string is its ID.
-enum Target {
+enum Revocable {
     Password(String),
     WebPassword(String),
     Session(SessionId),
@@ -56,14 +56,14 @@ enum Target {
 }
 
 impl Credential {
-    fn new(target: Target, author: &str, label: &str, added: Option<i64>) -> Self {
+    fn new(target: Revocable, author: &str, label: &str, added: Option<i64>) -> Self {
         let (kind, id) = match &target {
-            Target::Password(id) => ("password", id.clone()),
-            Target::WebPassword(id) => ("web-password", id.clone()),
-            Target::Session(id) => ("session", id.short()),
-            Target::Stream(stream) => ("stream", stream.number.to_string()),
-            Target::Feed(id) => ("feed", id.clone()),
-            Target::Ticket(ticket) => ("ticket", tickets::id(ticket)),
+            Revocable::Password(id) => ("password", id.clone()),
+            Revocable::WebPassword(id) => ("web-password", id.clone()),
+            Revocable::Session(id) => ("session", id.short()),
+            Revocable::Stream(stream) => ("stream", stream.number.to_string()),
+            Revocable::Feed(id) => ("feed", id.clone()),
+            Revocable::Ticket(ticket) => ("ticket", tickets::id(ticket)),
         };
         Self {
             id: format!("{kind}-{id}"),
@@ -142,12 +142,12 @@ pub(super) fn local(app: &AppState) -> Vec<Credential> {
     for user in app.people.list() {
         let author = user.account.author();
         for password in &user.passwords {
-            let target = Target::Password(password.id().into());
+            let target = Revocable::Password(password.id().into());
             let credential = Credential::new(target, author, &password.label, Some(password.added));
             all.push(Credential { last_used: password.last_used.time(), ..credential });
         }
         if user.has_chosen_password() {
-            let target = Target::WebPassword(user.account.id().to_string());
+            let target = Revocable::WebPassword(user.account.id().to_string());
             all.push(Credential::new(target, author, "", None));
         }
     }
@@ -157,18 +157,18 @@ pub(super) fn local(app: &AppState) -> Vec<Credential> {
             && app.people.find(&name, &proof).is_ok()
         {
             let begun = Timestamp::now().checked_sub(age).ok().map(Timestamp::as_millisecond);
-            all.push(Credential::new(Target::Session(id), &name, "", begun));
+            all.push(Credential::new(Revocable::Session(id), &name, "", begun));
         }
     }
 
     for stream in app.streams.list() {
-        let target = Target::Stream(Arc::clone(&stream));
+        let target = Revocable::Stream(Arc::clone(&stream));
         all.push(Credential::new(target, &stream.author, "", Some(stream.opened)));
     }
 
     for (id, feed) in app.feeds.list() {
         let owner = feed.user.unwrap_or(feed.creator);
-        all.push(Credential::new(Target::Feed(id), &owner, &feed.calendar, Some(feed.added)));
+        all.push(Credential::new(Revocable::Feed(id), &owner, &feed.calendar, Some(feed.added)));
     }
     all
 }
@@ -191,7 +191,8 @@ pub(super) async fn revoke_all(
     existing.retain(|credential| account.has_author(&credential.author));
 
     for credential in existing {
-        let is_deleted = matches!(credential.target, Target::Password(_) | Target::WebPassword(_));
+        let is_deleted =
+            matches!(credential.target, Revocable::Password(_) | Revocable::WebPassword(_));
         let ended = if is_deleted { Ok(None) } else { end(app, &credential).await };
         match ended {
             Ok(warning) => {
@@ -231,7 +232,7 @@ pub(super) async fn remove_feeds(
 async fn issued_tickets(app: &AppState) -> Result<Vec<Credential>, Problem> {
     let own = app.handle.ask(UnusedTickets).await?.into_iter().filter(|ticket| ticket.is_own);
     let describe = |ticket: UnusedTicket| {
-        let target = Target::Ticket(Box::new(ticket.clone()));
+        let target = Revocable::Ticket(Box::new(ticket.clone()));
         Some(Credential::new(target, &ticket.by.person?, &ticket.invite.name, Some(ticket.by.time)))
     };
     Ok(own.filter_map(describe).collect())
@@ -240,24 +241,24 @@ async fn issued_tickets(app: &AppState) -> Result<Vec<Credential>, Problem> {
 /// Revokes one credential. Returns a warning if it may still work elsewhere.
 async fn end(app: &AppState, credential: &Credential) -> Result<Option<String>, Problem> {
     match &credential.target {
-        Target::Password(id) => {
+        Revocable::Password(id) => {
             let author = credential.author.clone();
             let id = id.clone();
             app.people.change(move |people| people.remove_password(&author, &id)).await?;
         }
         // Without it, the user's app passwords would gain the user's full role.
-        Target::WebPassword(_) => {
+        Revocable::WebPassword(_) => {
             return Err(Problem::unprocessable(
                 "to replace the password for the web UI, run fasti user reset-password NAME",
             ));
         }
-        Target::Session(id) => app.sessions.end(*id),
-        Target::Stream(stream) => stream.revoked.notify_one(),
-        Target::Feed(id) => {
+        Revocable::Session(id) => app.sessions.end(*id),
+        Revocable::Stream(stream) => stream.revoked.notify_one(),
+        Revocable::Feed(id) => {
             let id = id.clone();
             remove_feeds(app, move |other, _| other == id).await?;
         }
-        Target::Ticket(ticket) => return tickets::end(app, ticket).await,
+        Revocable::Ticket(ticket) => return tickets::end(app, ticket).await,
     }
     Ok(None)
 }

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::credentials::{self, Credential, Revocations};
-use super::hand_over::{self, Successor};
+use super::hand_over::{self, NewOrganizer};
 use super::subscriptions;
 use crate::access::people::{User, UserEdit};
 use crate::guard::{audit, audit_log};
@@ -99,7 +99,7 @@ fn set_up_warnings(set_up: &[SetUp]) -> Vec<String> {
 /// Counts the events in a dry run of a hand-over to a placeholder. Zero if that fails.
 async fn count_upcoming_events(app: &AppState, user: &User) -> usize {
     let placeholder =
-        Successor { address: address::of_person("successor", "office"), author: None };
+        NewOrganizer { address: address::of_person("successor", "office"), author: None };
     let events = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
     events.map_or(0, |events| events.len())
 }

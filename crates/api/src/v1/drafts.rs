@@ -20,7 +20,7 @@ use super::feeds;
 use super::login::ClientAddress;
 use crate::Client;
 use crate::access::feeds::AUTOMERGE;
-use crate::access::places::Place;
+use crate::access::places::ConnectionPermit;
 use crate::drafts::{self, Submission, SubmitError, Submitted};
 use crate::guard::audit::{self, Did};
 use crate::guard::auth::{self, Caller};
@@ -52,7 +52,7 @@ pub(crate) struct SubmitQuery {
 /// The unread body. It may have any media type, so that a browser needs no preflight.
 pub(crate) struct Changes {
     body: Body,
-    connection: Option<Arc<Place>>,
+    connection: Option<Arc<ConnectionPermit>>,
 }
 
 impl<S: Sync> FromRequest<S> for Changes {

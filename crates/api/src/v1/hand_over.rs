@@ -27,7 +27,7 @@ use crate::state::AppState;
 const BATCH: usize = 32;
 
 /// The new organizer.
-pub(super) struct Successor {
+pub(super) struct NewOrganizer {
     pub(super) address: String,
     /// Their author name, if they are a user of this office.
     pub(super) author: Option<String>,
@@ -131,7 +131,7 @@ async fn mail_warning(app: &AppState, from: &Account) -> Result<Option<String>, 
 pub(super) async fn run(
     app: &AppState,
     from: &Account,
-    Successor { address, author }: Successor,
+    NewOrganizer { address, author }: NewOrganizer,
     private: PrivateHandOver,
     dry_run: bool,
 ) -> Result<Vec<HandedEvent>, Problem> {
@@ -155,7 +155,7 @@ pub(super) async fn run(
 }
 
 /// Finds the user whom `text` names: one of this office who can edit meetings, or else one of another office.
-async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor, Problem> {
+async fn successor(app: &AppState, from: &User, text: &str) -> Result<NewOrganizer, Problem> {
     let office = app.address_name().await?;
     let typed = address::in_uri(text);
     let has_address = |user: &User| {
@@ -187,5 +187,5 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor,
             format!("no user at this office has the name or address {text:?}; see fasti user list"),
         ));
     };
-    Ok(Successor { address, author: local.map(|user| user.account.author().to_owned()) })
+    Ok(NewOrganizer { address, author: local.map(|user| user.account.author().to_owned()) })
 }

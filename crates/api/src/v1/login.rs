@@ -21,7 +21,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::access::attempts::Source;
+use crate::access::attempts::ClientNetwork;
 use crate::access::sessions::{LINK_TTL, Whose};
 use crate::guard::audit::{self, Claimed, Did};
 use crate::guard::auth::{self, By, Caller, Known};
@@ -37,7 +37,7 @@ use crate::state::{AppState, ServerState};
 const NO_STORE: Directive = [(header::CACHE_CONTROL, "no-store")];
 
 /// Extracts the address that failed logins are counted against.
-pub(crate) struct ClientAddress(pub(crate) Source);
+pub(crate) struct ClientAddress(pub(crate) ClientNetwork);
 
 impl FromRequestParts<ServerState> for ClientAddress {
     type Rejection = Infallible;
@@ -200,7 +200,7 @@ pub(crate) async fn begin(
 
 async fn log_in(
     app: &AppState,
-    source: Source,
+    source: ClientNetwork,
     headers: &HeaderMap,
     credentials: Credentials,
 ) -> Result<LoggedIn, Problem> {

@@ -41,7 +41,7 @@ pub(crate) const READ: Doc =
         .errors(&[404]);
 
 pub(crate) async fn read(app: AppState, id: Id) -> Result<Json<MemberAddresses>, Problem> {
-    let Target { office, .. } = target(&app, id).await?;
+    let NamedOffice { office, .. } = target(&app, id).await?;
     Ok(Json(app.handle.services().peers.get(&office).into()))
 }
 
@@ -54,7 +54,7 @@ pub(crate) async fn set(
     id: Id,
     JsonBody(MemberAddressesBody { addresses }): JsonBody<MemberAddressesBody>,
 ) -> Result<(Extension<Did>, Json<MemberAddresses>), Problem> {
-    let Target { office, name, is_own } = target(&app, id).await?;
+    let NamedOffice { office, name, is_own } = target(&app, id).await?;
     if is_own {
         return Err(invalid(format!(
             "{name} is this node's own office; use the announce option here, and set its address at the other offices"
@@ -84,16 +84,16 @@ impl From<StaticAddresses> for MemberAddresses {
 }
 
 /// The office in a request's path.
-struct Target {
+struct NamedOffice {
     office: OfficeId,
     name: String,
     /// Whether it is this node's office.
     is_own: bool,
 }
 
-async fn target(app: &AppState, id: Id) -> Result<Target, Problem> {
+async fn target(app: &AppState, id: Id) -> Result<NamedOffice, Problem> {
     if id.0 == "-" {
-        return Ok(Target { office: ANY_OFFICE, name: id.0, is_own: false });
+        return Ok(NamedOffice { office: ANY_OFFICE, name: id.0, is_own: false });
     }
 
     let office = super::offices::find(app, id).await?;
@@ -102,7 +102,7 @@ async fn target(app: &AppState, id: Id) -> Result<Target, Problem> {
     let member =
         members.filter(|member| office.has_key(&member.office)).max_by_key(|member| member.this);
     let member = member.ok_or_else(|| CommandError::UnknownMember(office.key.to_string()))?;
-    Ok(Target { office: member.office, name: member.name, is_own: member.this })
+    Ok(NamedOffice { office: member.office, name: member.name, is_own: member.this })
 }
 
 fn invalid(problem: String) -> Problem {

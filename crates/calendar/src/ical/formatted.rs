@@ -1,8 +1,8 @@
-//! Keeps a description and its formatted twin in step.
+//! Keeps a description and its HTML copy in step.
 //!
-//! Apps store a description twice. The *twin* of the plain text is HTML in the parameter `ALTREP` (Thunderbird) or in the
-//! property `X-ALT-DESC` (Outlook). An app that knows the twin shows only that, and only the twin has the links.
-//! Both forms of twin are among an event's preserved lines.
+//! Apps store a description twice. The *HTML copy* of the plain text is in the parameter `ALTREP` (Thunderbird) or in the
+//! property `X-ALT-DESC` (Outlook). An app that knows the HTML copy shows only that, and only the HTML copy has the links.
+//! Both forms of HTML copy are among an event's preserved lines.
 //!
 //! Internal: outside the compatibility promise.
 
@@ -23,7 +23,7 @@ const ALTREP: &str = "ALTREP";
 const INLINE_HTML: &str = "data:text/html,";
 
 /// The formatted description of an event or an occurrence.
-struct Twin {
+struct HtmlCopy {
     /// The recurrence ID, which is empty for the event itself.
     place: String,
     line: Line,
@@ -31,7 +31,7 @@ struct Twin {
     html: Option<String>,
 }
 
-/// Whether the preserved lines with this key or path can hold a twin.
+/// Whether the preserved lines with this key or path can hold an HTML copy.
 pub fn may_hold_twin(key: &str) -> bool {
     matches!(key.rsplit_once('#'), Some((_, DESCRIPTION | ALT_DESC)))
 }
@@ -44,69 +44,72 @@ pub fn add_note(event: &mut Object, note: &str) {
 
 /// Like [`add_note`], given the plain text that already has the note.
 pub fn set_noted_text(event: &mut Object, text: &str, note: &str) {
-    let twins = Twin::all(event);
+    let html_copies = HtmlCopy::all(event);
     event.insert(MEMBER.into(), json!(text));
 
-    for mut twin in twins {
-        if own_description(event, &twin.place).is_none() {
-            twin.html = twin.html.map(|own| html::with_note(&own, note));
-            twin.store(event);
+    for mut html_copy in html_copies {
+        if own_description(event, &html_copy.place).is_none() {
+            html_copy.html = html_copy.html.map(|own| html::with_note(&own, note));
+            html_copy.store(event);
         }
     }
 }
 
-/// Removes the note that begins with `opening` from every twin, while `remove_plain` removes it from the plain texts.
+/// Removes the note that begins with `opening` from every HTML copy, while `remove_plain` removes it from the plain texts.
 pub fn remove_note(event: &mut Object, opening: &str, remove_plain: impl FnOnce(&mut Object)) {
-    let twins = Twin::all(event);
+    let html_copies = HtmlCopy::all(event);
     remove_plain(event);
 
-    for mut twin in twins {
-        match twin.html.as_deref().and_then(|own| without_note(own, opening)) {
-            Some(rest) => twin.html = Some(rest),
-            None if twin.line.value.contains(opening) => {}
+    for mut html_copy in html_copies {
+        match html_copy.html.as_deref().and_then(|own| without_note(own, opening)) {
+            Some(rest) => html_copy.html = Some(rest),
+            None if html_copy.line.value.contains(opening) => {}
             None => continue,
         }
-        let has_text = twin.html.as_deref().is_some_and(|own| !html::text(own).is_empty());
-        if has_text || !description(event, &twin.place).is_empty() {
-            twin.store(event);
+        let has_text = html_copy.html.as_deref().is_some_and(|own| !html::text(own).is_empty());
+        if has_text || !description(event, &html_copy.place).is_empty() {
+            html_copy.store(event);
         } else {
-            twin.remove(event);
+            html_copy.remove(event);
         }
     }
 }
 
-/// Drops each twin that an edit left as it was, although it reworded the plain text.
+/// Drops each HTML copy that an edit left as it was, although it reworded the plain text.
 pub fn drop_outdated_twins(before: &Object, after: &mut Object) {
-    for twin in Twin::all(after) {
-        let is_untouched = twin.earlier(before).is_some_and(|earlier| earlier.html == twin.html);
-        let is_reworded =
-            !has_same_words(description(before, &twin.place), description(after, &twin.place));
-        if twin.html.is_some() && is_untouched && is_reworded {
-            twin.remove(after);
+    for html_copy in HtmlCopy::all(after) {
+        let is_untouched =
+            html_copy.earlier(before).is_some_and(|earlier| earlier.html == html_copy.html);
+        let is_reworded = !has_same_words(
+            description(before, &html_copy.place),
+            description(after, &html_copy.place),
+        );
+        if html_copy.html.is_some() && is_untouched && is_reworded {
+            html_copy.remove(after);
         }
     }
 }
 
-/// Replaces each plain text that an edit left as it was, although it reworded the twin.
+/// Replaces each plain text that an edit left as it was, although it reworded the HTML copy.
 pub fn replace_outdated_texts(before: &Object, after: &mut Object) {
-    for twin in Twin::all(after) {
-        let Some(old_text) = twin.earlier(before).and_then(|earlier| earlier.text()) else {
+    for html_copy in HtmlCopy::all(after) {
+        let Some(old_text) = html_copy.earlier(before).and_then(|earlier| earlier.text()) else {
             continue;
         };
-        let Some(new_text) = twin.text() else { continue };
-        let plain = description(after, &twin.place);
+        let Some(new_text) = html_copy.text() else { continue };
+        let plain = description(after, &html_copy.place);
 
-        let is_untouched = plain == description(before, &twin.place);
-        // A plain text that said more than its twin is no mere copy, so it stays.
+        let is_untouched = plain == description(before, &html_copy.place);
+        // A plain text that said more than its HTML copy is no mere copy, so it stays.
         let was_copy = has_same_words(plain, &old_text);
         if is_untouched && was_copy && !has_same_words(plain, &new_text) {
-            set_description(after, &twin.place, &new_text);
-            twin.store(after);
+            set_description(after, &html_copy.place, &new_text);
+            html_copy.store(after);
         }
     }
 }
 
-impl Twin {
+impl HtmlCopy {
     fn all(event: &Object) -> Vec<Self> {
         let keys = event.get(KEPT).and_then(Value::as_object).into_iter().flat_map(Object::keys);
         keys.filter_map(|key| Self::read(event, key)).collect()
@@ -133,7 +136,7 @@ impl Twin {
         Some(Self { place: place.to_owned(), line, html })
     }
 
-    /// The same twin before an edit. A newly changed occurrence began as a copy of its series.
+    /// The same HTML copy before an edit. A newly changed occurrence began as a copy of its series.
     fn earlier(&self, before: &Object) -> Option<Self> {
         Self::read(before, &self.key())
             .or_else(|| Self::read(before, &format!("#{}", self.line.name)))
@@ -149,7 +152,7 @@ impl Twin {
         format!("{}#{}", self.place, self.line.name)
     }
 
-    /// Makes this the twin of the event's current description.
+    /// Makes this the HTML copy of the event's current description.
     fn store(mut self, event: &mut Object) {
         let received_and_generated = if self.line.name == ALT_DESC {
             json!([[with_value(&self.line, self.html.as_deref().unwrap_or_default())], []])

@@ -37,7 +37,7 @@ const STAMPS: [&str; 2] = ["DTSTAMP", "LAST-MODIFIED"];
 
 const ATTACH: &str = "ATTACH";
 /// Starts the hash that stands for an inline file in a preserved line.
-const FILE_MARK: &str = "#fasti-file-";
+const FILE_PREFIX: &str = "#fasti-file-";
 /// Shorter Base64 values stay in preserved lines.
 const SMALL_FILE_BYTES_MAX: usize = 4096;
 /// The parameter that says who invites an attendee (RFC 6638, section 7.1).
@@ -277,7 +277,7 @@ fn strings(list: &Value) -> Option<Vec<String>> {
 /// Replaces each inline file with its hash, because the event's `links` already hold it.
 fn without_files(lines: &[String]) -> Vec<String> {
     let shortened = |line: &String| match inline_file(line) {
-        Some((head, data)) => format!("{head}:{FILE_MARK}{}", file_hash(data)),
+        Some((head, data)) => format!("{head}:{FILE_PREFIX}{}", file_hash(data)),
         None => line.clone(),
     };
     lines.iter().map(shortened).collect()
@@ -287,7 +287,7 @@ fn without_files(lines: &[String]) -> Vec<String> {
 fn with_files(lines: Vec<String>, generated: Option<&Vec<String>>) -> Option<Vec<String>> {
     let files = generated.into_iter().flatten().filter_map(|line| inline_file(line));
     let files: BTreeMap<String, &str> = files.map(|(_, data)| (file_hash(data), data)).collect();
-    let restored = |line: String| match line.rsplit_once(FILE_MARK) {
+    let restored = |line: String| match line.rsplit_once(FILE_PREFIX) {
         Some((head, hash)) if head.ends_with(':') => Some(format!("{head}{}", files.get(hash)?)),
         _ => Some(line),
     };

@@ -1,6 +1,6 @@
 //! Parses the properties of an event's schedule. An invalid property yields a [`Problem`] and is treated as absent.
 //!
-//! A [`Placement`] is a start, duration and zone. A [`Plan`] is a rule that is prepared for one start. An *override* is a
+//! A [`Placement`] is a start, duration and zone. A [`CompiledRule`] is a rule that is prepared for one start. An *override* is a
 //! patch for one occurrence, whose key is that occurrence's original start, or *recurrence ID*.
 
 use std::cell::{OnceCell, RefCell};
@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::duration::Duration;
 use crate::object::{Object, RANGE, THIS_AND_FUTURE};
 use crate::patch::check_override;
-use crate::recurrence::{Expansion, Plan, Purpose, Rule, local_date_time};
+use crate::recurrence::{CompiledRule, Expansion, Purpose, Rule, local_date_time};
 use crate::zone::Zone;
 
 use super::{Anchor, Override, Placement, Problem, STEPS_MAX, is_task, template};
@@ -160,7 +160,7 @@ pub(super) fn plans(
     start: DateTime,
     steps: &mut u64,
     problems: &mut Vec<Problem>,
-) -> Vec<Plan> {
+) -> Vec<CompiledRule> {
     let name = purpose.member();
     let Some(Value::Array(items)) = event.get(name) else { return Vec::new() };
     if items.len() > RULES_MAX {
@@ -177,7 +177,7 @@ pub(super) fn plans(
                 continue;
             }
         };
-        let mut plan = Plan::new(&rule, start);
+        let mut plan = CompiledRule::new(&rule, start);
         if plan.count().is_some() {
             // An end date is equivalent to the count, and lets a query skip ahead.
             let (last, is_finished) = last_occurrence(&plan, purpose, steps);
@@ -195,14 +195,18 @@ pub(super) fn plans(
 }
 
 /// The last occurrence that was found, and whether the search finished within `steps`.
-fn last_occurrence(plan: &Plan, purpose: Purpose, steps: &mut u64) -> (Option<DateTime>, bool) {
+fn last_occurrence(
+    plan: &CompiledRule,
+    purpose: Purpose,
+    steps: &mut u64,
+) -> (Option<DateTime>, bool) {
     let mut expansion = Expansion::of(plan, purpose).searching(*steps);
     let mut last = None;
     while *steps > 0 {
         match expansion.next() {
             Some(next) => last = Some(next),
             None => {
-                *steps = (*steps).min(expansion.periods_left());
+                *steps = (*steps).min(expansion.cycles_left());
                 return (last, !expansion.gave_up());
             }
         }

@@ -10,7 +10,7 @@ use std::ops::Range;
 use jiff::civil::DateTime;
 
 use super::{Override, STEPS_MAX, Series};
-use crate::recurrence::{Expansion, Plan, Purpose};
+use crate::recurrence::{CompiledRule, Expansion, Purpose};
 
 /// Iterates over the IDs that the rules produce, without those that are excluded or have an override.
 pub(super) struct Regular<'a> {
@@ -64,7 +64,7 @@ struct Merged<'a> {
 }
 
 impl<'a> Merged<'a> {
-    fn new(plans: &'a [Plan], purpose: Purpose, range: Range<DateTime>) -> Self {
+    fn new(plans: &'a [CompiledRule], purpose: Purpose, range: Range<DateTime>) -> Self {
         let periods = STEPS_MAX / plans.len().max(1) as u64;
         let streams = plans.iter().map(|plan| {
             let stream = Expansion::of(plan, purpose);

@@ -1,7 +1,7 @@
-//! Day numbers, and the days of a period that match a rule. Day 0 is 1970-01-01, and weekday 0 is Monday.
+//! Day numbers, and the days of a cycle that match a rule. Day 0 is 1970-01-01, and weekday 0 is Monday.
 //!
-//! A *period* is one unit of a rule's frequency, such as a month. `plan` builds a [`DateFilter`] from the rule's `byMonth`,
-//! `byWeekNo`, `byYearDay`, `byMonthDay` and `byDay` (RFC 8984, section 4.3.3.1), and `expand` applies it to each period.
+//! A *cycle* is one unit of a rule's frequency, such as a month. `plan` builds a [`DateFilter`] from the rule's `byMonth`,
+//! `byWeekNo`, `byYearDay`, `byMonthDay` and `byDay` (RFC 8984, section 4.3.3.1), and `expand` applies it to each cycle.
 
 use super::{NDay, Skip};
 
@@ -171,7 +171,7 @@ fn week_of_year(day: i32, week_start: u8) -> (i32, i32) {
 }
 
 impl DateFilter {
-    /// Whether a day passes, for periods of a week or shorter.
+    /// Whether a day passes, for cycles of a week or shorter.
     pub(super) fn has(&self, number: i32) -> bool {
         let date = Date::new(number);
         self.has_month(date.month)

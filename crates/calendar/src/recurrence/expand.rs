@@ -1,10 +1,10 @@
-//! Expands a rule to local date-times lazily, one period at a time.
+//! Expands a rule to local date-times lazily, one cycle at a time.
 //!
-//! A *period* is one unit of the rule's frequency, such as a month. A [`Plan`] is a rule that is prepared for one start.
+//! A *cycle* is one unit of the rule's frequency, such as a month. A [`CompiledRule`] is a rule that is prepared for one start.
 //! Times are *moments*: local seconds since 1970. A rule's *skip* can move a missing day, such as February 30, forward
-//! into the next period.
+//! into the next cycle.
 //!
-//! A period's candidates are the Cartesian product of its days and the rule's hours, minutes and seconds. They are
+//! A cycle's candidates are the Cartesian product of its days and the rule's hours, minutes and seconds. They are
 //! computed by index and never listed, so a yearly rule that matches every second needs little memory.
 
 use std::borrow::Cow;
@@ -12,16 +12,16 @@ use std::collections::VecDeque;
 
 use jiff::civil::DateTime;
 
-use super::plan::{DAY, Plan, date_time, moment, year_and_month};
+use super::plan::{CompiledRule, DAY, date_time, moment, year_and_month};
 use super::{Frequency, Purpose, Skip};
 
-/// The most periods that are searched for one occurrence. A daily rule has half as many until the year 9999.
-const EMPTY_PERIODS_MAX: u32 = 6_000_000;
+/// The most cycles that are searched for one occurrence. A daily rule has half as many until the year 9999.
+const EMPTY_CYCLES_MAX: u32 = 6_000_000;
 
 /// A lazy iterator over a rule's local date-times, in ascending order.
 #[derive(Clone, Debug)]
 pub struct Expansion<'a> {
-    plan: Cow<'a, Plan>,
+    plan: Cow<'a, CompiledRule>,
     /// Candidates before this are not looked at.
     lower: i64,
     /// Occurrences before this are counted, but not returned.
@@ -32,20 +32,20 @@ pub struct Expansion<'a> {
     start_is_due: bool,
     /// How many occurrences the count still allows.
     left: Option<u64>,
-    /// How many more periods may be searched.
-    periods_left: u64,
-    /// The period to load next, counted from the start's.
-    next_period: i64,
-    period: Period,
+    /// How many more cycles may be searched.
+    cycles_left: u64,
+    /// The cycle to load next, counted from the start's.
+    next_cycle: i64,
+    cycle: Cycle,
     /// Occurrences that a skip moved into the month after their own.
     moved: VecDeque<i64>,
 }
 
-/// The candidates of one period: the product of its days and times.
+/// The candidates of one cycle: the product of its days and times.
 #[derive(Clone, Debug, Default)]
-struct Period {
+struct Cycle {
     days: Vec<i32>,
-    /// A period shorter than a day fixes the hour, and perhaps the minute and second. Otherwise the rule's lists apply.
+    /// A cycle shorter than a day fixes the hour, and perhaps the minute and second. Otherwise the rule's lists apply.
     hour: Option<u8>,
     minute: Option<u8>,
     second: Option<u8>,
@@ -55,21 +55,21 @@ struct Period {
     at: i64,
     /// The number of candidates.
     len: i64,
-    /// The start of the next period if a skip may move candidates there, and otherwise `i64::MAX`.
+    /// The start of the next cycle if a skip may move candidates there, and otherwise `i64::MAX`.
     end: i64,
 }
 
 impl<'a> Expansion<'a> {
-    pub(super) fn new(plan: Plan, purpose: Purpose) -> Self {
+    pub(super) fn new(plan: CompiledRule, purpose: Purpose) -> Self {
         Self::over(Cow::Owned(plan), purpose)
     }
 
     /// Like [`Self::new`], for a borrowed plan.
-    pub(crate) fn of(plan: &'a Plan, purpose: Purpose) -> Self {
+    pub(crate) fn of(plan: &'a CompiledRule, purpose: Purpose) -> Self {
         Self::over(Cow::Borrowed(plan), purpose)
     }
 
-    fn over(plan: Cow<'a, Plan>, purpose: Purpose) -> Self {
+    fn over(plan: Cow<'a, CompiledRule>, purpose: Purpose) -> Self {
         let starts_with_start = purpose == Purpose::Recurrence;
         Self {
             // The start is not repeated if it also matches the rule.
@@ -78,9 +78,9 @@ impl<'a> Expansion<'a> {
             limit: plan.limit,
             start_is_due: starts_with_start,
             left: plan.count,
-            periods_left: u64::MAX,
-            next_period: 0,
-            period: Period::default(),
+            cycles_left: u64::MAX,
+            next_cycle: 0,
+            cycle: Cycle::default(),
             moved: VecDeque::new(),
             plan,
         }
@@ -100,28 +100,28 @@ impl<'a> Expansion<'a> {
         } else if self.from > self.plan.start && self.plan.count.is_none() {
             self.start_is_due = false;
             self.lower = self.from;
-            // A skip may move a day into the period after its own.
-            self.next_period = (self.plan.period_at(self.lower) - 1).max(0);
+            // A skip may move a day into the cycle after its own.
+            self.next_cycle = (self.plan.cycle_at(self.lower) - 1).max(0);
         }
         self
     }
 
-    /// Limits the number of periods to search. [`gave_up`](Self::gave_up) reports whether the limit was reached.
-    pub(crate) fn searching(mut self, periods: u64) -> Self {
-        self.periods_left = periods;
+    /// Limits the number of cycles to search. [`gave_up`](Self::gave_up) reports whether the limit was reached.
+    pub(crate) fn searching(mut self, cycles: u64) -> Self {
+        self.cycles_left = cycles;
         self
     }
 
     pub(crate) fn gave_up(&self) -> bool {
-        self.periods_left == 0
+        self.cycles_left == 0
     }
 
-    /// How many more periods may be searched.
-    pub(crate) fn periods_left(&self) -> u64 {
-        self.periods_left
+    /// How many more cycles may be searched.
+    pub(crate) fn cycles_left(&self) -> u64 {
+        self.cycles_left
     }
 
-    /// The earlier of the current period's next candidate and the next moved one. A time that is in both comes once.
+    /// The earlier of the current cycle's next candidate and the next moved one. A time that is in both comes once.
     fn next_candidate(&mut self) -> Option<i64> {
         let mut empty = 0;
         loop {
@@ -131,7 +131,7 @@ impl<'a> Expansion<'a> {
                     if own == moved {
                         self.moved.pop_front();
                     }
-                    self.period.at += 1;
+                    self.cycle.at += 1;
                     return Some(own);
                 }
                 (Some(moved), _) => {
@@ -139,12 +139,12 @@ impl<'a> Expansion<'a> {
                     return Some(moved);
                 }
                 (None, Some(own)) => {
-                    self.period.at += 1;
+                    self.cycle.at += 1;
                     return Some(own);
                 }
                 (None, None) => {
                     empty += 1;
-                    if empty > EMPTY_PERIODS_MAX || !self.load() {
+                    if empty > EMPTY_CYCLES_MAX || !self.load() {
                         return None;
                     }
                 }
@@ -152,35 +152,35 @@ impl<'a> Expansion<'a> {
         }
     }
 
-    /// The current period's next candidate, without those that a skip moved out of it. Once only those are left, they go
-    /// to `moved`, and the next period is loaded so that both can be merged in order.
+    /// The current cycle's next candidate, without those that a skip moved out of it. Once only those are left, they go
+    /// to `moved`, and the next cycle is loaded so that both can be merged in order.
     ///
     /// For example, a monthly rule for the 1st and the 31st moves "April 31" to May 1, which May also has.
     fn peek(&mut self) -> Option<i64> {
-        let own = self.period.peek(&self.plan)?;
-        if own < self.period.end {
+        let own = self.cycle.peek(&self.plan)?;
+        if own < self.cycle.end {
             return Some(own);
         }
 
         if !self.moved.is_empty() {
             return None;
         }
-        let late = self.period.at..self.period.len;
-        self.moved = late.map(|at| self.period.candidate(&self.plan, at)).collect();
-        self.period.at = self.period.len;
+        let late = self.cycle.at..self.cycle.len;
+        self.moved = late.map(|at| self.cycle.candidate(&self.plan, at)).collect();
+        self.cycle.at = self.cycle.len;
         self.load();
-        self.period.peek(&self.plan).filter(|own| *own < self.period.end)
+        self.cycle.peek(&self.plan).filter(|own| *own < self.cycle.end)
     }
 
-    /// Loads the next period that may have candidates. Returns false if there is none before the limit.
+    /// Loads the next cycle that may have candidates. Returns false if there is none before the limit.
     fn load(&mut self) -> bool {
         let plan = &*self.plan;
-        if plan.is_empty || self.periods_left == 0 {
+        if plan.is_empty || self.cycles_left == 0 {
             return false;
         }
-        self.periods_left -= 1;
-        // The offset can't overflow: periods end at the limit, and an interval has its maximum.
-        let unit = plan.first_unit + self.next_period * plan.unit_step();
+        self.cycles_left -= 1;
+        // The offset can't overflow: cycles end at the limit, and an interval has its maximum.
+        let unit = plan.first_unit + self.next_cycle * plan.unit_step();
         let begins = match plan.frequency {
             Frequency::Yearly if unit > 9999 => return false,
             Frequency::Monthly if unit >= 10_000 * 12 => return false,
@@ -189,49 +189,49 @@ impl<'a> Expansion<'a> {
         if begins >= self.limit {
             return false;
         }
-        self.next_period += 1;
+        self.next_cycle += 1;
 
-        let period = &mut self.period;
-        period.days.clear();
-        period.picks.clear();
-        period.at = 0;
-        period.end = i64::MAX;
+        let cycle = &mut self.cycle;
+        cycle.days.clear();
+        cycle.picks.clear();
+        cycle.at = 0;
+        cycle.end = i64::MAX;
         match plan.frequency {
-            Frequency::Yearly => plan.dates.days_of_year(unit as i32, &mut period.days),
+            Frequency::Yearly => plan.dates.days_of_year(unit as i32, &mut cycle.days),
             Frequency::Monthly => {
                 let (year, month) = year_and_month(unit);
-                plan.dates.days_of_month(year, month, &mut period.days);
+                plan.dates.days_of_month(year, month, &mut cycle.days);
                 if plan.dates.skip == Skip::Forward {
-                    period.end = plan.unit_start(unit + 1);
+                    cycle.end = plan.unit_start(unit + 1);
                 }
             }
             Frequency::Weekly => {
                 let first = unit as i32;
-                period.days.extend((first..first + 7).filter(|day| plan.dates.has(*day)));
+                cycle.days.extend((first..first + 7).filter(|day| plan.dates.has(*day)));
             }
             Frequency::Daily => {
-                period.days.extend(Some(unit as i32).filter(|day| plan.dates.has(*day)));
+                cycle.days.extend(Some(unit as i32).filter(|day| plan.dates.has(*day)));
             }
             Frequency::Hourly | Frequency::Minutely | Frequency::Secondly => {
-                if let Some(later) = plan.period_to_skip_to(begins) {
-                    self.next_period = later;
-                    period.len = 0;
+                if let Some(later) = plan.cycle_to_skip_to(begins) {
+                    self.next_cycle = later;
+                    cycle.len = 0;
                     return true;
                 }
-                period.set_part_of_day(plan.frequency, begins);
+                cycle.set_part_of_day(plan.frequency, begins);
             }
         }
 
-        period.len = period.product(plan);
+        cycle.len = cycle.product(plan);
         if !plan.positions.is_empty() {
-            period.pick(&plan.positions);
+            cycle.pick(&plan.positions);
         }
-        period.at = period.first_from(plan, self.lower);
+        cycle.at = cycle.first_from(plan, self.lower);
         true
     }
 }
 
-impl Period {
+impl Cycle {
     /// Makes this the hour, minute or second that begins at a moment.
     fn set_part_of_day(&mut self, frequency: Frequency, begins: i64) {
         let second = begins.rem_euclid(DAY);
@@ -254,12 +254,12 @@ impl Period {
         self.len = self.picks.len() as i64;
     }
 
-    fn peek(&self, plan: &Plan) -> Option<i64> {
+    fn peek(&self, plan: &CompiledRule) -> Option<i64> {
         (self.at < self.len).then(|| self.candidate(plan, self.at))
     }
 
     /// The hours, minutes and seconds of the candidates.
-    fn times<'p>(&'p self, plan: &'p Plan) -> [&'p [u8]; 3] {
+    fn times<'p>(&'p self, plan: &'p CompiledRule) -> [&'p [u8]; 3] {
         let or =
             |one: &'p Option<u8>, all: &'p [u8]| one.as_ref().map_or(all, std::slice::from_ref);
         [
@@ -270,13 +270,13 @@ impl Period {
     }
 
     /// The number of candidates before `bySetPosition` applies.
-    fn product(&self, plan: &Plan) -> i64 {
+    fn product(&self, plan: &CompiledRule) -> i64 {
         let times: i64 = self.times(plan).iter().map(|values| values.len() as i64).product();
         times * self.days.len() as i64
     }
 
     /// The nth candidate. Its index is a mixed-radix number, whose digits select the day, hour, minute and second.
-    fn candidate(&self, plan: &Plan, nth: i64) -> i64 {
+    fn candidate(&self, plan: &CompiledRule, nth: i64) -> i64 {
         let mut place = if plan.positions.is_empty() { nth } else { self.picks[nth as usize] };
         let [hours, minutes, seconds] = self.times(plan);
         let mut digit = |values: &[u8]| {
@@ -291,7 +291,7 @@ impl Period {
     }
 
     /// The place of the first candidate that is not before a moment.
-    fn first_from(&self, plan: &Plan, moment: i64) -> i64 {
+    fn first_from(&self, plan: &CompiledRule, moment: i64) -> i64 {
         let (mut low, mut high) = (0, self.len);
         while low < high {
             let middle = (low + high) / 2;

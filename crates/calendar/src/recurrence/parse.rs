@@ -12,7 +12,7 @@ const INTERVAL_MAX: u64 = 1_000_000_000_000;
 const FOUND_CHARS_MAX: usize = 60;
 
 /// Reads the members of a RecurrenceRule or NDay object. `path` is its location for error messages.
-struct Reader<'a> {
+struct RuleParser<'a> {
     object: &'a Map<String, Value>,
     path: &'a str,
 }
@@ -21,7 +21,7 @@ pub(super) fn rule(value: &Value, path: &str) -> Result<Rule, RuleError> {
     let Value::Object(object) = value else {
         return Err(error(path, "a RecurrenceRule object", value));
     };
-    let reader = Reader { object, path };
+    let reader = RuleParser { object, path };
     reader.fixed("@type", "RecurrenceRule")?;
     reader.fixed("rscale", "gregorian")?;
 
@@ -56,7 +56,7 @@ pub(super) fn rule(value: &Value, path: &str) -> Result<Rule, RuleError> {
     Ok(rule)
 }
 
-impl Reader<'_> {
+impl RuleParser<'_> {
     /// A member's path.
     fn at(&self, name: &str) -> String {
         if self.path.is_empty() { name.to_owned() } else { format!("{}/{name}", self.path) }
@@ -171,7 +171,7 @@ impl Reader<'_> {
             let Value::Object(object) = item else {
                 return Err(error(&path, "an NDay object such as {\"day\": \"mo\"}", item));
             };
-            let reader = Reader { object, path: &path };
+            let reader = RuleParser { object, path: &path };
             reader.fixed("@type", "NDay")?;
             let weekday = reader
                 .word("day", WEEKDAYS)?

@@ -2,8 +2,8 @@
 //! fast to test.
 //!
 //! A *moment* is a local time as seconds since 1970, without any zone. A *unit* is one year, month, day and so on, by the
-//! rule's frequency, and a *period* is a unit that the interval selects. Frequencies are ordered from yearly to secondly,
-//! so `frequency <= Daily` means periods of a day or longer.
+//! rule's frequency, and a *cycle* is a unit that the interval selects. Frequencies are ordered from yearly to secondly,
+//! so `frequency <= Daily` means cycles of a day or longer.
 
 use jiff::civil::DateTime;
 use serde_json::json;
@@ -18,7 +18,7 @@ pub(super) const DAY: i64 = 86_400;
 
 /// A rule that is compiled for one start.
 #[derive(Clone, Debug)]
-pub(crate) struct Plan {
+pub(crate) struct CompiledRule {
     pub(super) frequency: Frequency,
     pub(super) interval: i64,
     /// The moment of the first occurrence.
@@ -40,7 +40,7 @@ pub(crate) struct Plan {
     pub(super) is_empty: bool,
 }
 
-impl Plan {
+impl CompiledRule {
     pub(crate) fn new(rule: &Rule, start: DateTime) -> Self {
         let moment = moment(start);
         let nanos = start.subsec_nanosecond();
@@ -112,7 +112,7 @@ impl Plan {
             self.limit.min(moment(last) + i64::from(self.nanos <= last.subsec_nanosecond()));
     }
 
-    /// Whether a period shorter than a day ever begins at a time that the rule allows. For example, a rule for every second
+    /// Whether a cycle shorter than a day ever begins at a time that the rule allows. For example, a rule for every second
     /// hour from 08:00 never matches `byHour: [9]`. The reachable times are congruent modulo the greatest common divisor
     /// of the interval and the units in a day.
     fn meets_times(&self) -> bool {
@@ -125,7 +125,7 @@ impl Plan {
         (0..DAY / unit).filter(|at| at % common == phase).any(|at| self.has_time(at * unit))
     }
 
-    /// Whether the period that begins at this second of the day matches the rule's hours, minutes and seconds.
+    /// Whether the cycle that begins at this second of the day matches the rule's hours, minutes and seconds.
     fn has_time(&self, second_of_day: i64) -> bool {
         let has = |values: &[u8], at: i64| values.binary_search(&(at as u8)).is_ok();
         has(&self.hours, second_of_day / 3600)
@@ -146,8 +146,8 @@ impl Plan {
         }
     }
 
-    /// The number of the last period that begins at or before a moment. The start's period is 0.
-    pub(super) fn period_at(&self, at: i64) -> i64 {
+    /// The number of the last cycle that begins at or before a moment. The start's cycle is 0.
+    pub(super) fn cycle_at(&self, at: i64) -> i64 {
         let unit = match self.frequency {
             Frequency::Yearly => {
                 let (year, ..) = civil(at.div_euclid(DAY) as i32);
@@ -163,14 +163,14 @@ impl Plan {
         (unit - self.first_unit).max(0) / self.unit_step()
     }
 
-    /// How far apart two periods are, in units.
+    /// How far apart two cycles are, in units.
     pub(super) fn unit_step(&self) -> i64 {
         if self.frequency == Frequency::Weekly { self.interval * 7 } else { self.interval }
     }
 
-    /// For periods shorter than a day: `None` if the one that begins at this moment matches, and otherwise the number of the
+    /// For cycles shorter than a day: `None` if the one that begins at this moment matches, and otherwise the number of the
     /// next one that may. An hourly rule for Mondays thus skips all of Tuesday in one step.
-    pub(super) fn period_to_skip_to(&self, begins: i64) -> Option<i64> {
+    pub(super) fn cycle_to_skip_to(&self, begins: i64) -> Option<i64> {
         let day = begins.div_euclid(DAY);
         let next_possible = if self.dates.has(day as i32) {
             day * DAY + self.time_after(begins.rem_euclid(DAY))?
@@ -181,7 +181,7 @@ impl Plan {
         Some((units + self.interval - 1).div_euclid(self.interval))
     }
 
-    /// For periods shorter than a day: `None` if the one at this second of the day matches, and otherwise the next second of
+    /// For cycles shorter than a day: `None` if the one at this second of the day matches, and otherwise the next second of
     /// the day at which one may.
     fn time_after(&self, second: i64) -> Option<i64> {
         let next = |values: &[u8], at: i64| {
@@ -278,7 +278,7 @@ impl Implied {
     }
 }
 
-/// The unit that contains the start, as [`Plan::first_unit`] counts it. `moment` is the start's.
+/// The unit that contains the start, as [`CompiledRule::first_unit`] counts it. `moment` is the start's.
 fn first_unit(rule: &Rule, start: DateTime, moment: i64) -> i64 {
     match rule.frequency {
         Frequency::Yearly => i64::from(start.year()),

@@ -95,7 +95,7 @@ fn onsets_of(rule: &Value, max: usize, periods: &mut u64) -> Option<Vec<DateTime
         let mut expansion =
             rule.occurrences_between(start, start, CUSTOM_END.max(start)).searching(*periods);
         onsets.extend(expansion.by_ref().take(max));
-        *periods = expansion.periods_left();
+        *periods = expansion.cycles_left();
     }
     if let Some(Value::Object(overrides)) = rule.get("recurrenceOverrides") {
         onsets.extend(overrides.keys().filter_map(|key| local_date_time(key)));

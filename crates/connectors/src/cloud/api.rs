@@ -67,8 +67,8 @@ impl Api {
 
     /// The URL of a path below the calendar.
     pub(super) fn url(&self, path: &str, query: &[(&str, &str)]) -> String {
-        let mark = if query.is_empty() { "" } else { "?" };
-        format!("{}{}{path}{mark}{}", self.origin, self.calendar, http::query(query))
+        let watermark = if query.is_empty() { "" } else { "?" };
+        format!("{}{}{path}{watermark}{}", self.origin, self.calendar, http::query(query))
     }
 
     /// `None` if the resource does not exist, or no longer does.

@@ -2,8 +2,8 @@
 //! updates its own users' copies, and is asked to mail the other guests.
 //!
 //! An *item* is one JSON object: an event, a series, or a changed occurrence, which has its series' `iCalUID`. This file converts
-//! between items and the common [`Fields`], and lists them. Fasti's *mark* is a set of extended properties that say which office
-//! wrote an item, and which fields it shortened. The mark's *seal* has digests of the written values.
+//! between items and the common [`Fields`], and lists them. Fasti's *watermark* is a set of extended properties that say which office
+//! wrote an item, and which fields it shortened. The watermark's *seal* has digests of the written values.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -24,14 +24,14 @@ use super::api::{Api, list, no_calendar, path_of, text};
 use super::event::{Event, Fields, Recurrence, object, tidy, zone};
 use super::meeting::{Meeting, Person};
 use super::{Item, ROOM_NOTE, Service, Stored, outlook_uid};
-use crate::copy_mark::CopyMark;
 use crate::remote::{
     ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, CreationId, INCREMENTAL_INTERVAL, Limits, Options,
     event_in,
 };
+use crate::watermark::Watermark;
 
-/// The extended properties with the [`CopyMark`]. They are shared, because private ones are specific to one calendar, and copies can move.
-const MARK: &str = "fastiCopy";
+/// The extended properties with the [`Watermark`]. They are shared, because private ones are specific to one calendar, and copies can move.
+const WATERMARK: &str = "fastiCopy";
 const PARTIAL: &str = "fastiPartial";
 /// This one is private, so that guests' copies do not inherit it.
 const SEAL: &str = "fastiSeal";
@@ -229,9 +229,9 @@ impl Service for Google {
         None
     }
 
-    fn mark(&self, body: &mut Object, mark: &CopyMark) {
-        let shared = json!({ MARK: mark.copy, PARTIAL: mark.partial });
-        for (scope, values) in [("shared", shared), ("private", json!({ SEAL: mark.seal }))] {
+    fn watermark(&self, body: &mut Object, watermark: &Watermark) {
+        let shared = json!({ WATERMARK: watermark.copy, PARTIAL: watermark.partial });
+        for (scope, values) in [("shared", shared), ("private", json!({ SEAL: watermark.seal }))] {
             let mut values = object(values);
             values.retain(|_, value| !value.is_null());
             if !values.is_empty() {
@@ -358,8 +358,8 @@ impl Google {
         let property = |scope: &str, name: &str| {
             main["extendedProperties"][scope][name].as_str().map(str::to_owned)
         };
-        stored.identity.mark = CopyMark {
-            copy: property("shared", MARK),
+        stored.identity.watermark = Watermark {
+            copy: property("shared", WATERMARK),
             partial: property("shared", PARTIAL),
             seal: property("private", SEAL),
             legacy_seal: None,

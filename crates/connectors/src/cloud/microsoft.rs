@@ -2,7 +2,7 @@
 //! `iCalUId` and `transactionId` is unique only briefly.
 //!
 //! This file converts between Graph's JSON and the common [`Fields`]. [`changes`] finds the changed events, and [`series`] reads
-//! a series' occurrences. An *item* is one JSON object: an event, a series, or a changed occurrence. Fasti's *mark* is a set of
+//! a series' occurrences. An *item* is one JSON object: an event, a series, or a changed occurrence. Fasti's *watermark* is a set of
 //! extended properties that say which office wrote an item, and its *seal* has digests of the written values.
 
 mod changes;
@@ -32,11 +32,11 @@ use super::event::{Fields, Recurrence, is_midnight, object, tidy, zone};
 use super::meeting::{Meeting, Person};
 use super::note::{self, NoteChange};
 use super::{Item, ROOM_NOTE, Service, Stored, outlook_uid, pattern, teams};
-use crate::copy_mark::CopyMark;
 use crate::remote::{
     ANSWERS_MAX, Changes, CreationId, INCREMENTAL_INTERVAL, Identity, LISTING_INTERVAL, Limits,
     Options,
 };
+use crate::watermark::Watermark;
 
 /// The extended property with Fasti's UID. Users' calendars store this name, so it can never change.
 const UID: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiUid";
@@ -44,8 +44,8 @@ const UID: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiUid";
 const REPLACES: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiReplaces";
 /// Holds a [`CreationId`], which tells Fasti's duplicates from users' copies.
 const CREATION: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCreation";
-/// These hold a [`CopyMark`].
-const MARK: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCopy";
+/// These hold a [`Watermark`].
+const WATERMARK: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCopy";
 const PARTIAL: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiPartial";
 const SEAL: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiSeal";
 const PROPERTIES: &str = "singleValueExtendedProperties";
@@ -317,8 +317,9 @@ impl Service for Microsoft {
         (new.len() != old.len()).then(|| object(json!({ "categories": new })))
     }
 
-    fn mark(&self, body: &mut Object, mark: &CopyMark) {
-        let values = [(MARK, &mark.copy), (PARTIAL, &mark.partial), (SEAL, &mark.seal)];
+    fn watermark(&self, body: &mut Object, watermark: &Watermark) {
+        let values =
+            [(WATERMARK, &watermark.copy), (PARTIAL, &watermark.partial), (SEAL, &watermark.seal)];
         add_properties(body, &values.map(|(id, value)| (id, value.as_deref())));
     }
 }
@@ -507,8 +508,8 @@ fn identity(event: &Value, global_id: &str, own_uid: String) -> Identity {
         },
     };
 
-    identity.mark = CopyMark {
-        copy: owned(MARK),
+    identity.watermark = Watermark {
+        copy: owned(WATERMARK),
         partial: owned(PARTIAL),
         seal: owned(SEAL),
         legacy_seal: None,
@@ -558,7 +559,8 @@ fn unknown_zone(event: &Value) -> Option<&str> {
 
 /// The `$expand` option for Fasti's extended properties.
 fn own_properties() -> String {
-    let tests = [UID, REPLACES, CREATION, MARK, PARTIAL, SEAL].map(|id| format!("id eq '{id}'"));
+    let tests =
+        [UID, REPLACES, CREATION, WATERMARK, PARTIAL, SEAL].map(|id| format!("id eq '{id}'"));
     format!("{PROPERTIES}($filter={})", tests.join(" or "))
 }
 

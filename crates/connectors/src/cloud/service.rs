@@ -1,7 +1,7 @@
 //! The interface that Microsoft 365 and Google each implement, and on which the shared connector builds.
 //!
 //! An *item* is one JSON object in the service: an event, a series, or one changed occurrence. [`Fields`] has an item's values
-//! in a common form, and [`Stored`] a whole event with its changed occurrences. A *mark* is Fasti's own properties in an item.
+//! in a common form, and [`Stored`] a whole event with its changed occurrences. A *watermark* is Fasti's own properties in an item.
 
 use std::time::Duration;
 
@@ -13,8 +13,8 @@ use serde_json::Value;
 use super::api::Api;
 use super::event::Fields;
 use super::stored::{Item, Stored};
-use crate::copy_mark::CopyMark;
 use crate::remote::{Changes, CreationId, Limits};
+use crate::watermark::Watermark;
 
 /// The operations in which Microsoft 365 and Google differ.
 pub(crate) trait Service: Send + Sync {
@@ -77,8 +77,8 @@ pub(crate) trait Service: Send + Sync {
         replaces: Option<&str>,
     ) -> Option<CreationId>;
 
-    /// Adds the mark to a new event's body, or to a patch.
-    fn mark(&self, body: &mut Object, mark: &CopyMark);
+    /// Adds the watermark to a new event's body, or to a patch.
+    fn watermark(&self, body: &mut Object, watermark: &Watermark);
 
     /// The patch that adds or removes an invitation's note that a guest cannot add a room. `None` if that is done or unsafe.
     fn room_note(&self, invitation: &Value, is_shown: bool) -> Option<Object>;

@@ -93,8 +93,8 @@ impl Stored {
 
     /// Takes an occurrence's seal if it is the latest. Seals sort by age.
     pub(super) fn note_seal(&mut self, seal: Option<&str>) {
-        if seal > self.identity.mark.seal.as_deref() {
-            self.identity.mark.seal = seal.map(str::to_owned);
+        if seal > self.identity.watermark.seal.as_deref() {
+            self.identity.watermark.seal = seal.map(str::to_owned);
         }
     }
 

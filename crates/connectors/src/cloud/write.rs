@@ -6,7 +6,7 @@
 //! 2. Create the series, or patch its differing fields with `If-Match`.
 //! 3. Patch or delete each differing occurrence.
 //!
-//! Each request carries Fasti's *mark* ([`CopyMark`]) where needed. The mark's *seal* identifies the write, so that no office
+//! Each request carries Fasti's [`Watermark`] where needed. The watermark's *seal* identifies the write, so that no office
 //! imports it as a user's edit. In this file, `there` is the service's version of an event, and `wanted` is Fasti's. The
 //! calendar's *owner* is a meeting's organizer or invitee, or `Shared` if the event has no guests.
 
@@ -21,8 +21,8 @@ use serde_json::{Value, json};
 
 use super::event::{self, Event, Fields};
 use super::{Cloud, Item, Service, Stored, note, remote_conflict};
-use crate::copy_mark::CopyMark;
 use crate::remote::{Resource, Write, Written, event_in};
+use crate::watermark::Watermark;
 
 impl<S: Service> Cloud<S> {
     /// Creates, updates or deletes an event, unless the service's version is not the expected one.
@@ -61,16 +61,16 @@ impl<S: Service> Cloud<S> {
             return Err(remote_conflict());
         }
 
-        // `None` if the stored mark needs no change.
-        let mark = stored
+        // `None` if the stored watermark needs no change.
+        let watermark = stored
             .as_ref()
-            .and_then(|old| write.mark.over(&old.identity.mark, write.uid, !is_done));
+            .and_then(|old| write.watermark.over(&old.identity.watermark, write.uid, !is_done));
         let stored = match (wanted, stored) {
-            (Some(wanted), Some(stored)) if !is_done || mark.is_some() => {
-                Some(self.overwrite(write, stored, &wanted, mark).await?)
+            (Some(wanted), Some(stored)) if !is_done || watermark.is_some() => {
+                Some(self.overwrite(write, stored, &wanted, watermark).await?)
             }
             (Some(wanted), None) => {
-                Some(self.create(write.uid, write.href, None, write.mark, &wanted).await?)
+                Some(self.create(write.uid, write.href, None, write.watermark, &wanted).await?)
             }
             (None, Some(stored)) if !is_done => {
                 self.service.api().delete(&stored.id, Some(&stored.etag)).await?;
@@ -91,24 +91,25 @@ impl<S: Service> Cloud<S> {
         self.with_uid(write.uid, |stored| is_free(stored) || is_source(stored)).await
     }
 
-    /// Updates an existing or deleted event, and gives it a new `mark` if there is one.
+    /// Updates an existing or deleted event, and gives it a new `watermark` if there is one.
     async fn overwrite(
         &self,
         write: Write<'_>,
         mut stored: Stored,
         wanted: &Event,
-        mark: Option<CopyMark>,
+        watermark: Option<Watermark>,
     ) -> Result<Stored, DeliveryError> {
         let mut patch = Object::new();
-        if let Some(mark) = mark {
-            if self.marks_series(&stored, wanted, &mark)? {
-                self.service.mark(&mut patch, &mark);
+        if let Some(watermark) = watermark {
+            if self.watermarks_series(&stored, wanted, &watermark)? {
+                self.service.watermark(&mut patch, &watermark);
             }
-            stored.identity.mark = mark;
+            stored.identity.watermark = watermark;
         }
 
         // Reviving a deleted copy must not renew the invitations that its owner canceled.
-        let revives_copy = S::CAN_RESTORE && stored.event.is_none() && write.mark.copy.is_some();
+        let revives_copy =
+            S::CAN_RESTORE && stored.event.is_none() && write.watermark.copy.is_some();
         if revives_copy && !event_in(write.text)?.contains_key("participants") {
             patch.insert("attendees".into(), json!([]));
         }
@@ -118,16 +119,16 @@ impl<S: Service> Cloud<S> {
         self.update(stored, wanted, patch).await
     }
 
-    /// Whether the mark goes on the event itself, and not only on changed occurrences. An update of a series can mail its
+    /// Whether the watermark goes on the event itself, and not only on changed occurrences. An update of a series can mail its
     /// attendees once for the series and once for each exception (Graph reference, "Update event").
-    fn marks_series(
+    fn watermarks_series(
         &self,
         stored: &Stored,
         wanted: &Event,
-        mark: &CopyMark,
+        watermark: &Watermark,
     ) -> Result<bool, EventError> {
         let Some(there) = &stored.event else { return Ok(true) };
-        let changes_series = mark.partial != stored.identity.mark.partial
+        let changes_series = watermark.partial != stored.identity.watermark.partial
             || !self.difference(Some(&there.main), &wanted.main)?.is_empty();
         // A deletion cannot carry a seal, so a series without attendees carries it instead.
         let deletes = self
@@ -144,19 +145,19 @@ impl<S: Service> Cloud<S> {
         uid: &str,
         previous: Option<&str>,
         replaces: Option<&str>,
-        mark: &CopyMark,
+        watermark: &Watermark,
         wanted: &Event,
     ) -> Result<Stored, DeliveryError> {
         let api = self.service.api();
         let mut body = self.service.body(&wanted.main)?;
         let creation = self.service.identify(&mut body, uid, previous, replaces);
-        self.service.mark(&mut body, mark);
+        self.service.watermark(&mut body, watermark);
         let created = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
 
         let mut stored = Stored::new(self.service.item(&created, None)?, uid);
         stored.identity.creation = creation;
         stored.identity.is_new = true;
-        stored.identity.mark.seal.clone_from(&mark.seal);
+        stored.identity.watermark.seal.clone_from(&watermark.seal);
         self.write_occurrences(stored, wanted).await
     }
 
@@ -240,12 +241,12 @@ impl<S: Service> Cloud<S> {
             // Another office may already rely on it, and would take its deletion for a cancellation.
             Some(mut unfinished) => {
                 let mut patch = Object::new();
-                self.service.mark(&mut patch, &old.identity.mark);
-                unfinished.identity.mark = old.identity.mark.clone();
+                self.service.watermark(&mut patch, &old.identity.watermark);
+                unfinished.identity.watermark = old.identity.watermark.clone();
                 Box::pin(self.update(unfinished, wanted, patch)).await?
             }
             None => {
-                self.create(&old.uid, Some(&old.id), Some(&old.id), &old.identity.mark, wanted)
+                self.create(&old.uid, Some(&old.id), Some(&old.id), &old.identity.watermark, wanted)
                     .await?
             }
         };
@@ -307,8 +308,8 @@ impl<S: Service> Cloud<S> {
         let now = match wanted.occurrence(id) {
             Some(wanted) => {
                 let mut body = self.difference(item.fields.as_ref(), &wanted)?;
-                let seal = stored.identity.mark.seal.clone();
-                self.service.mark(&mut body, &CopyMark { seal, ..CopyMark::default() });
+                let seal = stored.identity.watermark.seal.clone();
+                self.service.watermark(&mut body, &Watermark { seal, ..Watermark::default() });
                 let patched =
                     self.patch((&item.id, &item.etag), item.fields.as_ref(), &wanted, body).await?;
                 self.service.item(&patched, Some(&there.main))?.fields

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::Mirror;
-use crate::copy_mark::CopyMark;
 use crate::remote::{Remote, Write, Written, event_in};
+use crate::watermark::Watermark;
 
 /// The prefix of the test series' UIDs.
 pub(super) const UID_PREFIX: &str = "fasti-check-";
@@ -25,7 +25,7 @@ const POLL_PAUSE: Duration = Duration::from_millis(500);
 const LISTED: &str = "list events";
 
 /// Each step's description and result.
-type Steps = Vec<(String, Result<(), DeliveryError>)>;
+type CheckResults = Vec<(String, Result<(), DeliveryError>)>;
 
 struct Check<'a> {
     remote: &'a dyn Remote,
@@ -46,7 +46,7 @@ struct StoredItem {
 
 impl Mirror {
     /// Runs the steps up to the first that fails, and then deletes the series.
-    pub async fn check(&self) -> Steps {
+    pub async fn check(&self) -> CheckResults {
         if self.options.direction == Direction::Receive {
             return vec![(LISTED.to_owned(), self.remote.changes(None).await.map(drop))];
         }
@@ -60,7 +60,7 @@ impl Mirror {
         });
 
         let mut check = Check { remote: &*self.remote, uid, event, item: None, token: None };
-        let mut steps = Steps::new();
+        let mut steps = CheckResults::new();
         check.edit(first, &mut steps).await;
         if let Some(StoredItem { href, .. }) = check.item.clone() {
             note(
@@ -75,7 +75,7 @@ impl Mirror {
 
 impl Check<'_> {
     /// Creates the series, whose `first` day is given, and changes it. Returns `None` at the first failure.
-    async fn edit(&mut self, first: Date, steps: &mut Steps) -> Option<()> {
+    async fn edit(&mut self, first: Date, steps: &mut CheckResults) -> Option<()> {
         let listed = self.remote.changes(None).await.map(|changes| self.token = changes.token);
         note(steps, LISTED, listed)?;
         note(steps, "create a series, read it back and detect the change", self.write().await)?;
@@ -118,8 +118,8 @@ impl Check<'_> {
             href,
             etag,
             expected: None,
-            mark: &CopyMark::default(),
-            may_fold_mark: false,
+            watermark: &Watermark::default(),
+            may_fold_watermark: false,
             is_mailed: false,
             is_taken: &|_| false,
         };
@@ -182,7 +182,7 @@ fn at(day: Date, weeks: i32, hour: i8) -> String {
 }
 
 /// Records a step. Returns `None` if it failed.
-fn note(steps: &mut Steps, step: &str, outcome: Result<(), DeliveryError>) -> Option<()> {
+fn note(steps: &mut CheckResults, step: &str, outcome: Result<(), DeliveryError>) -> Option<()> {
     steps.push((step.to_owned(), outcome.clone()));
     outcome.ok()
 }

@@ -14,7 +14,7 @@ use crate::remote::{Identity, Resource};
 
 /// How a newly seen item relates to the event whose UID it carries.
 #[derive(PartialEq, Eq)]
-pub(super) enum Claim {
+pub(super) enum UidRelation {
     /// It is the event's item.
     Original,
     /// It is the event's item, and the one that this office has used is a duplicate.
@@ -28,7 +28,7 @@ pub(super) enum Claim {
 }
 
 /// Another item that carries the same UID.
-struct Rival {
+struct DuplicateItem {
     href: String,
     item: Resource,
 }
@@ -40,51 +40,53 @@ impl Mirror {
         uid: &str,
         href: &str,
         found: &Resource,
-    ) -> Result<Claim, DeliveryError> {
+    ) -> Result<UidRelation, DeliveryError> {
         let identity = &found.identity;
         // The UID that the item gets if it is a user's copy. Without one, its claim is not in doubt.
-        let Some(copy_uid) = &identity.uid_if_copied else { return Ok(Claim::Original) };
+        let Some(copy_uid) = &identity.uid_if_copied else { return Ok(UidRelation::Original) };
         if copy_uid == uid || self.has_event_at(href, uid) {
-            return Ok(Claim::Original);
+            return Ok(UidRelation::Original);
         }
 
         let rivals = self.rivals(uid, href).await?;
         // The href breaks ties, so that all offices agree.
-        let is_older = |rival: &Rival| {
+        let is_older = |rival: &DuplicateItem| {
             (rival.item.identity.created, rival.href.as_str()) < (identity.created, href)
         };
-        let is_in_use = |rival: &Rival| self.has_event_at(&rival.href, uid);
+        let is_in_use = |rival: &DuplicateItem| self.has_event_at(&rival.href, uid);
 
         // One request creates one item, so a second item with its creation ID is a user's copy.
-        let is_source = |rival: &Rival| {
+        let is_source = |rival: &DuplicateItem| {
             let has_same_creation = rival.item.identity.creation == identity.creation;
             has_same_creation && (is_older(rival) || is_in_use(rival))
         };
         if identity.creation.is_some() && rivals.iter().any(is_source) {
-            return Ok(Claim::Copy(copy_uid.clone()));
+            return Ok(UidRelation::Copy(copy_uid.clone()));
         }
         // Fasti created this series to replace one that still exists.
         if rivals.iter().any(|rival| identity.replaces.as_ref() == Some(&rival.href)) {
-            return Ok(Claim::Original);
+            return Ok(UidRelation::Original);
         }
 
         // Denver and Boston share the calendar, and both created the event at once. The newer item gives way.
         let rivals = self.without_copies(uid, rivals)?;
         let mut older = rivals.iter().filter(|rival| is_older(rival));
         if older.clone().any(|rival| is_duplicate(found, &rival.item)) {
-            return Ok(Claim::Duplicate);
+            return Ok(UidRelation::Duplicate);
         }
 
         // The deciding rival is the item that this office uses for the event, or else an older one.
         let in_use = rivals.iter().find(|rival| is_in_use(rival));
         Ok(match in_use.or_else(|| older.next()) {
-            None => Claim::Original,
+            None => UidRelation::Original,
             Some(rival) if !is_older(rival) && is_duplicate(&rival.item, found) => {
-                Claim::Supersedes
+                UidRelation::Supersedes
             }
             // An Outlook item's ETag is a hash of its content.
-            Some(rival) if rival.item.etag == found.etag => Claim::Ambiguous(rival.href.clone()),
-            Some(_) => Claim::Copy(copy_uid.clone()),
+            Some(rival) if rival.item.etag == found.etag => {
+                UidRelation::Ambiguous(rival.href.clone())
+            }
+            Some(_) => UidRelation::Copy(copy_uid.clone()),
         })
     }
 
@@ -106,13 +108,17 @@ impl Mirror {
     }
 
     /// The items other than `href` that carry this UID.
-    async fn rivals(&self, uid: &str, href: &str) -> Result<Vec<Rival>, DeliveryError> {
+    async fn rivals(&self, uid: &str, href: &str) -> Result<Vec<DuplicateItem>, DeliveryError> {
         let others = self.remote.others_with_uid(uid, href).await?;
-        Ok(others.into_iter().map(|(href, item)| Rival { href, item }).collect())
+        Ok(others.into_iter().map(|(href, item)| DuplicateItem { href, item }).collect())
     }
 
     /// Drops the users' copies that have become separate events.
-    fn without_copies(&self, uid: &str, rivals: Vec<Rival>) -> Result<Vec<Rival>, DeliveryError> {
+    fn without_copies(
+        &self,
+        uid: &str,
+        rivals: Vec<DuplicateItem>,
+    ) -> Result<Vec<DuplicateItem>, DeliveryError> {
         let mut kept = Vec::new();
         for rival in rivals {
             let established = self.established_uid(&rival.href, &rival.item.identity)?;

@@ -40,7 +40,7 @@ use tokio::sync::mpsc;
 
 use self::added_rooms::AddedRooms;
 use self::deletions::Deletions;
-use self::holds::Holds;
+use self::holds::HeldUids;
 use self::queue::Queue;
 use self::resume::SyncToken;
 use super::{KnownResource, Mirror, SyncRecord, guard, room, shorten};
@@ -99,7 +99,7 @@ pub struct Importer {
     phase: Phase,
     token: SyncToken,
     queue: Queue,
-    holds: Holds,
+    holds: HeldUids,
     deletions: Deletions,
     added_rooms: AddedRooms,
 }
@@ -118,7 +118,7 @@ impl Importer {
             phase: Phase::Unloaded,
             token: SyncToken::default(),
             queue: Queue::default(),
-            holds: Holds::default(),
+            holds: HeldUids::default(),
             deletions: Deletions::default(),
             added_rooms: AddedRooms::default(),
         }
@@ -194,7 +194,7 @@ impl Importer {
         if !held.is_empty() {
             self.deletions.load(&self.mirror, self.subscription.id)?;
         }
-        self.holds = Holds::of(held);
+        self.holds = HeldUids::of(held);
         self.phase = if stored.is_empty() { Phase::FirstSync } else { Phase::Following };
 
         // An entry from a delivery in the meantime is newer.

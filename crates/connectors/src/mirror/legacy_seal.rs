@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 
 use super::SyncRecord;
 use super::shorten::content;
-use crate::copy_mark::Partial;
 use crate::remote::event_in;
+use crate::watermark::Partial;
 
-/// With these lengths, the mark's line has 74 bytes, which servers do not fold.
+/// With these lengths, the watermark's line has 74 bytes, which servers do not fold.
 const ID_DIGITS: usize = 8;
 const DIGITS: usize = 12;
 /// The digest covers these texts and [`MEMBERS`].
@@ -32,11 +32,11 @@ const MEMBERS: [&str; 8] = [
 
 /// The source of an item's new version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum VersionWriter {
     User,
     /// This subscription, which did not store the write's record.
     Unconfirmed,
-    /// The office that the mark names.
+    /// The office that the watermark names.
     Writer,
 }
 
@@ -60,20 +60,20 @@ pub(super) fn source(
     subscription: SubscriptionId,
     record: &SyncRecord,
     last: &SyncRecord,
-) -> Source {
-    let Some(seal) = &record.legacy_seal else { return Source::User };
+) -> VersionWriter {
+    let Some(seal) = &record.legacy_seal else { return VersionWriter::User };
     // An unchanged seal proves nothing, because a user can return to the sealed values.
     if record.legacy_seal == last.legacy_seal {
-        return Source::User;
+        return VersionWriter::User;
     }
 
     let is_intact = with_values(seal, &record.text, record.partial.as_ref()) == record.legacy_seal;
     if !is_intact {
-        Source::User
+        VersionWriter::User
     } else if seal.starts_with(&write_id(subscription, Some(last))) {
-        Source::Unconfirmed
+        VersionWriter::Unconfirmed
     } else {
-        Source::Writer
+        VersionWriter::Writer
     }
 }
 
@@ -145,7 +145,12 @@ mod tests {
         let edited_again = version("3", "SUMMARY:Again", own.legacy_seal.clone());
         assert_eq!(
             [&first, &own, &other, &edited_again].map(|found| source(OWN, found, &edited)),
-            [Source::User, Source::Unconfirmed, Source::Writer, Source::User]
+            [
+                VersionWriter::User,
+                VersionWriter::Unconfirmed,
+                VersionWriter::Writer,
+                VersionWriter::User
+            ]
         );
     }
 

@@ -22,24 +22,24 @@ const SUBJECTS_MAX: usize = 10_000;
 
 /// Counts rounds: writes that follow an import of the same subject.
 #[derive(Default)]
-pub(super) struct Loops(BTreeMap<Subject, Rounds>);
+pub(super) struct Loops(BTreeMap<LoopKey, EchoCount>);
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Subject {
+pub(super) enum LoopKey {
     /// An event that both sides have had, by UID.
     Known(String),
     /// New events, by a hash of their title and start.
     New(String),
 }
 
-struct Rounds {
+struct EchoCount {
     count: u32,
     expires: Instant,
     /// Whether an import has followed the last write, so that the next write completes a round.
     was_imported: bool,
 }
 
-impl Subject {
+impl LoopKey {
     pub(super) fn of(uid: &str, event: Option<&Object>, is_known: bool) -> Self {
         match event {
             Some(event) if !is_known => {
@@ -55,21 +55,21 @@ impl Subject {
 }
 
 impl Loops {
-    pub(super) fn note_import(&mut self, subject: &Subject) {
+    pub(super) fn note_import(&mut self, subject: &LoopKey) {
         if let Some(rounds) = self.0.get_mut(subject) {
             rounds.was_imported = true;
         }
     }
 
     /// Call before each write. Fails for [`PAUSE`] once a subject has reached its limit of rounds within [`WINDOW`].
-    pub(super) fn check(&mut self, subject: Subject, now: Instant) -> Result<(), CalendarError> {
+    pub(super) fn check(&mut self, subject: LoopKey, now: Instant) -> Result<(), CalendarError> {
         self.0.retain(|_, rounds| rounds.expires > now);
         if self.0.len() >= SUBJECTS_MAX && !self.0.contains_key(&subject) {
             return Ok(());
         }
 
         let limit = subject.limit();
-        let rounds = self.0.entry(subject).or_insert(Rounds {
+        let rounds = self.0.entry(subject).or_insert(EchoCount {
             count: 0,
             expires: now + WINDOW,
             was_imported: false,
@@ -95,7 +95,7 @@ mod tests {
             let (mut loops, start) = (Loops::default(), Instant::now());
             (0..100).find(|round| {
                 let uid = if is_known { "same".to_owned() } else { round.to_string() };
-                let subject = Subject::of(&uid, Some(&event), is_known);
+                let subject = LoopKey::of(&uid, Some(&event), is_known);
                 if is_imported {
                     loops.note_import(&subject);
                 }

@@ -1,14 +1,14 @@
 //! Tracks the fields that a remote item has only in part, because its server limits them or Fasti hides them.
 //!
-//! For example, Outlook keeps 255 characters of a title, and a private event may appear as a *placeholder* that says only
+//! For example, Outlook keeps 255 characters of a title, and a private event may appear as a *stand-in* that says only
 //! "Busy". Importing those values would destroy the full ones.
 //!
-//! A write notes the partial fields in the item's *mark* (Fasti's own properties in it), and in its *sync record*.
+//! A write notes the partial fields in the item's *watermark* (Fasti's own properties in it), and in its *sync record*.
 //! An import passes them to the core, which keeps the full values.
 //!
 //! A server may cut a text without warning, so a write has three steps: [`Mirror::outgoing`] applies the known limits,
-//! [`Mirror::plan_partial`] predicts the mark, and [`Mirror::confirm_partial`] corrects it from the stored result. An import
-//! calls [`Mirror::observe_partial`]. The mark also says if the location is a booked room that Fasti filled in.
+//! [`Mirror::plan_partial`] predicts the watermark, and [`Mirror::confirm_partial`] corrects it from the stored result. An import
+//! calls [`Mirror::observe_partial`]. The watermark also says if the location is a booked room that Fasti filled in.
 
 use std::collections::BTreeSet;
 
@@ -21,8 +21,8 @@ use fasti_core::scheduling::is_redacted;
 
 use super::shorten::{content, cut_at_limit, cut_fields, shorten};
 use super::{Mirror, SyncRecord, for_calendars, legacy_seal};
-use crate::copy_mark::{CopyMark, Partial};
 use crate::remote::{Limits, Resource, Write, Written, event_in};
+use crate::watermark::{Partial, Watermark};
 
 /// The name by which released log filters select this module.
 const LOG_TARGET: &str = "fasti_delivery::mirror::partial";
@@ -40,7 +40,7 @@ pub(super) struct Outgoing {
 pub(super) struct PartialPlan {
     /// These are partial whatever the server does.
     certain: BTreeSet<CopyField>,
-    /// The record for the item's mark. It also has the fields that the server cut last time.
+    /// The record for the item's watermark. It also has the fields that the server cut last time.
     pub(super) marked: Option<Partial>,
 }
 
@@ -70,7 +70,7 @@ impl Mirror {
             return false;
         }
         let reader = Reader::office(&*self.disk);
-        // If the event cannot be read, assuming a placeholder protects its details.
+        // If the event cannot be read, assuming a stand-in protects its details.
         let Ok(here) = reader.event(uid) else { return true };
         let Some(here) = here else { return false };
 
@@ -84,7 +84,7 @@ impl Mirror {
     }
 
     /// Whether the item shows "Busy" in place of an event's details.
-    pub(super) fn is_placeholder(&self, uid: &str, record: &SyncRecord) -> bool {
+    pub(super) fn is_stand_in(&self, uid: &str, record: &SyncRecord) -> bool {
         self.partial_of(uid, record).is_some_and(|own| own.fields.contains(&CopyField::Details))
     }
 
@@ -147,7 +147,7 @@ impl Mirror {
             && last.is_none_or(|last| values_in(&last.text) != current);
     }
 
-    /// The partial fields of an item whose mark names none, which an app or the server may have dropped.
+    /// The partial fields of an item whose watermark names none, which an app or the server may have dropped.
     fn infer_partial(
         &self,
         uid: &str,
@@ -160,10 +160,10 @@ impl Mirror {
             return Some(found);
         }
 
-        // The item looks like a placeholder.
+        // The item looks like a stand-in.
         match last {
-            // Fasti would have marked a placeholder, so a user has chosen this title.
-            Some(last) if !self.is_placeholder(uid, last) => Some(Partial::default()),
+            // Fasti would have marked a stand-in, so a user has chosen this title.
+            Some(last) if !self.is_stand_in(uid, last) => Some(Partial::default()),
             None if record.origin != Some(Provenance::Copy) => None,
             _ => Some(found),
         }
@@ -196,7 +196,7 @@ impl Mirror {
             likely = &earlier.fields & &cut_fields(&stored, &sent);
         }
 
-        // A private copy always says whether it is a placeholder.
+        // A private copy always says whether it is a stand-in.
         let is_private_copy = Privacy::of(&sent) != Privacy::Public
             && last.is_none_or(|last| last.origin == Some(Provenance::Copy));
         let is_needed = !certain.is_empty() || is_marked || is_private_copy || is_redacted(&sent);
@@ -206,7 +206,7 @@ impl Mirror {
     }
 
     /// Compares a write's `stored` result with its text, and returns the fields that are actually partial.
-    /// Corrects the item's mark if the plan was wrong.
+    /// Corrects the item's watermark if the plan was wrong.
     pub(super) async fn confirm_partial(
         &self,
         write: Write<'_>,
@@ -227,28 +227,28 @@ impl Mirror {
         }
         let actual = Some(partial(fields, &item).with_room_of(marked.as_ref()));
         if actual != marked {
-            self.correct_mark(write, href, stored, actual.as_ref()).await;
+            self.correct_watermark(write, href, stored, actual.as_ref()).await;
         }
         actual
     }
 
-    /// Repeats a write with a mark that names the `actual` partial fields, and updates `stored`.
-    async fn correct_mark(
+    /// Repeats a write with a watermark that names the `actual` partial fields, and updates `stored`.
+    async fn correct_watermark(
         &self,
         write: Write<'_>,
         href: &str,
         stored: &mut Resource,
         actual: Option<&Partial>,
     ) {
-        let partial = CopyMark::new(write.uid, None, actual).partial;
-        let old_seal = write.mark.legacy_seal.as_ref();
+        let partial = Watermark::new(write.uid, None, actual).partial;
+        let old_seal = write.watermark.legacy_seal.as_ref();
         let legacy_seal =
             old_seal.and_then(|seal| legacy_seal::with_values(seal, write.text, actual));
         let again = Write {
             href: Some(href),
             etag: Some(&stored.etag),
             expected: Some((&stored.text, &stored.owner)),
-            mark: &CopyMark { partial, legacy_seal, ..write.mark.clone() },
+            watermark: &Watermark { partial, legacy_seal, ..write.watermark.clone() },
             ..write
         };
 
@@ -276,7 +276,7 @@ fn has_same_value(field: CopyField, sent: &Object, stored: &Object) -> bool {
 /// The locations of an item's two versions that Fasti wrote as the booked room.
 fn booked_rooms(record: &SyncRecord, last: Option<&SyncRecord>) -> Vec<String> {
     let mut rooms = Vec::from_iter(last.and_then(booked_room));
-    // Under an unchanged mark, a user has typed the name over another location.
+    // Under an unchanged watermark, a user has typed the name over another location.
     let is_written = last.is_none_or(|last| last.partial != record.partial);
     if is_written {
         rooms.extend(booked_room(record));
@@ -284,7 +284,7 @@ fn booked_rooms(record: &SyncRecord, last: Option<&SyncRecord>) -> Vec<String> {
     rooms
 }
 
-/// The item's first location, if its mark identifies it as the booked room.
+/// The item's first location, if its watermark identifies it as the booked room.
 fn booked_room(record: &SyncRecord) -> Option<String> {
     let marked = record.partial.as_ref().filter(|marked| marked.has_room())?;
     let item = event_in(&record.text).ok()?;

@@ -26,8 +26,8 @@ use serde::{Deserialize, Serialize};
 
 use super::guard::{self, Trail};
 use super::seal::SeenSeal;
-use crate::copy_mark::Partial;
 use crate::remote::{CreationId, event_in, is_same};
+use crate::watermark::Partial;
 
 /// The last state of an event that this node and the calendar both had.
 pub(super) struct LastSync {

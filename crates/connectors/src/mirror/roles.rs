@@ -4,7 +4,7 @@
 //! in it is unknown. A [`SyncRecord`] describes the copy as it was at its last sync, and has no ETag once the copy is deleted.
 //!
 //! A delivery asks these questions before it writes. If the answer is no, [`Mirror::note_forbidden_write`] warns the operator
-//! where that matters. A *held* deletion awaits an operator's decision. A *placeholder* shows "Busy" in place of a private
+//! where that matters. A *held* deletion awaits an operator's decision. A *stand-in* shows "Busy" in place of a private
 //! event's details.
 
 use std::collections::BTreeSet;
@@ -104,7 +104,7 @@ impl Mirror {
         }
         let is_private =
             event_in(&record.text).is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public);
-        is_private && !self.is_placeholder(uid, record)
+        is_private && !self.is_stand_in(uid, record)
     }
 
     /// Whether an item may be another office's, with details that this office does not have.

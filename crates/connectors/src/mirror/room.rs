@@ -9,10 +9,10 @@ use fasti_core::scheduling::remove_room_labels;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-const MARK: &str = "[Room taken";
+const LABEL_START: &str = "[Room taken";
 
 /// Such as `[Room taken: free 2030-05-06 10:00] Budget`, on the event's clock.
-pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
+pub(super) fn label(event: &mut Object, taken: &RoomTaken) {
     let schedule = Schedule::of(event);
     let zone =
         [schedule.time_zone(), schedule.booking_zone()].into_iter().flatten().find_map(Zone::iana);
@@ -34,7 +34,7 @@ pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
     let mut plain = event.clone();
     remove_room_labels(&mut plain);
     let title = plain.get("title").and_then(Value::as_str).unwrap_or_default();
-    let marked = format!("{MARK}{when}{}] {title}", free.unwrap_or_default());
+    let marked = format!("{LABEL_START}{when}{}] {title}", free.unwrap_or_default());
     event.insert("title".into(), json!(marked.trim_end()));
 }
 

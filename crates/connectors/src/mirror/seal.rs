@@ -39,7 +39,7 @@ type Name = [u8; 3];
 /// The start of the hash of a value.
 type Digest = [u8; 4];
 /// The start of a log entry's hash.
-type Head = [u8; 16];
+type EntryPrefix = [u8; 16];
 
 /// The seal on an item, as its sync record keeps it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ pub(super) struct Seal {
     pub(super) subscription: Digest,
     /// Identifies the delivered version, and the item's version that it replaced.
     pub(super) write: Digest,
-    pub(super) heads: Vec<Head>,
+    pub(super) heads: Vec<EntryPrefix>,
     /// The written value of each part. Absent parts are left out.
     pub(super) parts: BTreeMap<Name, Digest>,
 }
@@ -156,7 +156,8 @@ impl Seal {
         let (subscription, rest) = rest.split_first_chunk()?;
         let (write, rest) = rest.split_first_chunk()?;
         let (count, rest) = rest.split_first()?;
-        let (heads, rest) = rest.split_at_checked(usize::from(*count) * size_of::<Head>())?;
+        let (heads, rest) =
+            rest.split_at_checked(usize::from(*count) * size_of::<EntryPrefix>())?;
         let parts = rest.chunks_exact(size_of::<Name>() + size_of::<Digest>());
         let parts =
             parts.filter_map(|part| Some((*part.first_chunk()?, *part.last_chunk()?))).collect();
@@ -183,7 +184,7 @@ fn members(part: &str) -> Vec<String> {
     }
 }
 
-/// Whether the server may have cut this part. The item's mark then tells whether a user edited it.
+/// Whether the server may have cut this part. The item's watermark then tells whether a user edited it.
 fn is_shortened(part: &str, observed: &Observation) -> bool {
     observed.partial.contains(&match part {
         "title" => CopyField::Title,

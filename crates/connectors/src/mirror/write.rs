@@ -1,8 +1,8 @@
 //! Writes an event to a remote calendar, once its delivery has found that a write is needed.
 //!
 //! An *item* is an event as the server stores it, and its *href* is the server's name for it. A [`SyncRecord`] describes the item
-//! at its last sync, and each write is conditional on that version. The write adds a *mark*: Fasti's own properties, which
-//! name the writing office and the *partial* fields, whose values are shortened or hidden. The mark's *seal* has digests of
+//! at its last sync, and each write is conditional on that version. The write adds a *watermark*: Fasti's own properties, which
+//! name the writing office and the *partial* fields, whose values are shortened or hidden. The watermark's *seal* has digests of
 //! the written values, so that no office imports them as a user's edit.
 
 use fasti_core::command::{CopyOwner, Provenance};
@@ -12,13 +12,13 @@ use fasti_outbound::digest::hashed;
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::outcome::Confirmation;
 
-use super::loops::Subject;
+use super::loops::LoopKey;
 use super::partial::Outgoing;
 use super::record::{SyncRecord, blanked};
 use super::unconfirmed::{self, FailedWrite};
 use super::{Mirror, confirmed, legacy_seal, lock, skipped};
-use crate::copy_mark::{CopyMark, FOLDING_LEVEL, Partial};
 use crate::remote::{Resource, Write, Written};
+use crate::watermark::{FOLDING_LEVEL, Partial, Watermark};
 
 impl Mirror {
     /// Writes the event over the item that `before` describes. In a send-only calendar, it also overwrites a remote edit.
@@ -30,7 +30,7 @@ impl Mirror {
     ) -> Result<Confirmation, DeliveryError> {
         let delivery = &attempt.delivery;
         let uid = &delivery.uid;
-        let subject = Subject::of(uid, Some(&delivery.event), before.is_some());
+        let subject = LoopKey::of(uid, Some(&delivery.event), before.is_some());
         lock(&self.loops).check(subject, tokio::time::Instant::now())?;
 
         match self.write_once(attempt, outgoing, before.clone()).await {
@@ -82,8 +82,8 @@ impl Mirror {
         let href = before.as_ref().map(|before| before.href.as_str());
         let etag = before.as_ref().and_then(|before| before.etag.as_deref());
         let plan = self.plan_partial(uid, outgoing, before.as_ref());
-        let mark = self.new_mark(attempt, text, before.as_ref(), plan.marked.as_ref());
-        let may_fold_mark =
+        let watermark = self.new_watermark(attempt, text, before.as_ref(), plan.marked.as_ref());
+        let may_fold_watermark =
             Reader::office(&*self.disk).level().is_ok_and(|level| level >= FOLDING_LEVEL);
         let write = Write {
             uid,
@@ -91,8 +91,8 @@ impl Mirror {
             href,
             etag,
             expected: before.as_ref().map(|before| (before.text.as_str(), &before.owner)),
-            mark: &mark,
-            may_fold_mark,
+            watermark: &watermark,
+            may_fold_watermark,
             is_mailed: attempt.delivery.is_mailed,
             is_taken: &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid),
         };
@@ -132,23 +132,25 @@ impl Mirror {
         })
     }
 
-    /// The mark that tells other offices who wrote the item, and with which values. An item is Fasti's copy if Fasti created it.
-    fn new_mark(
+    /// The watermark that tells other offices who wrote the item, and with which values. An item is Fasti's copy if Fasti created it.
+    fn new_watermark(
         &self,
         attempt: &Attempt,
         text: &str,
         before: Option<&SyncRecord>,
         partial: Option<&Partial>,
-    ) -> CopyMark {
+    ) -> Watermark {
         let is_copy = before.is_none_or(|before| before.origin == Some(Provenance::Copy));
         let (_, office) = attempt.delivery.source;
 
-        let mut mark = CopyMark::new(&attempt.delivery.uid, is_copy.then_some(office), partial);
-        mark.seal = self.new_seal(attempt, text, before);
+        let mut watermark =
+            Watermark::new(&attempt.delivery.uid, is_copy.then_some(office), partial);
+        watermark.seal = self.new_seal(attempt, text, before);
         if is_copy {
-            mark.legacy_seal = legacy_seal::new(attempt.subscription.id, before, text, partial);
+            watermark.legacy_seal =
+                legacy_seal::new(attempt.subscription.id, before, text, partial);
         }
-        mark
+        watermark
     }
 
     /// Remembers a write that may still take effect, so that its result is not imported as a user's edit.

@@ -2,7 +2,7 @@
 //! carries a connector's facts.
 //!
 //! The released [`ImportEdit`] cannot get a field for the later [`Observation`]. So an observation travels as members of the
-//! event itself, called *marks*, which the two conversions here add and remove.
+//! event itself, called *extras*, which the two conversions here add and remove.
 
 use fasti_base::error::Object;
 pub use fasti_events::scheduling::*;
@@ -50,32 +50,32 @@ impl From<ImportCopy> for ImportEdit {
 
 impl From<ImportEdit> for ImportCopy {
     fn from(mut edit: ImportEdit) -> Self {
-        // The marks are removed from both versions. Those of the earlier one count, if there is one.
-        let mut marks = Object::new();
+        // The extras are removed from both versions. Those of the earlier one count, if there is one.
+        let mut extras = Object::new();
         if let Some(event) = &mut edit.event {
-            marks = take_marks(event);
+            extras = take_extras(event);
         }
         if let Some((before, _)) = &mut edit.before {
-            marks = take_marks(before);
+            extras = take_extras(before);
         }
 
-        let whole = from_value(marks.get(OBSERVED).cloned().unwrap_or_default());
-        let observed = whole.unwrap_or_else(|_| from_separate_marks(&marks, &edit));
+        let whole = from_value(extras.get(OBSERVED).cloned().unwrap_or_default());
+        let observed = whole.unwrap_or_else(|_| from_separate_extras(&extras, &edit));
         Self { edit, observed }
     }
 }
 
 /// Removes the members that carry a connector's facts from an event.
-fn take_marks(event: &mut Object) -> Object {
+fn take_extras(event: &mut Object) -> Object {
     let names = [ONLY_A_COPY, UNVERIFIED, REDELIVER, KEEPS_RESPONSES, UNWRITTEN_SINCE, OBSERVED];
     names.into_iter().filter_map(|name| event.shift_remove_entry(name)).collect()
 }
 
 /// The observation of a connector written for an earlier release, which passes each fact in a member of its own.
-fn from_separate_marks(marks: &Object, edit: &ImportEdit) -> Observation {
-    let mark = |name: &str| marks.get(name).cloned().unwrap_or_default();
-    let facts: Option<CopyFacts> = from_value(mark(ONLY_A_COPY)).ok();
-    let source = unverified_sources(marks).next().cloned();
+fn from_separate_extras(extras: &Object, edit: &ImportEdit) -> Observation {
+    let extra = |name: &str| extras.get(name).cloned().unwrap_or_default();
+    let facts: Option<CopyFacts> = from_value(extra(ONLY_A_COPY)).ok();
+    let source = unverified_sources(extras).next().cloned();
     let provenance = match &facts {
         None => Some(Provenance::Original),
         Some(facts) if facts.is_from_fasti => Some(Provenance::Copy),
@@ -85,15 +85,15 @@ fn from_separate_marks(marks: &Object, edit: &ImportEdit) -> Observation {
     Observation {
         has_organizer: source.is_some(),
         calendar: source.or_else(|| facts.is_some().then(String::new)),
-        scheduling: match marks.contains_key(KEEPS_RESPONSES) {
+        scheduling: match extras.contains_key(KEEPS_RESPONSES) {
             true => Scheduling::Server,
             false => Scheduling::Service,
         },
         provenance,
         has_rival: facts.as_ref().is_some_and(|facts| facts.has_rival),
         writer: facts.and_then(|facts| facts.writer),
-        needs_delivery: marks.contains_key(REDELIVER),
-        unwritten_since: from_value(mark(UNWRITTEN_SINCE)).unwrap_or_default(),
+        needs_delivery: extras.contains_key(REDELIVER),
+        unwritten_since: from_value(extra(UNWRITTEN_SINCE)).unwrap_or_default(),
         became_organizer: edit.before.as_ref().is_some_and(|(before, _)| {
             super::domain::is_external_meeting(before) && !before.contains_key("replyTo")
         }),

@@ -120,14 +120,14 @@ impl Created {
 /// Earlier uses of a key.
 pub(crate) struct Lookup {
     /// The record of the request with the same body. `None` if there was no such request.
-    pub(crate) result: Option<Record>,
+    pub(crate) result: Option<CompletedRequest>,
     /// Whether the key was used with a different body.
     pub(crate) reused: bool,
 }
 
 /// One completed request.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Record {
+pub(crate) struct CompletedRequest {
     /// Unix milliseconds.
     time: i64,
     pub(crate) created: Created,
@@ -161,7 +161,7 @@ pub(crate) fn record(
     created: Created,
     outcomes: Vec<FieldOutcome>,
 ) {
-    let row = serde_json::to_vec(&Record { time, created, outcomes }).unwrap_or_default();
+    let row = serde_json::to_vec(&CompletedRequest { time, created, outcomes }).unwrap_or_default();
     pages.put(Table::Meta, &by_key(key), row);
     pages.put(Table::Meta, &by_time(time, key), Vec::new());
 }
@@ -210,7 +210,7 @@ pub(crate) fn expire(pages: &mut Pages, now: Now) -> Instant {
     now.monotonic.after(if may_have_more { 0 } else { EXPIRE_EVERY })
 }
 
-fn read(pages: &Pages, key: &IdempotencyKey) -> Option<Record> {
+fn read(pages: &Pages, key: &IdempotencyKey) -> Option<CompletedRequest> {
     let row = pages.read(Table::Meta, &by_key(key))?;
     pages.sound(Table::Meta, serde_json::from_slice(&row).ok())
 }

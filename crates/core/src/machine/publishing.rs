@@ -1,7 +1,7 @@
 //! Applies a published policy, and has it sent again to a system whose own record of it is then wrong.
 //!
 //! A *publication* states a policy's values. A *write-back* is a publication from a subscribed system, the *sender*, which has
-//! edited a policy that it received. It returns that delivery's `base`, a [`Token`] for the version that the sender edited.
+//! edited a policy that it received. It returns that delivery's `base`, a [`DeliveryToken`] for the version that the sender edited.
 //!
 //! A write-back may not take effect as the sender expects. For example, the sender moves a policy's start to March 5, but
 //! Boston's later edit to March 9 wins. Nothing changes here, so no delivery would follow, and the sender would keep March 5.
@@ -14,7 +14,7 @@ use fasti_policy::PolicyEvent;
 
 use super::loops::{Loops, WINDOW};
 use crate::model::systems::SubscriptionId;
-use crate::outbox::bases::{StoredBases, Token};
+use crate::outbox::bases::{DeliveryToken, StoredBases};
 use crate::outbox::{Outbox, write_backs};
 use crate::state::rules::{history, meetings};
 use crate::write::handlers::publications::timed;
@@ -46,7 +46,7 @@ impl Publisher<'_> {
         request: &PolicyEvent,
     ) -> Result<Written, CommandError> {
         if let Some(base) = request.base() {
-            return self.write_back(tx, now, request, Token::parse(base, &request.uid())?);
+            return self.write_back(tx, now, request, DeliveryToken::parse(base, &request.uid())?);
         }
 
         let first_new = tx.log().graph().len();
@@ -67,7 +67,7 @@ impl Publisher<'_> {
         tx: &mut Transaction<'_>,
         now: Now,
         request: &PolicyEvent,
-        token: Token,
+        token: DeliveryToken,
     ) -> Result<Written, CommandError> {
         let uid = request.uid();
         let sender = token.subscription;
@@ -113,7 +113,7 @@ impl Publisher<'_> {
         &mut self,
         tx: &mut Transaction<'_>,
         request: &PolicyEvent,
-        token: Token,
+        token: DeliveryToken,
     ) -> Result<Applied, CommandError> {
         let uid = request.uid();
         let first_new = tx.log().graph().len();

@@ -87,7 +87,7 @@ pub(crate) struct SourceEntry {
 }
 
 /// Empty until a reader needs it.
-type Slot = OnceLock<Box<dyn TextCache>>;
+type CacheCell = OnceLock<Box<dyn TextCache>>;
 
 /// The caches that a plan brings to its reader.
 #[derive(Clone, Debug)]
@@ -98,8 +98,8 @@ pub(crate) struct Caches {
 
 /// The slots that the engine shares with its plans.
 pub(crate) struct CacheSlots {
-    pub(crate) list: Slot,
-    pub(crate) schedule: Slot,
+    pub(crate) list: CacheCell,
+    pub(crate) schedule: CacheCell,
     /// The statements about membership and settings, which every reader replays.
     pub(crate) statements: OnceLock<SharedBodies>,
     /// The length of the log when they were made. A report on fewer entries cannot use them.
@@ -108,7 +108,12 @@ pub(crate) struct CacheSlots {
 
 impl CacheSlots {
     pub(crate) fn new(since: Index) -> Self {
-        Self { list: Slot::new(), schedule: Slot::new(), statements: OnceLock::new(), since }
+        Self {
+            list: CacheCell::new(),
+            schedule: CacheCell::new(),
+            statements: OnceLock::new(),
+            since,
+        }
     }
 }
 

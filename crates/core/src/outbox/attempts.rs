@@ -18,7 +18,7 @@ use fasti_replication::log::graph::Index;
 use super::current::Current;
 use super::desired::desired;
 use super::mailer::{self, Mailers, Turn};
-use super::origin::{self, Origin};
+use super::origin::{self, CopyOrigin};
 use super::plan::plan;
 use super::queue::{Flight, Queue};
 use super::row::Row;
@@ -179,7 +179,7 @@ impl Outbox {
     /// may be the original.
     fn survives_expiry(&self, subscription: &Subscription, uid: &str) -> bool {
         subscription.target.is_mail()
-            || origin::of(&self.pages, subscription.id, uid) == Some(Origin::Original)
+            || origin::of(&self.pages, subscription.id, uid) == Some(CopyOrigin::Original)
     }
 }
 

@@ -1,13 +1,13 @@
 //! The bases of deliveries, which systems return with their write-backs.
 //!
 //! A *write-back* is a policy's record that a system edited and publishes here. Its *base* is the record that the system had
-//! before, so the difference shows which fields it changed. Each delivery carries a [`Token`] that names its base.
+//! before, so the difference shows which fields it changed. Each delivery carries a [`DeliveryToken`] that names its base.
 //!
 //! A system can write back several times after one delivery. For example, it changes the title, and later the end date. The
 //! second write-back is compared with the *latest* record, the system's record after the first, so only the date counts as edited.
 //!
-//! [`issue`] makes the token and its row before a delivery is sent. When the token returns, [`Token::parse`] checks it,
-//! [`Token::load`] reads the records, and [`Token::store_latest`] stores the system's new one.
+//! [`issue`] makes the token and its row before a delivery is sent. When the token returns, [`DeliveryToken::parse`] checks it,
+//! [`DeliveryToken::load`] reads the records, and [`DeliveryToken::store_latest`] stores the system's new one.
 //!
 //! A [`Base`] has a digest of each field of a record. Its `schedule` and `listed` describe the policy's amendments. Serde skips those
 //! two, so they are stored apart, and a row of release 0.3.0 has neither.
@@ -44,7 +44,7 @@ const ROWS: &[u8] = b"base/";
 
 /// Names one delivery of a policy. A delivery with the same content has another token, and so no earlier write-backs.
 #[derive(Clone, Copy)]
-pub(crate) struct Token {
+pub(crate) struct DeliveryToken {
     /// The start of the hash of the delivered record.
     row: [u8; 16],
     pub(crate) subscription: SubscriptionId,
@@ -77,7 +77,7 @@ pub(super) fn issue(
     // An erased policy gets a token without a row, so that an echo of its cancellation is refused.
     let row = delivered_row(current, subscription, delivery);
     let hash = Sha256::digest(row.as_deref().unwrap_or_default());
-    let token = Token {
+    let token = DeliveryToken {
         row: std::array::from_fn(|at| hash[at]),
         subscription: subscription.id,
         version: delivery.version,
@@ -108,7 +108,7 @@ fn delivered_row(
     postcard::to_stdvec(&(entry, &base, copies, &base.schedule)).ok()
 }
 
-impl Token {
+impl DeliveryToken {
     /// Parses a token that a system returned, and checks that it belongs to this policy.
     pub(crate) fn parse(text: &str, uid: &str) -> Result<Self, CommandError> {
         Self::decode(text).filter(|token| token.text(uid) == text).ok_or_else(|| {

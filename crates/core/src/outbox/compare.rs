@@ -20,7 +20,7 @@ use fasti_replication::log::graph::Index;
 use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::{Input, Known, Presence, QueueState, is_news, plan};
-use super::queue::{Flight, Queue, Slot};
+use super::queue::{Flight, Queue, QueuedDelivery};
 use super::row::Row;
 use super::{Outbox, former, origin, progress, remarks, restored, revision};
 use crate::model::systems::{Format, Owed, SubscriptionId};
@@ -207,7 +207,11 @@ fn was_left_unmailed(queue: &Queue, desired: &Desired<'_>, row: &Row) -> bool {
 
 /// Whether a plain subscription needs no further delivery once its attempt in flight is confirmed. Moves the cursor in
 /// `input` to where that attempt leaves it.
-fn is_covered_by_flight(slot: &Slot, desired: &Desired<'_>, input: &mut Input<'_>) -> bool {
+fn is_covered_by_flight(
+    slot: &QueuedDelivery,
+    desired: &Desired<'_>,
+    input: &mut Input<'_>,
+) -> bool {
     let Some(Flight { cursor: Some(cursor), holding: Some(holding), covers, .. }) = &slot.in_flight
     else {
         return false;

@@ -35,9 +35,7 @@ use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{
-    Access, Audience, Presented, VersionKind, Versions, present, tombstone,
-};
+use crate::state::present::{Access, Outlet, Presented, VersionKind, Versions, present, tombstone};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{conflicts, effective, history, meetings};
 
@@ -142,7 +140,7 @@ impl<'a> Current<'a> {
         let is_private = copy.is_some() && calendars.private().contains(uid);
 
         let restricted = restricted(calendars, uid, copy.as_ref());
-        let mut event = presented(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
+        let mut event = presented(uid, copy.map(WorkingCopy::into_versions), Outlet::Subscriber);
         if !amendments::all(event.object()).is_empty() {
             event = Event::new(amendments::on(event.object(), calendars.today()));
         }
@@ -296,12 +294,12 @@ fn restricted(
     let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
 
     let versions = copy.map(|copy| copy.clone().into_versions().with_access(access));
-    let busy = versions.and_then(|versions| present(versions, Audience::Subscriber));
+    let busy = versions.and_then(|versions| present(versions, Outlet::Subscriber));
     Some(Restricted { people, stand_in: busy.map(|busy| Event::new(busy.into_object())) })
 }
 
-/// The version that an audience sees, or else a tombstone.
-fn presented(uid: &str, versions: Option<Versions>, audience: Audience) -> Event {
-    let presented = versions.and_then(|versions| present(versions, audience));
+/// The version that an outlet sees, or else a tombstone.
+fn presented(uid: &str, versions: Option<Versions>, outlet: Outlet) -> Event {
+    let presented = versions.and_then(|versions| present(versions, outlet));
     Event::new(presented.map_or_else(|| tombstone(uid), Presented::into_object))
 }

@@ -15,7 +15,7 @@ use fasti_replication::log::graph::Index;
 
 use super::current::Current;
 use super::interest::Interest;
-use super::plan::{Digests, Plan, Presence, Selection, System, Version};
+use super::plan::{DeliveryPlan, Digests, Presence, Selection, System, Version};
 use super::revision;
 use super::row::{Row, Sent};
 use crate::model::systems::subscription::Facts;
@@ -173,7 +173,7 @@ impl<'a> Desired<'a> {
     }
 
     /// Records in the row that this state may arrive. Returns whether that changed it.
-    pub(super) fn note_sent(&self, row: &mut Row, plan: &Plan) -> bool {
+    pub(super) fn note_sent(&self, row: &mut Row, plan: &DeliveryPlan) -> bool {
         let sent = Sent {
             revision: self.revision(),
             decision: self.current.last_decision(),

@@ -10,14 +10,14 @@ use fasti_replication::log::graph::Index;
 use super::current::Current;
 use super::interest::Interest;
 use super::queue::Queue;
-use super::row::{Row, Standing};
+use super::row::{NotBinding, Row};
 use super::{Outbox, revision};
 use crate::model::PeriodSubject;
 use crate::state::rules::periods::{self, PeriodClaim};
 
 /// How one system's copy relates to a period.
 #[derive(Clone, Copy, PartialEq)]
-enum Verdict {
+enum PeriodRelation {
     Holds,
     Lacks,
     NoSay,
@@ -39,8 +39,8 @@ pub(super) fn claims(outbox: &Outbox, policy: &Current<'_>) -> Vec<PeriodClaim> 
 
     let source = adopted.newest_source();
     let judge = |queue| verdict(&outbox.pages, queue, policy, &source, period.subject);
-    let verdicts: Vec<Verdict> = outbox.queues.values().map(judge).collect();
-    if verdicts.contains(&Verdict::Lacks) || !verdicts.contains(&Verdict::Holds) {
+    let verdicts: Vec<PeriodRelation> = outbox.queues.values().map(judge).collect();
+    if verdicts.contains(&PeriodRelation::Lacks) || !verdicts.contains(&PeriodRelation::Holds) {
         return Vec::new();
     }
 
@@ -56,14 +56,14 @@ fn verdict(
     policy: &Current<'_>,
     source: &[Index],
     subject: PeriodSubject,
-) -> Verdict {
+) -> PeriodRelation {
     if queue.owes_parts(&parts::family(&policy.uid)) {
-        return Verdict::Lacks;
+        return PeriodRelation::Lacks;
     }
     let is_queued = queue.slots.contains_key(&policy.uid);
     let row = Row::load(pages, queue.subscription.id, &policy.uid);
     let Some(holding) = &row.holding else {
-        return if is_queued { Verdict::Lacks } else { Verdict::NoSay };
+        return if is_queued { PeriodRelation::Lacks } else { PeriodRelation::NoSay };
     };
 
     let interest = queue.subscription.as_ref().into();
@@ -72,15 +72,15 @@ fn verdict(
         return current_copy_verdict(policy, interest, source, subject);
     }
 
-    let has_dropped = holding.ruling.status.is_some_and(Standing::is_ended);
+    let has_dropped = holding.ruling.status.is_some_and(NotBinding::is_ended);
     if has_dropped && subject != PeriodSubject::Terms {
-        return Verdict::NoSay;
+        return PeriodRelation::NoSay;
     }
 
     // The connector had nothing to send, as mail has for a policy that is over.
     let revision = revision::digests(policy, interest).revision;
     let was_skipped = !is_queued && row.sent.revision == Some(revision);
-    if was_skipped { Verdict::NoSay } else { Verdict::Lacks }
+    if was_skipped { PeriodRelation::NoSay } else { PeriodRelation::Lacks }
 }
 
 /// The verdict for a system that has accepted all that its subscription sends.
@@ -89,7 +89,7 @@ fn current_copy_verdict(
     interest: Interest<'_>,
     source: &[Index],
     subject: PeriodSubject,
-) -> Verdict {
+) -> PeriodRelation {
     let carried = revision::entries(policy, interest);
     let has_version = source.iter().all(|entry| carried.contains(entry));
 
@@ -99,7 +99,7 @@ fn current_copy_verdict(
             // The plain working copy has only a `fasti:status` for either, and no cancellation, so that system may still apply it.
             let is_uninformed = interest.is_plain && interest.gets_working_copy();
             if is_uninformed && !policy.is_ended(interest) {
-                return Verdict::Lacks;
+                return PeriodRelation::Lacks;
             }
             has_version || policy.is_ended(interest)
         }
@@ -109,5 +109,5 @@ fn current_copy_verdict(
             has_version || is_revoked || policy.is_ended(interest)
         }
     };
-    if holds { Verdict::Holds } else { Verdict::NoSay }
+    if holds { PeriodRelation::Holds } else { PeriodRelation::NoSay }
 }

@@ -1,7 +1,7 @@
 //! Which changes, and which version of an event, an external system gets.
 
 use crate::model::systems::{Filter, Format, Subscription};
-use crate::state::present::{Audience, VersionKind};
+use crate::state::present::{Outlet, VersionKind};
 
 /// The settings of a subscription that decide what it gets.
 #[derive(Clone, Copy)]
@@ -49,19 +49,19 @@ impl<'a> Interest<'a> {
         }
     }
 
-    /// The audience that the system belongs to. A calendar that asks for approved versions gets only those.
-    pub(super) fn audience(self) -> Audience {
+    /// The outlet that the system belongs to. A calendar that asks for approved versions gets only those.
+    pub(super) fn outlet(self) -> Outlet {
         if self.filter.approved {
-            Audience::ApprovedSubscriber
+            Outlet::ApprovedSubscriber
         } else if self.shows_effective {
-            Audience::Agenda
+            Outlet::Agenda
         } else {
-            Audience::Subscriber
+            Outlet::Subscriber
         }
     }
 
     pub(super) fn version(self) -> VersionKind {
-        self.audience().version()
+        self.outlet().version()
     }
 
     pub(super) fn gets_working_copy(self) -> bool {

@@ -10,7 +10,7 @@ const ROWS: &[u8] = b"exported/";
 
 /// How an event came into a system whose connector keeps a record of each copy.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Origin {
+pub(super) enum CopyOrigin {
     /// Fasti created it.
     Copy,
     /// It was there before, as far as the node knows.
@@ -18,17 +18,17 @@ pub(super) enum Origin {
 }
 
 /// Records the direction of an event's first exchange with a system.
-pub(super) fn record(pages: &mut Pages, id: SubscriptionId, uid: &str, origin: Origin) {
+pub(super) fn record(pages: &mut Pages, id: SubscriptionId, uid: &str, origin: CopyOrigin) {
     if !is_synced(pages, id, uid) && pages.read(Table::Meta, &row(id, uid)).is_none() {
-        pages.put_as(Table::Meta, &row(id, uid), &(origin == Origin::Copy));
+        pages.put_as(Table::Meta, &row(id, uid), &(origin == CopyOrigin::Copy));
     }
 }
 
 /// `None` if the system is not known to have the event.
-pub(super) fn of(pages: &Pages, id: SubscriptionId, uid: &str) -> Option<Origin> {
+pub(super) fn of(pages: &Pages, id: SubscriptionId, uid: &str) -> Option<CopyOrigin> {
     match pages.read_as(Table::Meta, &row(id, uid)) {
-        Some(true) => Some(Origin::Copy),
-        _ => is_synced(pages, id, uid).then_some(Origin::Original),
+        Some(true) => Some(CopyOrigin::Copy),
+        _ => is_synced(pages, id, uid).then_some(CopyOrigin::Original),
     }
 }
 

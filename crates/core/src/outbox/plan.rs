@@ -40,8 +40,8 @@ use fasti_replication::log::graph::Index;
 pub(super) use self::input::{
     Digests, Input, Known, Presence, QueueState, Selection, System, Version,
 };
-use super::origin::Origin;
-use super::row::{ConfirmedCopy, Holding, Standing};
+use super::origin::CopyOrigin;
+use super::row::{ConfirmedCopy, Holding, NotBinding};
 use super::transitions::Transition;
 use crate::model::systems::{DeliveryState, Filter};
 
@@ -52,7 +52,7 @@ const CANCEL: &str = PolicyKind::Cancel.as_str();
 
 /// The delivery that brings a system up to date.
 #[derive(Debug, PartialEq)]
-pub(super) struct Plan {
+pub(super) struct DeliveryPlan {
     /// `None` if the system needs none.
     pub(super) kind: Option<&'static str>,
     /// Whether the system must drop the event, and gets none of its content.
@@ -61,13 +61,13 @@ pub(super) struct Plan {
     pub(super) after_start: Option<Index>,
 }
 
-pub(super) fn plan(input: &Input<'_>) -> Plan {
+pub(super) fn plan(input: &Input<'_>) -> DeliveryPlan {
     let is_recall = is_recalled(input);
     let kind = if is_recall { recall_kind(input) } else { needed_kind(input) };
 
     let may_lack_start = kind == Some(END) && input.system.is_plain;
     let after_start = if may_lack_start { cursor_after_start(input) } else { None };
-    Plan { kind, is_recall, after_start }
+    DeliveryPlan { kind, is_recall, after_start }
 }
 
 /// The type of the cancellation that recalls an event. `None` if the system has confirmed one.
@@ -182,13 +182,13 @@ fn predates_subscription(input: &Input<'_>) -> bool {
 /// It must if the delivery rested on a change that was discarded since, or if Fasti made the copy and the event is canceled.
 /// Guests and the calendar that the event came from get its current state instead.
 fn is_recalled(Input { system, known, version }: &Input<'_>) -> bool {
-    if !version.selection.is_outside_calendars || known.origin == Some(Origin::Original) {
+    if !version.selection.is_outside_calendars || known.origin == Some(CopyOrigin::Original) {
         return false;
     }
 
     let rests_on_discarded = known.is_history_changed && !system.keeps_copies;
     let is_own_copy =
-        known.origin == Some(Origin::Copy) && !system.is_mail && !version.has_versions();
+        known.origin == Some(CopyOrigin::Copy) && !system.is_mail && !version.has_versions();
     let is_canceled_copy = is_own_copy && version.state == DeliveryState::Cancelled;
     rests_on_discarded || is_canceled_copy
 }
@@ -212,7 +212,7 @@ fn live_kind(input: &Input<'_>) -> Option<&'static str> {
         return Some(if system.is_plain && version.is_ended { newest } else { kind });
     }
 
-    // A plain callback keeps its end even if the policy also starts again: `Plan::after_start` sends that start first.
+    // A plain callback keeps its end even if the policy also starts again: `DeliveryPlan::after_start` sends that start first.
     if system.is_plain && kind == END {
         return Some(END);
     }
@@ -289,6 +289,6 @@ fn undelivered_starts<'a>(input: &'a Input<'_>) -> impl Iterator<Item = &'a Tran
 
 /// Whether the system takes starts, and was last told to drop the policy.
 fn is_reinstated(Input { system, known, .. }: &Input<'_>) -> bool {
-    known.row.ruling().and_then(|ruling| ruling.status).is_some_and(Standing::is_ended)
+    known.row.ruling().and_then(|ruling| ruling.status).is_some_and(NotBinding::is_ended)
         && system.filter.accepts(START)
 }

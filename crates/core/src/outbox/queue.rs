@@ -1,6 +1,6 @@
 //! One subscription's queue of deliveries, in memory. The outbox stores each delivery as well, and rebuilds the queue at a start.
 //!
-//! A [`Queue`] has at most one delivery (a [`Slot`]) for each event. A delivery is *ready* while it waits for its
+//! A [`Queue`] has at most one delivery (a [`QueuedDelivery`]) for each event. A delivery is *ready* while it waits for its
 //! next attempt, *in flight* during one, and *dead* once its retries were given up.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ const BACKLOG_OWED_MAX: usize = 1000;
 
 /// The queued delivery of one event.
 #[derive(Clone)]
-pub(super) struct Slot {
+pub(super) struct QueuedDelivery {
     /// The part that is stored: the delivery's version, type and failures.
     pub(super) owed: Owed,
     /// The time of the next attempt, unless the delivery is dead.
@@ -56,7 +56,7 @@ pub(super) struct Flight {
 pub(super) struct Queue {
     pub(super) subscription: Arc<Subscription>,
     /// By the event's UID.
-    pub(super) slots: BTreeMap<String, Slot>,
+    pub(super) slots: BTreeMap<String, QueuedDelivery>,
     /// The due time and UID of each slot that is neither in flight nor dead.
     pub(super) ready: BTreeSet<(Instant, String)>,
     /// The number of slots in flight.
@@ -114,11 +114,11 @@ impl Queue {
         }
 
         self.in_flight += usize::from(in_flight.is_some());
-        self.slots.insert(uid.to_owned(), Slot { owed, due, in_flight });
+        self.slots.insert(uid.to_owned(), QueuedDelivery { owed, due, in_flight });
     }
 
     /// Removes an event's delivery.
-    pub(super) fn take(&mut self, uid: &str) -> Option<Slot> {
+    pub(super) fn take(&mut self, uid: &str) -> Option<QueuedDelivery> {
         let (uid, slot) = self.slots.remove_entry(uid)?;
         self.dead -= u64::from(slot.owed.dead.is_some());
         self.in_flight -= usize::from(slot.in_flight.is_some());

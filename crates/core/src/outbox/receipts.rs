@@ -8,7 +8,7 @@ use fasti_base::ids::EntryHash;
 use serde_json::Value;
 
 use super::Outbox;
-use super::origin::{self, Origin};
+use super::origin::{self, CopyOrigin};
 use super::row::key;
 use crate::model::ImportEdit;
 use crate::model::systems::receipt::SplitReceipt;
@@ -19,7 +19,7 @@ impl Outbox {
     pub(crate) fn imported(&mut self, edit: ImportEdit, heads: Vec<EntryHash>) {
         self.note_read(edit.subscription);
         let agreed = Agreed { heads, receipt: edit.receipt };
-        self.agree(edit.subscription, &edit.uid, &agreed, Origin::Original);
+        self.agree(edit.subscription, &edit.uid, &agreed, CopyOrigin::Original);
     }
 
     /// Records up to where a synced calendar's changes were imported.
@@ -31,7 +31,13 @@ impl Outbox {
     }
 
     /// Stores a receipt. `origin` counts only for an event's first exchange with a system.
-    pub(super) fn agree(&mut self, id: SubscriptionId, uid: &str, agreed: &Agreed, origin: Origin) {
+    pub(super) fn agree(
+        &mut self,
+        id: SubscriptionId,
+        uid: &str,
+        agreed: &Agreed,
+        origin: CopyOrigin,
+    ) {
         origin::record(&mut self.pages, id, uid, origin);
         self.pages.put_as(Table::Agreed, &key(id, uid), agreed);
         self.exchanged.insert((id, uid.to_owned()));

@@ -4,7 +4,7 @@
 //! system is restored from Monday's backup, and needs all changes since then. An import also replays an event if the system's
 //! copy differs from the result.
 //!
-//! A subscription's [`Queue`](super::Queue) has one [`Slot`] for each unconfirmed event, with its stored delivery ([`Owed`]). A
+//! A subscription's [`Queue`](super::Queue) has one [`QueuedDelivery`] for each unconfirmed event, with its stored delivery ([`Owed`]). A
 //! delivery is *dead* once its retries were given up.
 
 use std::ops::Range;
@@ -16,7 +16,9 @@ use fasti_policy::parts;
 
 use super::backlog::BEGINNING;
 use super::current::Current;
-use super::{DeliveryState, Outbox, Owed, Slot, StepContext, Subscription, SubscriptionId, origin};
+use super::{
+    DeliveryState, Outbox, Owed, QueuedDelivery, StepContext, Subscription, SubscriptionId, origin,
+};
 use crate::model::{Replay, Replayed};
 use crate::state::rules::history;
 use crate::write::interpret::check_uid;
@@ -70,7 +72,7 @@ impl Outbox {
     /// Retries the dead and the failed deliveries of the changes in a period. Returns their number.
     fn replay_failed(&mut self, id: SubscriptionId, period: Range<i64>, now: Now) -> u64 {
         let mut failed = Vec::new();
-        for (uid, Slot { owed, in_flight, .. }) in &self.queues[&id].slots {
+        for (uid, QueuedDelivery { owed, in_flight, .. }) in &self.queues[&id].slots {
             let awaits_retry = owed.attempts > 0 && in_flight.is_none();
             let has_failed = owed.dead.is_some() || awaits_retry;
             if has_failed && period.contains(&owed.made) {

@@ -1,6 +1,6 @@
 //! Records the result of an attempt to deliver an event, and completes the delivery or schedules its retry.
 //!
-//! A subscription's [`Queue`] has one [`Slot`] for each unconfirmed event. The slot has the stored delivery ([`Owed`]) and, during
+//! A subscription's [`Queue`] has one [`QueuedDelivery`] for each unconfirmed event. The slot has the stored delivery ([`Owed`]) and, during
 //! an attempt, a [`Flight`] with the facts to record if the system confirms. The two can differ. For example, an event is edited
 //! while version 7 is in flight. The delivery then has version 8, and stays queued when 7 is confirmed.
 //!
@@ -12,8 +12,8 @@ use fasti_base::time::{Instant, MILLISECOND, Now, Rng};
 use fasti_policy::{PolicyKind, parts};
 
 use super::Outbox;
-use super::origin::Origin;
-use super::queue::{Flight, Queue, Slot};
+use super::origin::CopyOrigin;
+use super::queue::{Flight, Queue, QueuedDelivery};
 use super::remarks::Remark;
 use super::row::{ConfirmedCopy, Row};
 use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, WEB_PAGE, heeded, pause};
@@ -73,7 +73,7 @@ impl Outbox {
                 self.record_success(id, &uid, flight, confirmed);
                 self.set_remark(id, &uid, remark);
                 if !receipt.is_empty() {
-                    self.agree(id, &uid, &Agreed { heads, receipt }, Origin::Copy);
+                    self.agree(id, &uid, &Agreed { heads, receipt }, CopyOrigin::Copy);
                 }
 
                 if is_complete && end_follows {
@@ -154,7 +154,7 @@ impl Outbox {
         // The node may have been down, so a target that may work gets a last attempt.
         for id in self.ids(|queue| queue.subscription.pause.is_some() || queue.breaker.is_open()) {
             let mut expired = Vec::new();
-            for (uid, Slot { owed, in_flight, .. }) in &self.queues[&id].slots {
+            for (uid, QueuedDelivery { owed, in_flight, .. }) in &self.queues[&id].slots {
                 if owed.dead.is_none() && in_flight.is_none() && gives_up(owed, now) {
                     expired.push((uid.clone(), Owed { dead: Some(now.wall), ..owed.clone() }));
                 }

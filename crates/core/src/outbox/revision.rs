@@ -28,7 +28,7 @@ use super::current::Current;
 use super::delivery::{room_notes, summary};
 use super::interest::Interest;
 use super::plan::Digests;
-use super::row::{Holding, Ruling, Standing};
+use super::row::{Holding, NotBinding, Ruling};
 use crate::model::PolicyState;
 use crate::model::systems::DeliveryState;
 use crate::state::approvals;
@@ -179,7 +179,7 @@ pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
     let status = current.standing(interest);
 
     if let Some(timeline) = current.timeline(interest)
-        && !status.is_some_and(Standing::is_ended)
+        && !status.is_some_and(NotBinding::is_ended)
         && let Some(day) = timeline.amended_on(current.calendars.today())
     {
         decision += &format!(" amended {day}");

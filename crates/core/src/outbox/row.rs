@@ -75,7 +75,7 @@ pub(super) struct Holding {
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Ruling {
     /// The payload's `fasti:status`.
-    pub(super) status: Option<Standing>,
+    pub(super) status: Option<NotBinding>,
     /// Describes a withdrawal, a rejection, a supersession, the amendment that applies, or a missing room. Empty without one.
     pub(super) decision: String,
 }
@@ -83,7 +83,7 @@ pub(super) struct Ruling {
 /// Why a policy does not bind this office.
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Standing {
+pub(super) enum NotBinding {
     Proposed,
     Cancelled,
     Superseded,
@@ -126,7 +126,7 @@ impl Mailing {
     }
 }
 
-impl Standing {
+impl NotBinding {
     /// Whether systems must drop the policy.
     pub(super) fn is_ended(self) -> bool {
         self != Self::Proposed
@@ -233,7 +233,7 @@ impl Row {
 
         // Releases 0.1 and 0.2 recorded only the confirmation.
         let was_canceled = self.confirmed.as_ref()?.kind == PolicyKind::Cancel.as_str();
-        Some(Ruling { status: was_canceled.then_some(Standing::Cancelled), ..Ruling::default() })
+        Some(Ruling { status: was_canceled.then_some(NotBinding::Cancelled), ..Ruling::default() })
     }
 
     pub(super) fn confirmed_copy(&self) -> ConfirmedCopy {

@@ -1,6 +1,6 @@
 //! Lists and counts, for operators, the deliveries that external systems have not confirmed.
 //!
-//! A subscription's [`Queue`] has one [`Slot`] for each such event, with its stored delivery ([`Owed`]). A delivery is *pending*
+//! A subscription's [`Queue`] has one [`QueuedDelivery`] for each such event, with its stored delivery ([`Owed`]). A delivery is *pending*
 //! while it is retried, and *dead* once its retries were given up. A pending one is *behind* if the receiver reported that it
 //! holds an older version. So is a copy that a filter has left outdated, although it has no slot.
 
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use fasti_base::error::CommandError;
 use fasti_replication::replica::Replica;
 
-use super::{Outbox, Owed, Queue, Row, Slot, Subscription, SubscriptionId};
+use super::{Outbox, Owed, Queue, QueuedDelivery, Row, Subscription, SubscriptionId};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::{Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView};
@@ -114,7 +114,7 @@ fn outdated_view(outbox: &Outbox, queue: &Queue, uid: &str) -> DeliveryView {
     }
 }
 
-fn delivery_view(outbox: &Outbox, queue: &Queue, uid: &str, slot: &Slot) -> DeliveryView {
+fn delivery_view(outbox: &Outbox, queue: &Queue, uid: &str, slot: &QueuedDelivery) -> DeliveryView {
     let Owed { version, kind, since, attempts, next, problem, dead, .. } = &slot.owed;
     let is_dead = dead.is_some();
     DeliveryView {

@@ -3,7 +3,7 @@
 //! After each step, the core stores every changed event's *working copy*, which has all edits. A policy can also have an
 //! *effective version*, the one that calendars show. A [`Version`] chooses between them.
 //!
-//! The *viewer* is the user for whom a [`Reader`] reads, and the *audience* is where the result goes, such as an agenda or a
+//! The *viewer* is the user for whom a [`Reader`] reads, and the *outlet* is where the result goes, such as an agenda or a
 //! feed. Both decide which details of an event are shown. Every event passes through `Reader::presented`, which applies them.
 //!
 //! This file reads single events and lists them by UID. Each submodule adds the methods for one other kind of read.
@@ -45,7 +45,7 @@ use crate::state::calendars::people::read_account;
 use crate::state::calendars::private::Overlay;
 use crate::state::calendars::projection::is_event;
 use crate::state::calendars::rows::{EffectiveRow, Stored, effective_key};
-use crate::state::present::{self as presentation, Audience, Presented};
+use crate::state::present::{self as presentation, Outlet, Presented};
 
 /// The number of rows that a scan reads at a time.
 const ROWS_AT_ONCE: usize = 32;
@@ -160,25 +160,25 @@ impl Reader<'_> {
         Ok(read(self.disk, Table::Meta, &effective_key(uid))?.unwrap_or_default())
     }
 
-    /// The version of a stored event that an audience sees.
+    /// The version of a stored event that an outlet sees.
     fn presented(
         &self,
         uid: &str,
         stored: Stored,
         effective: EffectiveRow,
-        audience: Audience,
+        outlet: Outlet,
     ) -> Result<Option<Presented>, DiskError> {
         let calendar = stored.place.as_ref().map(|(calendar, _)| &**calendar);
         let user = self.user_input(uid, calendar)?;
         let mut versions = stored.into_versions(uid, effective).with_user(user);
 
         // An overlay has the private details that only this office keeps. They must not leave it.
-        if audience.is_external() {
+        if outlet.is_external() {
             let overlay: Option<Overlay> = read(self.disk, Table::Own, uid.as_bytes())?;
             let privacy = overlay.map_or(Privacy::Public, |overlay| overlay.privacy());
             versions = versions.with_local_privacy(privacy);
         }
-        Ok(presentation::present(versions, audience))
+        Ok(presentation::present(versions, outlet))
     }
 
     /// One version of a stored event, unparsed.
@@ -188,12 +188,12 @@ impl Reader<'_> {
         stored: Stored,
         version: Version,
     ) -> Result<Option<EventView<EventText>>, DiskError> {
-        let audience = match version {
-            Version::Working if self.is_export => Audience::Export,
-            Version::Working => Audience::Office,
-            Version::Effective => Audience::Agenda,
+        let outlet = match version {
+            Version::Working if self.is_export => Outlet::Export,
+            Version::Working => Outlet::Office,
+            Version::Effective => Outlet::Agenda,
         };
-        let presented = self.presented(uid, stored, self.effective_row(uid)?, audience)?;
+        let presented = self.presented(uid, stored, self.effective_row(uid)?, outlet)?;
         Ok(presented.map(Presented::into_text_view))
     }
 

@@ -55,7 +55,7 @@ const HOLDERS_MAX: usize = 1_000_000;
 
 /// The inputs that only a bundle's report has.
 #[derive(Clone, Copy)]
-pub(crate) struct Bundle<'a> {
+pub(crate) struct BundleInputs<'a> {
     rules: ReportRules,
     /// Each office's latest one, from which release 0.1 finds the holders.
     acknowledgments: &'a LatestNotices,
@@ -186,7 +186,7 @@ pub(crate) fn evidence(
 pub(crate) fn report_of_all(
     log: &Replica,
     calendars: &CalendarState,
-    bundle: Bundle<'_>,
+    bundle: BundleInputs<'_>,
     question: &Question,
 ) -> Result<DatedReport, CommandError> {
     let cut = Cut::of(log.graph(), log.graph().now(), &question.as_of);
@@ -260,7 +260,7 @@ fn full_report(
     cut: &Cut,
     question: &Question,
     page: &PolicyPage,
-    bundle: Option<Bundle<'_>>,
+    bundle: Option<BundleInputs<'_>>,
 ) -> Result<DatedReport, CommandError> {
     let uids = uids(log, calendars, cut, question.policy.as_deref());
     let offices = cut.member_keys(log).len();

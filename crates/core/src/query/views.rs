@@ -32,7 +32,7 @@ pub(crate) use self::network::{
 };
 use crate::model::EventView;
 use crate::state::CalendarState;
-use crate::state::present::{Audience, Presented, present};
+use crate::state::present::{Outlet, Presented, present};
 use crate::state::rules::{effective, meetings};
 
 /// The maximum number of items on one page.
@@ -50,7 +50,7 @@ pub(crate) fn event(
 ) -> Result<EventView, CommandError> {
     let presented = calendars.event(log, uid).and_then(|copy| {
         let user = meetings::user_input(log, calendars, actor, uid);
-        present(effective::versions(log, calendars, copy).with_user(user), Audience::Office)
+        present(effective::versions(log, calendars, copy).with_user(user), Outlet::Office)
     });
     presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
 }
@@ -60,7 +60,7 @@ pub(crate) fn title(log: &Replica, calendars: &CalendarState, actor: &Actor, uid
     // Unlike `event`, this needs no approval state, which reads a policy's history.
     let presented = calendars.event(log, uid).and_then(|copy| {
         let user = meetings::user_input(log, calendars, actor, uid);
-        present(copy.into_versions().with_user(user), Audience::Office)
+        present(copy.into_versions().with_user(user), Outlet::Office)
     });
     presented
         .map(|found| Event::new(found.into_view().event).title().to_owned())

@@ -1,8 +1,8 @@
-//! Decides which version of an event an audience sees, and which of its fields. Every output passes through here.
+//! Decides which version of an event an outlet sees, and which of its fields. Every output passes through here.
 //!
 //! Storage hands out [`Versions`], whose content is private to this module. Every output therefore
-//! has to name its [`Audience`] and call [`present`]. [`Audience::version`] is the only place that
-//! assigns a version to an audience: a policy's record and the outbox ask it too.
+//! has to name its [`Outlet`] and call [`present`]. [`Outlet::version`] is the only place that
+//! assigns a version to an outlet: a policy's record and the outbox ask it too.
 
 mod rooms;
 
@@ -20,9 +20,9 @@ use serde_json::json;
 pub(crate) use self::rooms::{BOOKED, ROOM_SEPARATOR, RoomNotes, has_location};
 use crate::model::{ApprovalStatus, EventText, EventView};
 
-/// The reader of an event.
+/// Where an event goes, which decides its version and its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Audience {
+pub(crate) enum Outlet {
     /// This office's programs and editors, who get the working copy.
     Office,
     /// A file of this office's working copies, which people read.
@@ -52,8 +52,8 @@ pub(crate) enum VersionKind {
     Approved,
 }
 
-impl Audience {
-    /// The version that the audience gets.
+impl Outlet {
+    /// The version that the outlet gets.
     pub(crate) fn version(self) -> VersionKind {
         match self {
             Self::Office | Self::Export | Self::Subscriber => VersionKind::Working,
@@ -64,7 +64,7 @@ impl Audience {
         }
     }
 
-    /// Whether the audience is outside this office, and needs [`Versions::with_local_privacy`].
+    /// Whether the outlet is outside this office, and needs [`Versions::with_local_privacy`].
     pub(crate) fn is_external(self) -> bool {
         matches!(self, Self::Feed | Self::NewOffice)
     }
@@ -121,14 +121,14 @@ pub(crate) enum Content {
     Parsed(Object),
 }
 
-/// The version that an audience sees, or `None` if it must not learn of the event.
-pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presented> {
+/// The version that an outlet sees, or `None` if it must not learn of the event.
+pub(crate) fn present(versions: Versions, outlet: Outlet) -> Option<Presented> {
     let Versions { working_copy, local_privacy, effective, approved, user, rooms } = versions;
-    if audience == Audience::NewOffice && !can_be_previewed(&working_copy, effective.as_ref()?) {
+    if outlet == Outlet::NewOffice && !can_be_previewed(&working_copy, effective.as_ref()?) {
         return None;
     }
 
-    let mut view = match audience.version() {
+    let mut view = match outlet.version() {
         VersionKind::Working => working_copy,
         VersionKind::Effective => match effective? {
             Shown::WorkingCopy => working_copy,
@@ -142,10 +142,10 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
         }
     };
 
-    view.event = redact(view.event, audience, local_privacy)?;
-    view.event = rooms.shown_to(audience, view.event);
+    view.event = redact(view.event, outlet, local_privacy)?;
+    view.event = rooms.shown_to(outlet, view.event);
     if let Some(user) = user {
-        view = personalize(view, &user, audience)?;
+        view = personalize(view, &user, outlet)?;
     }
     Some(Presented(view))
 }
@@ -160,16 +160,16 @@ fn can_be_previewed(working_copy: &EventView<Content>, effective: &Shown) -> boo
     has_one_version && !parts::is_part(&working_copy.uid)
 }
 
-/// Removes the fields that an audience must not get. `None` if the whole event is secret.
-fn redact(event: Content, audience: Audience, local_privacy: Option<Privacy>) -> Option<Content> {
-    match audience {
-        Audience::Office
-        | Audience::Export
-        | Audience::Agenda
-        | Audience::Subscriber
-        | Audience::ApprovedSubscriber => Some(event),
-        Audience::CalendarApp => Some(Content::Parsed(content(&event.into_object()))),
-        Audience::Feed => {
+/// Removes the fields that an outlet must not get. `None` if the whole event is secret.
+fn redact(event: Content, outlet: Outlet, local_privacy: Option<Privacy>) -> Option<Content> {
+    match outlet {
+        Outlet::Office
+        | Outlet::Export
+        | Outlet::Agenda
+        | Outlet::Subscriber
+        | Outlet::ApprovedSubscriber => Some(event),
+        Outlet::CalendarApp => Some(Content::Parsed(content(&event.into_object()))),
+        Outlet::Feed => {
             let event = content(&event.into_object());
             let privacy = match local_privacy? {
                 // Fasti 0.1 replicates private occurrences. At least keep them out of feeds.
@@ -179,14 +179,14 @@ fn redact(event: Content, audience: Audience, local_privacy: Option<Privacy>) ->
             };
             restrict(Content::Parsed(event), privacy)
         }
-        Audience::NewOffice => restrict(event, local_privacy?),
+        Outlet::NewOffice => restrict(event, local_privacy?),
     }
 }
 
 fn personalize(
     view: EventView<Content>,
     user: &UserInput,
-    audience: Audience,
+    outlet: Outlet,
 ) -> Option<EventView<Content>> {
     let UserInput { access, personal, addresses } = user;
     match access {
@@ -198,7 +198,7 @@ fn personalize(
         Access::Full if *personal == Personal::default() => Some(view),
         Access::Full => {
             let mut event = view.event.into_object();
-            if matches!(audience, Audience::CalendarApp | Audience::Feed) {
+            if matches!(outlet, Outlet::CalendarApp | Outlet::Feed) {
                 event = personal.apply_for_app(event, addresses)?;
             } else {
                 personal.apply(&mut event);
@@ -250,18 +250,18 @@ impl Versions {
         }))
     }
 
-    /// Without this, audiences of the effective version see nothing.
+    /// Without this, outlets of the effective version see nothing.
     pub(crate) fn with_effective(mut self, shown: Shown, approval: Option<ApprovalStatus>) -> Self {
         self.working_copy.approval = approval;
         Self { effective: Some(shown), ..self }
     }
 
-    /// Without this, external audiences see nothing.
+    /// Without this, external outlets see nothing.
     pub(crate) fn with_local_privacy(self, privacy: Privacy) -> Self {
         Self { local_privacy: Some(privacy), ..self }
     }
 
-    /// The input for [`Audience::ApprovedSubscriber`], which sees nothing of any other input.
+    /// The input for [`Outlet::ApprovedSubscriber`], which sees nothing of any other input.
     pub(crate) fn approved_only(uid: &str, approved: Object) -> Self {
         let working_copy = Content::Parsed(tombstone(uid));
         Self { approved: Some(approved), ..Self::new(uid, String::new(), None, working_copy) }
@@ -328,21 +328,21 @@ mod tests {
         Versions::new("a", String::new(), None, Content::Json(event.to_string()))
     }
 
-    fn title(versions: Versions, audience: Audience) -> Option<Value> {
-        present(versions, audience).map(|event| event.into_object()["title"].clone())
+    fn title(versions: Versions, outlet: Outlet) -> Option<Value> {
+        present(versions, outlet).map(|event| event.into_object()["title"].clone())
     }
 
     #[test]
-    fn each_audience_sees_its_version_of_a_private_event_with_a_pending_change() {
+    fn each_outlet_gets_its_version_of_a_private_event_with_a_pending_change() {
         let approved = json!({ "title": "Approved" }).as_object().cloned();
-        for (audience, if_private, if_secret) in [
-            (Audience::Office, Some("Draft"), Some("Draft")),
-            (Audience::Agenda, Some("Effective"), Some("Effective")),
-            (Audience::CalendarApp, Some("Effective"), Some("Effective")),
-            (Audience::Subscriber, Some("Draft"), Some("Draft")),
-            (Audience::ApprovedSubscriber, Some("Approved"), Some("Approved")),
-            (Audience::Feed, Some("Busy"), None),
-            (Audience::NewOffice, Some("Busy"), None),
+        for (outlet, if_private, if_secret) in [
+            (Outlet::Office, Some("Draft"), Some("Draft")),
+            (Outlet::Agenda, Some("Effective"), Some("Effective")),
+            (Outlet::CalendarApp, Some("Effective"), Some("Effective")),
+            (Outlet::Subscriber, Some("Draft"), Some("Draft")),
+            (Outlet::ApprovedSubscriber, Some("Approved"), Some("Approved")),
+            (Outlet::Feed, Some("Busy"), None),
+            (Outlet::NewOffice, Some("Busy"), None),
         ] {
             for (privacy, expected) in
                 [(Privacy::Private, if_private), (Privacy::Secret, if_secret)]
@@ -353,21 +353,21 @@ mod tests {
                     approved: approved.clone(),
                     ..versions().with_local_privacy(privacy).with_effective(shown, None)
                 };
-                assert_eq!(title(versions, audience), expected.map(Value::from), "{audience:?}");
+                assert_eq!(title(versions, outlet), expected.map(Value::from), "{outlet:?}");
             }
         }
     }
 
     #[test]
     fn an_output_that_omits_an_input_gets_nothing() {
-        for audience in [
-            Audience::Agenda,
-            Audience::CalendarApp,
-            Audience::Feed,
-            Audience::NewOffice,
-            Audience::ApprovedSubscriber,
+        for outlet in [
+            Outlet::Agenda,
+            Outlet::CalendarApp,
+            Outlet::Feed,
+            Outlet::NewOffice,
+            Outlet::ApprovedSubscriber,
         ] {
-            assert_eq!(title(versions(), audience), None, "{audience:?}");
+            assert_eq!(title(versions(), outlet), None, "{outlet:?}");
         }
     }
 }

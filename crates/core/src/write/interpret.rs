@@ -53,7 +53,7 @@ use fasti_replication::replica::{Branch, Replica};
 use fasti_replication::statement::annotation::{Cause, FieldNotes};
 
 pub(crate) use self::attendee::Reply;
-use self::booked_room::Source;
+use self::booked_room::InputKind;
 pub(crate) use self::change::Change;
 pub(crate) use self::import::Responses;
 use self::layers::{Layers, Replicated};
@@ -61,7 +61,7 @@ pub(crate) use self::others::remove_responses;
 pub(crate) use self::ownership::STAYS_PRIVATE;
 pub(crate) use self::personal::is_only_rewritten;
 pub(crate) use self::privacy::PrivateUpdate;
-pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};
+pub(crate) use self::target::{EditTarget, check_condition, check_not_part, check_uid};
 pub(crate) use self::terms::stored_form;
 use crate::model::ImportEdit;
 use crate::state::CalendarState;
@@ -73,7 +73,7 @@ const PERSONAL_BYTES_MAX: usize = 1 << 20;
 
 /// A requested change.
 pub(crate) struct Input<'a> {
-    pub(crate) target: Target<'a>,
+    pub(crate) target: EditTarget<'a>,
     pub(crate) change: Change<'a>,
     pub(crate) actor: &'a Actor,
     /// The version that the actor saw.
@@ -94,10 +94,10 @@ pub(crate) enum Interpretation {
 }
 
 /// A validated edit.
-pub(crate) struct Edit(Parts);
+pub(crate) struct Edit(DividedEdit);
 
 /// An edit, divided among the log, this office's private details and the actor's personal data.
-pub(crate) struct Parts {
+pub(crate) struct DividedEdit {
     pub(crate) uid: String,
     /// The edits for the log. If there are none, no entry is written.
     pub(crate) shared: FieldEdits,
@@ -107,11 +107,11 @@ pub(crate) struct Parts {
     pub(crate) personal: Option<Personal>,
     /// The edit's position in the history, if it is based on an earlier version than the current one.
     pub(crate) branch: Option<Branch>,
-    pub(crate) effect: Effect,
+    pub(crate) effect: EditImpact,
 }
 
 /// What an edit does to the event, for the rules that follow it.
-pub(crate) struct Effect {
+pub(crate) struct EditImpact {
     /// `None` for a new event.
     pub(crate) before: Option<Event>,
     pub(crate) after: Event,
@@ -215,7 +215,7 @@ pub(crate) fn interpret(
 }
 
 /// Whether a change is an organizer's copy that may end conflicts without having shown them.
-fn settles_conflicts(request: Request<'_>, target: &Target<'_>, change: &Change<'_>) -> bool {
+fn settles_conflicts(request: Request<'_>, target: &EditTarget<'_>, change: &Change<'_>) -> bool {
     let Change::Import { edit, observed, .. } = change else { return false };
     import::settles_conflicts(request.log, request.calendars, target, edit, observed)
 }
@@ -225,7 +225,7 @@ impl Edit {
         &self.0.uid
     }
 
-    pub(crate) fn effect(&self) -> &Effect {
+    pub(crate) fn effect(&self) -> &EditImpact {
         &self.0.effect
     }
 
@@ -234,7 +234,7 @@ impl Edit {
         self.0.branch.is_some()
     }
 
-    pub(crate) fn into_parts(self) -> Parts {
+    pub(crate) fn into_parts(self) -> DividedEdit {
         self.0
     }
 
@@ -244,9 +244,10 @@ impl Edit {
         shared: FieldEdits,
         private: Option<PrivateUpdate>,
         branch: Option<Branch>,
-        effect: Effect,
+        effect: EditImpact,
     ) -> Interpretation {
-        let parts = Parts { uid: uid.to_owned(), shared, private, personal: None, branch, effect };
+        let parts =
+            DividedEdit { uid: uid.to_owned(), shared, private, personal: None, branch, effect };
         Interpretation::Edit(Box::new(Self(parts)))
     }
 
@@ -260,17 +261,25 @@ impl Edit {
             Some(current) => (current.event, current.etag),
             None => (Event::new(Object::new()), String::new()),
         };
-        let effect =
-            Effect { is_own_part: true, ..Effect::new(Some(event.clone()), event, Some(etag)) };
+        let effect = EditImpact {
+            is_own_part: true,
+            ..EditImpact::new(Some(event.clone()), event, Some(etag))
+        };
 
         let shared = FieldEdits::new();
-        let parts =
-            Parts { uid: uid.to_owned(), shared, private: None, personal, branch: None, effect };
+        let parts = DividedEdit {
+            uid: uid.to_owned(),
+            shared,
+            private: None,
+            personal,
+            branch: None,
+            effect,
+        };
         Interpretation::Edit(Box::new(Self(parts)))
     }
 }
 
-impl Effect {
+impl EditImpact {
     fn new(before: Option<Event>, after: Event, etag: Option<String>) -> Self {
         Self {
             before,
@@ -315,9 +324,9 @@ fn remove_output_labels(
 ) {
     let (event, source) = match change {
         Change::Replace(event) | Change::ReplaceFromFile(event) | Change::Patch(event) => {
-            (event, Source::Api)
+            (event, InputKind::Api)
         }
-        Change::Upload { event, .. } => (event, Source::App(time)),
+        Change::Upload { event, .. } => (event, InputKind::App(time)),
         _ => return,
     };
     remove_room_labels(event);
@@ -328,7 +337,7 @@ fn remove_output_labels(
 /// Refuses a change to a draft or a private event that the actor may not see.
 fn check_visible(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     change: &Change<'_>,
 ) -> Result<(), CommandError> {
     let Request { log, calendars, actor, .. } = request;
@@ -358,7 +367,7 @@ fn check_personal_size(personal: Option<&Personal>) -> Result<(), CommandError> 
 /// Interprets the part of a change that goes to the log. Only an edit of the shared layer needs the right to edit the event.
 fn interpret_replicated(
     request: Request<'_>,
-    target: Target<'_>,
+    target: EditTarget<'_>,
     replicated: Replicated<'_>,
 ) -> Result<Interpretation, CommandError> {
     let Request { log, calendars, actor, .. } = request;
@@ -379,7 +388,7 @@ fn interpret_replicated(
 
             let result = shared_layer::edit(request, target, change, &condition)?;
             if let Interpretation::Edit(edit) = &result {
-                let Effect { before, after, .. } = edit.effect();
+                let EditImpact { before, after, .. } = edit.effect();
                 staff::check_result(log, calendars, actor, before.as_ref(), after.object())?;
             }
             Ok(result)

@@ -28,7 +28,7 @@ pub(crate) use self::resolution::Resolution;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::lasting::{Lasting, TextEdit};
 use crate::state::rules::conflicts::{self, Conflict, labels, outdated, rejected};
-use crate::write::interpret::Effect;
+use crate::write::interpret::EditImpact;
 
 /// The room that an entry needs beside its values: for a reason, the UID, marks and times.
 const RESERVED_BYTES: usize = REASON_BYTES_MAX + 4096;
@@ -73,7 +73,7 @@ struct LastingText {
 
 impl OpenConflicts {
     /// Adds the marks and rivals by which an edit leaves conflicts open.
-    pub(super) fn keep(new: NewEdit<'_>, edits: &mut FieldEdits, effect: &mut Effect) -> Self {
+    pub(super) fn keep(new: NewEdit<'_>, edits: &mut FieldEdits, effect: &mut EditImpact) -> Self {
         // A new event has no conflicts. An edit that takes a rejected change out of later amendments keeps them itself.
         if effect.before.is_none() || effect.cause == Cause::Carried {
             return Self::default();
@@ -172,7 +172,7 @@ impl OpenConflicts {
     }
 
     /// Adds overwrite marks for the conflicts that the author could not see. See [`copies`].
-    fn keep_unseen(&mut self, new: NewEdit<'_>, edits: &mut FieldEdits, effect: &mut Effect) {
+    fn keep_unseen(&mut self, new: NewEdit<'_>, edits: &mut FieldEdits, effect: &mut EditImpact) {
         for conflict in std::mem::take(&mut self.watched) {
             copies::drop_repeats(new, edits, effect, &conflict);
             let paths = copies::fields_to_mark(new, edits, effect, &conflict);

@@ -46,7 +46,7 @@ use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::collisions::warnings::Written;
 use crate::state::rules::record::PolicyRecord;
 use crate::write::authorship::AuthorTime;
-use crate::write::interpret::{Change, Input, Interpretation, Target, interpret};
+use crate::write::interpret::{Change, EditTarget, Input, Interpretation, interpret};
 use crate::write::open_conflicts::{EndedConflict, Resolution};
 use crate::write::reason::PendingReason;
 use crate::write::watch::Watch;
@@ -254,7 +254,7 @@ impl<'a> Transaction<'a> {
         change: Change<'_>,
         condition: &Condition,
     ) -> Result<Interpretation, CommandError> {
-        self.interpret_for(Target::load(self.log, self.calendars, uid), change, condition)
+        self.interpret_for(EditTarget::load(self.log, self.calendars, uid), change, condition)
     }
 
     /// Interprets a change to another version than the working copy. The result must not be committed.
@@ -264,13 +264,13 @@ impl<'a> Transaction<'a> {
         change: Change<'_>,
         version: &Object,
     ) -> Result<Interpretation, CommandError> {
-        let target = Target::predicted(self.log, self.calendars, uid, version)?;
+        let target = EditTarget::predicted(self.log, self.calendars, uid, version)?;
         self.interpret_for(target, change, &Condition::Always)
     }
 
     fn interpret_for(
         &self,
-        target: Target<'_>,
+        target: EditTarget<'_>,
         change: Change<'_>,
         condition: &Condition,
     ) -> Result<Interpretation, CommandError> {

@@ -32,7 +32,7 @@ use crate::state::derive;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::snapshot::Snapshot;
-use crate::write::interpret::Effect;
+use crate::write::interpret::EditImpact;
 
 /// The maximum number of warnings about one command's effects.
 const WARNINGS_MAX: usize = 20;
@@ -90,7 +90,7 @@ impl Watch {
         actor: &Actor,
         uid: &str,
         fields: &FieldEdits,
-        edit: &Effect,
+        edit: &EditImpact,
     ) {
         let before = || snapshot(log, calendars, uid, Some(edit.before.clone()?));
         let Some(touched) = self.touch(uid, before) else { return };
@@ -117,7 +117,7 @@ impl Watch {
     }
 
     /// Keeps an edit's result, so that [`Self::compare`] need not read the event again.
-    pub(super) fn after_edit(&mut self, uid: &str, edit: &Effect) {
+    pub(super) fn after_edit(&mut self, uid: &str, edit: &EditImpact) {
         let Some(touched) = self.touched.get_mut(uid) else { return };
         let is_result_known = edit.etag.is_some();
         touched.after = is_result_known.then(|| edit.after.clone());

@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::Broker;
-use super::link::{Link, Message, within};
+use super::link::{CachedConnection, Message, within};
 use super::tunnel::Tunnel;
 
 /// Kafka's limit on a topic's name.
@@ -68,7 +68,7 @@ pub(crate) struct Kafka {
     ca: Option<String>,
     timeout: Duration,
     reach: Reach,
-    link: Arc<Link<Cluster>>,
+    link: Arc<CachedConnection<Cluster>>,
 }
 
 /// An open connection to the brokers.
@@ -264,7 +264,7 @@ impl Kafka {
 }
 
 /// Drops a connection once it is idle or old. After an outage, krafka's producer polls its timer without a pause.
-async fn retire(link: Weak<Link<Cluster>>, cluster: Weak<Cluster>) {
+async fn retire(link: Weak<CachedConnection<Cluster>>, cluster: Weak<Cluster>) {
     for _ in 0..IDLE_CHECKS_MAX {
         tokio::time::sleep(IDLE_CHECK_INTERVAL).await;
         let was_used =

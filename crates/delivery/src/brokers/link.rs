@@ -10,15 +10,15 @@ use fasti_outbound::error::DeliveryError;
 use tokio::sync::Mutex;
 
 /// A cached connection. The broker's client never reconnects by itself, because the core decides when to retry.
-pub(crate) struct Link<T>(Mutex<Option<Arc<T>>>);
+pub(crate) struct CachedConnection<T>(Mutex<Option<Arc<T>>>);
 
-impl<T> Default for Link<T> {
+impl<T> Default for CachedConnection<T> {
     fn default() -> Self {
         Self(Mutex::default())
     }
 }
 
-impl<T> Link<T> {
+impl<T> CachedConnection<T> {
     /// The cached connection if it `works`, or else a new one. Concurrent callers wait for the same one.
     pub(crate) async fn get(
         &self,

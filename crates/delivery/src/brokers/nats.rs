@@ -33,7 +33,7 @@ use serde_json::{Value, json};
 use tokio::sync::{broadcast, watch};
 
 use super::Broker;
-use super::link::{Link, Message, within};
+use super::link::{CachedConnection, Message, within};
 use super::template::Template;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -61,7 +61,7 @@ pub(crate) struct Nats {
     tls: rustls::ClientConfig,
     timeout: Duration,
     reach: Reach,
-    link: Link<Server>,
+    link: CachedConnection<Server>,
 }
 
 /// An open connection.
@@ -133,7 +133,7 @@ impl Nats {
             tls,
             timeout,
             reach,
-            link: Link::default(),
+            link: CachedConnection::default(),
         })
     }
 

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::Broker;
-use super::link::{Link, Message, within};
+use super::link::{CachedConnection, Message, within};
 use super::template::Template;
 
 /// The time between heartbeats, in seconds.
@@ -56,7 +56,7 @@ pub(crate) struct RabbitMq {
     tls: RustlsConnector,
     timeout: Duration,
     reach: Reach,
-    link: Link<Server>,
+    link: CachedConnection<Server>,
 }
 
 struct Server {
@@ -163,7 +163,7 @@ impl RabbitMq {
             tls,
             timeout,
             reach,
-            link: Link::default(),
+            link: CachedConnection::default(),
         })
     }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use automerge::{Automerge, ChangeHash, ObjId, ObjType, Prop, ReadDoc as _, Value};
 
-use super::edits::{Edits, Item, Place};
+use super::edits::{Edits, ValueLocation, WrittenValue};
 use super::error::{DraftError, OPERATIONS_MAX};
 use super::lineage::Lineage;
 use crate::operations::{ObjectId, OpId};
@@ -22,16 +22,16 @@ const LOOKUP_VALUES: usize = 16;
 pub(super) struct Base {
     pub(super) heads: Vec<ChangeHash>,
     /// The concurrent values of keys. The last one shows.
-    members: HashMap<(ObjectId, Arc<str>), Vec<Item>>,
+    members: HashMap<(ObjectId, Arc<str>), Vec<WrittenValue>>,
     /// The elements of lists and texts.
-    sequences: HashMap<OpId, Vec<Item>>,
+    sequences: HashMap<OpId, Vec<WrittenValue>>,
     /// The values that the draft may refer to.
     known: HashMap<OpId, Known>,
 }
 
 /// A value at the base.
 pub(super) struct Known {
-    pub(super) place: Place,
+    pub(super) place: ValueLocation,
     /// `None` for a scalar.
     pub(super) kind: Option<ObjType>,
 }
@@ -77,12 +77,12 @@ impl Base {
     }
 
     /// The concurrent values of a key that the draft edits.
-    pub(super) fn member(&self, map: &ObjectId, key: &Arc<str>) -> &[Item] {
+    pub(super) fn member(&self, map: &ObjectId, key: &Arc<str>) -> &[WrittenValue] {
         self.members.get(&(map.clone(), Arc::clone(key))).map_or(&[], Vec::as_slice)
     }
 
     /// The elements of a list or text that the draft edits.
-    pub(super) fn sequence(&self, id: &OpId) -> &[Item] {
+    pub(super) fn sequence(&self, id: &OpId) -> &[WrittenValue] {
         self.sequences.get(id).map_or(&[], Vec::as_slice)
     }
 }
@@ -122,7 +122,7 @@ impl Loader<'_> {
         let values = self.shared.get_all_at(external_object(map), &**key, &self.base.heads);
         let items = Vec::from_iter(values.into_iter().flatten().filter_map(item));
         for item in &items {
-            self.add_known(item, Place { object: map.clone(), key: Some(Arc::clone(key)) });
+            self.add_known(item, ValueLocation { object: map.clone(), key: Some(Arc::clone(key)) });
         }
         self.base.members.insert(slot, items);
         Ok(())
@@ -140,14 +140,14 @@ impl Loader<'_> {
         for item in &items {
             let is_named = edited.is_some_and(|edited| edited.elements.contains_key(&item.id));
             if is_named || item.value.is_object() {
-                self.add_known(item, Place { object: object.clone(), key: None });
+                self.add_known(item, ValueLocation { object: object.clone(), key: None });
             }
         }
         self.base.sequences.insert(id.clone(), items);
         Ok(())
     }
 
-    fn add_known(&mut self, item: &Item, place: Place) {
+    fn add_known(&mut self, item: &WrittenValue, place: ValueLocation) {
         self.base.known.insert(item.id.clone(), Known { place, kind: item.value.as_objtype() });
     }
 
@@ -158,7 +158,7 @@ impl Loader<'_> {
 }
 
 /// The elements of a list or text. No office overwrites an element, so each has the ID of its value.
-pub(super) fn elements(shared: &Automerge, id: &OpId, heads: &[ChangeHash]) -> Vec<Item> {
+pub(super) fn elements(shared: &Automerge, id: &OpId, heads: &[ChangeHash]) -> Vec<WrittenValue> {
     let elements = shared.list_range_at(external_id(id), .., heads);
     elements
         .filter_map(|element| {
@@ -168,9 +168,9 @@ pub(super) fn elements(shared: &Automerge, id: &OpId, heads: &[ChangeHash]) -> V
         .collect()
 }
 
-pub(super) fn item((value, id): (Value<'_>, ObjId)) -> Option<Item> {
+pub(super) fn item((value, id): (Value<'_>, ObjId)) -> Option<WrittenValue> {
     let ObjectId::Id(id) = object_id(id) else { return None };
-    Some(Item { id, value: value.into_owned() })
+    Some(WrittenValue { id, value: value.into_owned() })
 }
 
 /// An ID in the form that Automerge's reads take.

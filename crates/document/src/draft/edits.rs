@@ -15,7 +15,7 @@ use crate::operations::{ElementId, Key, ObjectId, Op, OpId, OpType};
 pub(super) struct Edits {
     pub(super) objects: HashMap<ObjectId, EditedObject>,
     /// The place of each object that the draft makes.
-    pub(super) made: HashMap<OpId, Place>,
+    pub(super) made: HashMap<OpId, ValueLocation>,
 }
 
 /// The operations on one object. A map has only `members`.
@@ -39,20 +39,20 @@ pub(super) struct Element {
 pub(super) struct Write {
     pub(super) position: usize,
     /// `None` for a deletion.
-    pub(super) item: Option<Item>,
+    pub(super) item: Option<WrittenValue>,
     pub(super) replaces: Vec<OpId>,
 }
 
 /// A value, with the ID of the operation that wrote it. That is also the ID of an object.
 #[derive(Clone)]
-pub(super) struct Item {
+pub(super) struct WrittenValue {
     pub(super) id: OpId,
     pub(super) value: Value<'static>,
 }
 
 /// Where a value is.
 #[derive(Clone)]
-pub(super) struct Place {
+pub(super) struct ValueLocation {
     pub(super) object: ObjectId,
     /// `None` in a list or text.
     pub(super) key: Option<Arc<str>>,
@@ -77,13 +77,14 @@ impl Edits {
         let value = match &op.action {
             OpType::Put(scalar) => Some(Value::Scalar(Cow::Owned(scalar.clone()))),
             OpType::Make(kind) => {
-                self.made.insert(id.clone(), Place { object: op.obj.clone(), key: key.clone() });
+                self.made
+                    .insert(id.clone(), ValueLocation { object: op.obj.clone(), key: key.clone() });
                 Some(Value::Object(*kind))
             }
             // The check of the draft refuses all others except deletions.
             _ => None,
         };
-        let item = value.map(|value| Item { id: id.clone(), value });
+        let item = value.map(|value| WrittenValue { id: id.clone(), value });
         let write = Write { position, item, replaces: op.pred.iter().cloned().collect() };
 
         let object = self.objects.entry(op.obj.clone()).or_default();

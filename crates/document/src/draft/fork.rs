@@ -13,7 +13,7 @@ use automerge::{Automerge, ObjId, ObjType, ReadDoc as _, Value};
 use serde_json::Value as Json;
 
 use super::base::{self, Base, external_id, external_object};
-use super::edits::{EditedObject, Edits, Item, Write};
+use super::edits::{EditedObject, Edits, Write, WrittenValue};
 use crate::ancestors::Ancestors;
 use crate::json::{self, NotJson};
 use crate::operations::{ObjectId, OpId};
@@ -40,13 +40,13 @@ impl Fork<'_> {
     }
 
     /// The concurrent values at a path of maps. The last one shows.
-    pub(super) fn values(self, path: &[impl AsRef<str>]) -> Vec<Item> {
+    pub(super) fn values(self, path: &[impl AsRef<str>]) -> Vec<WrittenValue> {
         let Some((key, parents)) = path.split_last() else { return Vec::new() };
         self.map_at(parents).map(|map| self.member(&map, key.as_ref())).unwrap_or_default()
     }
 
     /// A value with its content. Both kinds of string become JSON strings.
-    pub(super) fn json(self, item: &Item) -> Result<Json, NotJson> {
+    pub(super) fn json(self, item: &WrittenValue) -> Result<Json, NotJson> {
         let object = ObjectId::Id(item.id.clone());
         match (&item.value, self.edits.objects.get(&object)) {
             (Value::Scalar(_), _) => {
@@ -88,7 +88,7 @@ impl Fork<'_> {
     }
 
     /// The concurrent values of a key.
-    fn member(self, map: &ObjectId, key: &str) -> Vec<Item> {
+    fn member(self, map: &ObjectId, key: &str) -> Vec<WrittenValue> {
         let edited = self.edits.objects.get(map);
         match edited.and_then(|edited| edited.members.get_key_value(key)) {
             Some((key, writes)) => {
@@ -102,7 +102,7 @@ impl Fork<'_> {
         }
     }
 
-    fn shown_members(self, map: &ObjectId) -> BTreeMap<String, Item> {
+    fn shown_members(self, map: &ObjectId) -> BTreeMap<String, WrittenValue> {
         let mut members = BTreeMap::new();
         if self.in_base(map) {
             for member in self.shared.map_range_at(external_object(map), .., &self.base.heads) {
@@ -123,7 +123,7 @@ impl Fork<'_> {
     }
 
     /// The values that an edited list or text shows, in order.
-    fn shown_elements<'i>(&'i self, id: &OpId, edited: &'i EditedObject) -> Vec<&'i Item> {
+    fn shown_elements<'i>(&'i self, id: &OpId, edited: &'i EditedObject) -> Vec<&'i WrittenValue> {
         let mut shown = Vec::new();
         self.add_inserted(edited, &edited.first, &mut shown);
 
@@ -143,7 +143,7 @@ impl Fork<'_> {
         self,
         edited: &'i EditedObject,
         inserted: &'i BTreeSet<OpId>,
-        shown: &mut Vec<&'i Item>,
+        shown: &mut Vec<&'i WrittenValue>,
     ) {
         // The highest ID is on top of the stack.
         let mut stack = Vec::from_iter(inserted);
@@ -155,12 +155,12 @@ impl Fork<'_> {
     }
 
     /// The values of one place that no write of this version has replaced, by ascending ID.
-    fn live<'i>(self, in_base: &'i [Item], writes: &'i [Write]) -> Vec<&'i Item> {
+    fn live<'i>(self, in_base: &'i [WrittenValue], writes: &'i [Write]) -> Vec<&'i WrittenValue> {
         let writes = writes.iter().filter(|write| self.version.contains(write.position));
         let replaced: BTreeSet<&OpId> = writes.clone().flat_map(|write| &write.replaces).collect();
 
         let written = writes.filter_map(|write| write.item.as_ref());
-        let mut live: Vec<&Item> =
+        let mut live: Vec<&WrittenValue> =
             in_base.iter().chain(written).filter(|item| !replaced.contains(&item.id)).collect();
         live.sort_by_key(|item| &item.id);
         live

@@ -4,7 +4,7 @@
 //! change depends only on its entry's ancestors, which a [`Clock`] describes. An entry *yields* two kinds of change:
 //!
 //! - An *edit change*, if it alters a policy's published or approved content.
-//! - A *merge change*, if it is the first to *join* (descend from) concurrent *steps* of a policy: its entries and merges. This
+//! - A *merge change*, if it is the first to *join* (descend from) concurrent *revisions* of a policy: its entries and merges. This
 //!   replaces Automerge's mix of their edits with Fasti's result.
 //!
 //! Denver and Boston edit one policy during a partition, and each entry yields an edit change. A node that has both *holds back*
@@ -21,12 +21,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use super::encoder::{Encoder, Header, Target};
-use super::history::{Added, ChangeRef, EntryRef, History, PolicyChange, State, StepKind};
+use super::encoder::{Destination, Encoder, Header};
+use super::history::{Added, ChangeRef, EntryRef, History, PolicyChange, RevisionKind, State};
 use super::log::{Authorship, Clock, Entry, Log, Place, Position, Subject};
 use super::markers::Markers;
-use super::operation::{Actor, OpId};
-use super::planner::{ChangeKind, Plan, Planner};
+use super::operation::{AutomergeActor, OpId};
+use super::planner::{ChangeKind, PlannedChange, Planner};
 use super::rows::{RowBatch, RowSource, Rows};
 use super::wanted;
 use crate::error::Error;
@@ -46,15 +46,15 @@ pub struct Progress {
     /// The value of `derived` when `unjoined` was last empty.
     released: Release,
     /// The number of changes of each office's actor.
-    sequences: BTreeMap<Actor, u64>,
-    /// The policies with concurrent steps from which no single entry descends.
+    sequences: BTreeMap<AutomergeActor, u64>,
+    /// The policies with concurrent revisions from which no single entry descends.
     unjoined: BTreeSet<String>,
     /// The edit change that each entry has yielded.
     edit_changes: Markers<EditMarker>,
     /// The merge changes that each entry has yielded.
     merge_changes: Markers<ChangeRef>,
-    /// The policy of each step that is concurrent with an earlier one. Only those can need a merge.
-    concurrent_steps: Markers<String>,
+    /// The policy of each revision that is concurrent with an earlier one. Only those can need a merge.
+    concurrent_revisions: Markers<String>,
 }
 
 /// A state of the document: its first changes.
@@ -97,7 +97,7 @@ struct EditMarker {
 }
 
 /// The entry that is being added.
-struct Source {
+struct NewEntry {
     at: Position,
     place: Place,
     clock: Clock,
@@ -105,7 +105,7 @@ struct Source {
 
 /// A merge change's name and inputs, which do not depend on the entry that yields it.
 struct Merge {
-    actor: Actor,
+    actor: AutomergeActor,
     dependencies: Vec<ChangeRef>,
     /// Sorted by hash.
     entries: Vec<EntryRef>,
@@ -115,7 +115,7 @@ impl Progress {
     /// An empty document, and the rows to store with it. The first change's message is the document's ID.
     pub fn start(id: &str, rows: &mut dyn RowSource) -> (Self, RowBatch) {
         let mut encoder = Encoder::new(policies_map().actor, policies_map().counter);
-        encoder.make(Target::Root(POLICIES), ObjType::Map);
+        encoder.make(Destination::Root(POLICIES), ObjType::Map);
         let message = json!({ "document": id }).to_string();
         let header = Header { sequence: 1, dependencies: Vec::new(), time: 0, message };
 
@@ -131,7 +131,7 @@ impl Progress {
             unjoined: BTreeSet::new(),
             edit_changes: Markers::new(b'e'),
             merge_changes: Markers::new(b'm'),
-            concurrent_steps: Markers::new(b'x'),
+            concurrent_revisions: Markers::new(b'x'),
         };
         (progress, rows.into_unstored())
     }
@@ -176,12 +176,12 @@ impl<'a> Deriver<'a> {
     /// # Errors
     /// If a row cannot be read.
     pub fn joined_by(&mut self, at: Position, entry: &Entry) -> Result<BTreeSet<String>, Error> {
-        let index = &self.progress.concurrent_steps;
+        let index = &self.progress.concurrent_revisions;
         if entry.parents.len() < 2 || index.is_empty() {
             return Ok(BTreeSet::new());
         }
 
-        // If no parent has seen all steps, then two concurrent ones are each unknown to some parent.
+        // If no parent has seen all revisions, then two concurrent ones are each unknown to some parent.
         let clock = self.log.clock(at);
         let mut known_to_all = clock.clone();
         for parent in &entry.parents {
@@ -203,7 +203,7 @@ impl<'a> Deriver<'a> {
         if joined.is_empty() && entry.policy.is_none() {
             return Ok(());
         }
-        let source = Source { at, place: entry.place, clock: self.log.clock(at) };
+        let source = NewEntry { at, place: entry.place, clock: self.log.clock(at) };
 
         for policy in joined {
             self.with_history(policy, &source, |deriver, history| {
@@ -263,11 +263,11 @@ impl<'a> Deriver<'a> {
         Ok((self.progress, self.rows.into_unstored()))
     }
 
-    /// Runs `work` on a policy's history as the source entry sees it, and notes whether that entry joins all its steps.
+    /// Runs `work` on a policy's history as the source entry sees it, and notes whether that entry joins all its revisions.
     fn with_history(
         &mut self,
         policy: &str,
-        source: &Source,
+        source: &NewEntry,
         work: impl FnOnce(&mut Self, &mut History) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let mut history = self.take_history(policy)?;
@@ -294,7 +294,7 @@ impl<'a> Deriver<'a> {
         &mut self,
         policy: &str,
         history: &mut History,
-        source: &Source,
+        source: &NewEntry,
     ) -> Result<(), Error> {
         let author = self.log.authorship(source.at);
         let first_credited = author.adopted_edits.len().saturating_sub(CREDITS_MAX);
@@ -320,7 +320,8 @@ impl<'a> Deriver<'a> {
             self.commit(plan, header, source.at)
         });
 
-        let added = history.add(StepKind::Entry(entry), source.place, &source.clock, seen, change);
+        let added =
+            history.add(RevisionKind::Entry(entry), source.place, &source.clock, seen, change);
         if let Some(change) = added.change {
             let marker = EditMarker { place: source.place, change };
             self.progress.edit_changes.add(&mut self.rows, source.place, marker)?;
@@ -328,12 +329,12 @@ impl<'a> Deriver<'a> {
         self.note_concurrency(policy, source, &added)
     }
 
-    /// Adds the merge of the policy's steps that an entry sees, unless Automerge's own result is right.
+    /// Adds the merge of the policy's revisions that an entry sees, unless Automerge's own result is right.
     fn add_merge(
         &mut self,
         policy: &str,
         history: &mut History,
-        source: &Source,
+        source: &NewEntry,
     ) -> Result<(), Error> {
         let seen = history.state_at(&source.clock);
         let merge = self.merge_of(policy, &seen);
@@ -343,7 +344,7 @@ impl<'a> Deriver<'a> {
             None => {
                 let Some(plan) = self.plan_merge(policy, &seen, &merge) else { return Ok(()) };
                 let change = Some(self.commit(plan, merge.header(policy), source.at));
-                let kind = StepKind::Merge(merge.actor);
+                let kind = RevisionKind::Merge(merge.actor);
                 history.add(kind, source.place, &source.clock, seen, change)
             }
         };
@@ -357,14 +358,14 @@ impl<'a> Deriver<'a> {
     fn note_concurrency(
         &mut self,
         policy: &str,
-        source: &Source,
-        step: &Added,
+        source: &NewEntry,
+        revision: &Added,
     ) -> Result<(), Error> {
-        if !step.is_concurrent {
+        if !revision.is_concurrent {
             return Ok(());
         }
         self.progress.unjoined.insert(policy.to_owned());
-        self.progress.concurrent_steps.add(&mut self.rows, source.place, policy.to_owned())
+        self.progress.concurrent_revisions.add(&mut self.rows, source.place, policy.to_owned())
     }
 
     /// An edit change's dependencies: the last edit changes among its entry's ancestors, and the merges after those.
@@ -408,13 +409,18 @@ impl<'a> Deriver<'a> {
         Merge { actor, dependencies, entries }
     }
 
-    fn plan_merge(&self, policy: &str, state: &State, merge: &Merge) -> Option<Plan> {
+    fn plan_merge(&self, policy: &str, state: &State, merge: &Merge) -> Option<PlannedChange> {
         let encoder = encoder_after(merge.actor, &merge.dependencies);
         self.plan(Planner::new(&state.table, ChangeKind::Merge, encoder), policy, &merge.entries)
     }
 
     /// Plans the content that a policy has after its last entries, which are sorted by hash.
-    fn plan(&self, planner: Planner<'_>, policy: &str, last_entries: &[EntryRef]) -> Option<Plan> {
+    fn plan(
+        &self,
+        planner: Planner<'_>,
+        policy: &str,
+        last_entries: &[EntryRef],
+    ) -> Option<PlannedChange> {
         if policy == PROTOTYPE {
             return None;
         }
@@ -428,7 +434,7 @@ impl<'a> Deriver<'a> {
         planner.policy(policies_map(), policy, content.as_ref(), version)
     }
 
-    fn commit(&mut self, plan: Plan, header: Header, source: Position) -> PolicyChange {
+    fn commit(&mut self, plan: PlannedChange, header: Header, source: Position) -> PolicyChange {
         let change = self.progress.derived.add(&mut self.rows, plan.encoder, header);
         PolicyChange { reference: reference(&change, source), operations: plan.operations }
     }
@@ -475,7 +481,7 @@ fn policies_map() -> OpId {
 }
 
 /// Automerge requires a change's counters to exceed those of its dependencies.
-fn encoder_after(actor: Actor, dependencies: &[ChangeRef]) -> Encoder {
+fn encoder_after(actor: AutomergeActor, dependencies: &[ChangeRef]) -> Encoder {
     let highest = dependencies.iter().map(|change| change.last_counter).max();
     Encoder::new(actor, highest.unwrap_or_default() + 1)
 }
@@ -522,9 +528,9 @@ fn entry_hashes(entries: &[EntryRef]) -> Vec<u8> {
     entries.iter().flat_map(|entry| entry.hash).collect()
 }
 
-fn digest_prefix(parts: &[&[u8]]) -> Actor {
-    let mut actor = Actor::default();
-    actor.copy_from_slice(&Sha256::digest(parts.concat())[..size_of::<Actor>()]);
+fn digest_prefix(parts: &[&[u8]]) -> AutomergeActor {
+    let mut actor = AutomergeActor::default();
+    actor.copy_from_slice(&Sha256::digest(parts.concat())[..size_of::<AutomergeActor>()]);
     actor
 }
 

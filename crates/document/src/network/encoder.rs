@@ -5,7 +5,7 @@ use std::num::NonZeroU64;
 use automerge::{ActorId, Change, ChangeHash, ExpandedChange, ObjType, ScalarValue};
 use serde_json::Value;
 
-use super::operation::{Actor, OpId};
+use super::operation::{AutomergeActor, OpId};
 use crate::json;
 use crate::operations::{self, ElementId, Key, ObjectId, Op, OpType};
 
@@ -33,7 +33,7 @@ pub(super) enum Whole {
 
 /// Where an operation puts its value.
 #[derive(Clone, Copy)]
-pub(super) enum Target<'a> {
+pub(super) enum Destination<'a> {
     /// A key of the document's root.
     Root(&'a str),
     Member {
@@ -59,7 +59,7 @@ pub(super) struct Header {
 }
 
 impl Encoder {
-    pub(super) fn new(actor: Actor, first_counter: u64) -> Self {
+    pub(super) fn new(actor: AutomergeActor, first_counter: u64) -> Self {
         let first = OpId { counter: first_counter, actor };
         Self { first, operations: Vec::new(), whole_bytes: 0 }
     }
@@ -83,12 +83,12 @@ impl Encoder {
     }
 
     /// Creates an empty object.
-    pub(super) fn make(&mut self, target: Target<'_>, kind: ObjType) -> OpId {
+    pub(super) fn make(&mut self, target: Destination<'_>, kind: ObjType) -> OpId {
         self.push(target, OpType::Make(kind))
     }
 
     /// Writes a new value. An object's members follow in the order of their keys.
-    pub(super) fn put(&mut self, target: Target<'_>, value: &Value, whole: Whole) -> OpId {
+    pub(super) fn put(&mut self, target: Destination<'_>, value: &Value, whole: Whole) -> OpId {
         match value {
             Value::String(characters) if whole.includes(characters) => {
                 self.whole_bytes += characters.len() as u64;
@@ -103,7 +103,8 @@ impl Encoder {
                 let list = self.make(target, ObjType::List);
                 let mut after = None;
                 for item in items {
-                    after = Some(self.put(Target::Element { sequence: list, after }, item, whole));
+                    after =
+                        Some(self.put(Destination::Element { sequence: list, after }, item, whole));
                 }
                 list
             }
@@ -112,7 +113,7 @@ impl Encoder {
                 let mut members = Vec::from_iter(members);
                 members.sort_by_key(|(key, _)| *key);
                 for (key, member) in members {
-                    self.put(Target::Member { map, key, replaces: &[] }, member, whole);
+                    self.put(Destination::Member { map, key, replaces: &[] }, member, whole);
                 }
                 map
             }
@@ -121,14 +122,14 @@ impl Encoder {
     }
 
     pub(super) fn remove(&mut self, map: OpId, key: &str, replaces: &[OpId]) {
-        self.push(Target::Member { map, key, replaces }, OpType::Delete);
+        self.push(Destination::Member { map, key, replaces }, OpType::Delete);
     }
 
     /// Writes one operation for each Unicode scalar value.
     pub(super) fn insert(&mut self, text: OpId, mut after: Option<OpId>, characters: &str) {
         for character in characters.chars() {
             let action = OpType::Put(ScalarValue::from(character));
-            after = Some(self.push(Target::Element { sequence: text, after }, action));
+            after = Some(self.push(Destination::Element { sequence: text, after }, action));
         }
     }
 
@@ -160,24 +161,24 @@ impl Encoder {
         })
     }
 
-    fn push(&mut self, target: Target<'_>, action: OpType) -> OpId {
+    fn push(&mut self, target: Destination<'_>, action: OpType) -> OpId {
         let id = self.next_id();
         self.operations.push(match target {
-            Target::Root(key) => Op {
+            Destination::Root(key) => Op {
                 action,
                 obj: ObjectId::Root,
                 key: Key::Map(key.into()),
                 pred: Vec::new().into(),
                 insert: false,
             },
-            Target::Member { map, key, replaces } => Op {
+            Destination::Member { map, key, replaces } => Op {
                 action,
                 obj: ObjectId::Id(automerge_id(map)),
                 key: Key::Map(key.into()),
                 pred: replaces.iter().copied().map(automerge_id).collect(),
                 insert: false,
             },
-            Target::Element { sequence, after } => Op {
+            Destination::Element { sequence, after } => Op {
                 action,
                 obj: ObjectId::Id(automerge_id(sequence)),
                 key: Key::Seq(after.map(automerge_id).map_or(ElementId::Head, ElementId::Id)),

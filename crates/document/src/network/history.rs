@@ -1,45 +1,45 @@
 //! One policy's history in the network's document, and its state among any entry's ancestors.
 //!
-//! The history is a list of *steps* in the order in which this node derived them. A step is an entry about the policy,
-//! with its change if it has one, or a merge change. An entry *sees* a step if it descends from one of the step's *sources*: the
+//! The history is a list of *revisions* in the order in which this node derived them. A revision is an entry about the policy,
+//! with its change if it has one, or a merge change. An entry *sees* a revision if it descends from one of the revision's *sources*: the
 //! entries that yield it. A [`Clock`] describes an entry's ancestors, and a [`Place`] locates an entry in such clocks.
 //!
-//! Older steps are folded into a checkpoint, so a policy's age costs nothing. They are read again only for a late entry
+//! Older revisions are folded into a checkpoint, so a policy's age costs nothing. They are read again only for a late entry
 //! that does not see the checkpoint.
 
 use serde::{Deserialize, Serialize};
 
 use super::log::{Clock, Place, Position, Subject};
-use super::operation::{Actor, OpId, Operation};
+use super::operation::{AutomergeActor, OpId, Operation};
 use super::rows::Rows;
 use super::table::Table;
 use crate::error::Error;
 
-/// The checkpoint leaves this many steps unfolded, so that an ordinary concurrent edit still sees it.
+/// The checkpoint leaves this many revisions unfolded, so that an ordinary concurrent edit still sees it.
 /// It advances once there are twice as many.
-const RECENT_STEPS: usize = 16;
+const RECENT_REVISIONS: usize = 16;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct History {
     subject: Subject,
     /// The document's map of policies.
     policies: OpId,
-    checkpoint: Option<Checkpoint>,
-    /// The steps after the checkpoint.
-    steps: Vec<Step>,
+    checkpoint: Option<Convergence>,
+    /// The revisions after the checkpoint.
+    revisions: Vec<Revision>,
 }
 
-/// The state after an entry that saw all earlier steps, and that all later steps have seen.
+/// The state after an entry that saw all earlier revisions, and that all later revisions have seen.
 #[derive(Serialize, Deserialize)]
-struct Checkpoint {
+struct Convergence {
     entry: Place,
     state: State,
-    step_count: usize,
-    /// The number of rows that hold those steps.
+    revision_count: usize,
+    /// The number of rows that hold those revisions.
     archive_count: u32,
 }
 
-/// The result of some steps.
+/// The result of some revisions.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct State {
     pub(super) table: Table,
@@ -75,18 +75,18 @@ pub(super) struct PolicyChange {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) enum StepKind {
+pub(super) enum RevisionKind {
     Entry(EntryRef),
     /// The actor is a digest of the merge's inputs.
-    Merge(Actor),
+    Merge(AutomergeActor),
 }
 
 #[derive(Serialize, Deserialize)]
-struct Step {
-    kind: StepKind,
+struct Revision {
+    kind: RevisionKind,
     /// The entries that yield it. Only a merge can have several.
     sources: Vec<Place>,
-    /// The number of the first step that it did not see. That is its own number if it saw all earlier ones.
+    /// The number of the first revision that it did not see. That is its own number if it saw all earlier ones.
     first_unseen: usize,
     /// The last entries and changes of the state that it saw.
     follows_entries: Vec<EntryRef>,
@@ -94,22 +94,22 @@ struct Step {
     change: Option<PolicyChange>,
 }
 
-/// A step as the deriver needs it.
+/// A revision as the deriver needs it.
 pub(super) struct Added {
     pub(super) change: Option<ChangeRef>,
-    /// Whether it is concurrent with an earlier step.
+    /// Whether it is concurrent with an earlier revision.
     pub(super) is_concurrent: bool,
 }
 
 impl History {
-    /// A policy without steps has an empty history.
+    /// A policy without revisions has an empty history.
     pub(super) fn load(
         rows: &mut Rows<'_>,
         subject: Subject,
         policies: OpId,
     ) -> Result<Self, Error> {
         let stored = rows.get(&key(&subject))?;
-        Ok(stored.unwrap_or(Self { subject, policies, checkpoint: None, steps: Vec::new() }))
+        Ok(stored.unwrap_or(Self { subject, policies, checkpoint: None, revisions: Vec::new() }))
     }
 
     pub(super) fn exists(rows: &mut Rows<'_>, subject: &Subject) -> Result<bool, Error> {
@@ -127,52 +127,53 @@ impl History {
             return Ok(());
         };
 
-        let mut steps = Vec::new();
+        let mut revisions = Vec::new();
         for number in 0..checkpoint.archive_count {
-            steps.extend(rows.require::<Vec<Step>>(&archive_key(&self.subject, number))?);
+            revisions.extend(rows.require::<Vec<Revision>>(&archive_key(&self.subject, number))?);
         }
-        steps.append(&mut self.steps);
-        self.steps = steps;
+        revisions.append(&mut self.revisions);
+        self.revisions = revisions;
         Ok(())
     }
 
     /// The state that an entry with this clock sees.
     pub(super) fn state_at(&self, clock: &Clock) -> State {
-        self.fold(self.steps.iter().filter(|step| step.is_seen_by(clock)))
+        self.fold(self.revisions.iter().filter(|revision| revision.is_seen_by(clock)))
     }
 
     /// The state that an entry would see if it descended from all others.
     pub(super) fn current_state(&self) -> State {
-        self.fold(self.steps.iter())
+        self.fold(self.revisions.iter())
     }
 
     pub(super) fn is_all_seen_by(&self, clock: &Clock) -> bool {
-        self.steps.iter().all(|step| step.is_seen_by(clock))
+        self.revisions.iter().all(|revision| revision.is_seen_by(clock))
     }
 
-    /// Whether a parent already saw every step that its child sees, so that the child has nothing to merge.
+    /// Whether a parent already saw every revision that its child sees, so that the child has nothing to merge.
     pub(super) fn sees_as_much(&self, parent: &Clock, child: &Clock) -> bool {
         let sees_checkpoint = self.checkpoint.as_ref().is_none_or(|last| last.entry.is_in(parent));
-        let mut seen_by_child = self.steps.iter().filter(|step| step.is_seen_by(child));
-        sees_checkpoint && seen_by_child.all(|step| step.is_seen_by(parent))
+        let mut seen_by_child = self.revisions.iter().filter(|revision| revision.is_seen_by(child));
+        sees_checkpoint && seen_by_child.all(|revision| revision.is_seen_by(parent))
     }
 
-    /// Adds a step from the entry at `source`, which has this clock and sees this state.
+    /// Adds a revision from the entry at `source`, which has this clock and sees this state.
     pub(super) fn add(
         &mut self,
-        kind: StepKind,
+        kind: RevisionKind,
         source: Place,
         clock: &Clock,
         seen: State,
         change: Option<PolicyChange>,
     ) -> Added {
-        let seen_count = self.steps.iter().take_while(|step| step.is_seen_by(clock)).count();
+        let seen_count =
+            self.revisions.iter().take_while(|revision| revision.is_seen_by(clock)).count();
         let added = Added {
             change: change.as_ref().map(|change| change.reference),
-            is_concurrent: seen_count < self.steps.len(),
+            is_concurrent: seen_count < self.revisions.len(),
         };
 
-        self.steps.push(Step {
+        self.revisions.push(Revision {
             kind,
             sources: vec![source],
             first_unseen: self.folded_count() + seen_count,
@@ -184,24 +185,24 @@ impl History {
     }
 
     /// Records that another entry yields a known merge. `None` if that merge is not known.
-    pub(super) fn repeat_merge(&mut self, actor: Actor, source: Place) -> Option<Added> {
-        let is_merge = |step: &Step| matches!(step.kind, StepKind::Merge(name) if name == actor);
-        let position = self.steps.iter().position(is_merge)?;
+    pub(super) fn repeat_merge(&mut self, actor: AutomergeActor, source: Place) -> Option<Added> {
+        let is_merge = |revision: &Revision| matches!(revision.kind, RevisionKind::Merge(name) if name == actor);
+        let position = self.revisions.iter().position(is_merge)?;
         let number = self.folded_count() + position;
 
-        let step = &mut self.steps[position];
-        step.sources.push(source);
+        let revision = &mut self.revisions[position];
+        revision.sources.push(source);
         Some(Added {
-            change: step.change.as_ref().map(|change| change.reference),
-            is_concurrent: step.first_unseen < number,
+            change: revision.change.as_ref().map(|change| change.reference),
+            is_concurrent: revision.first_unseen < number,
         })
     }
 
     fn folded_count(&self) -> usize {
-        self.checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.step_count)
+        self.checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.revision_count)
     }
 
-    fn fold<'a>(&self, steps: impl Iterator<Item = &'a Step>) -> State {
+    fn fold<'a>(&self, revisions: impl Iterator<Item = &'a Revision>) -> State {
         let mut state = match &self.checkpoint {
             Some(checkpoint) => checkpoint.state.clone(),
             None => State {
@@ -210,62 +211,62 @@ impl History {
                 last_changes: Vec::new(),
             },
         };
-        for step in steps {
-            state.apply(step);
+        for revision in revisions {
+            state.apply(revision);
         }
         state
     }
 
     fn advance_checkpoint(&mut self, rows: &mut Rows<'_>) -> Result<(), Error> {
-        if self.steps.len() < 2 * RECENT_STEPS {
+        if self.revisions.len() < 2 * RECENT_REVISIONS {
             return Ok(());
         }
         let Some(last) = self.last_foldable() else { return Ok(()) };
 
-        let mut state = self.fold(self.steps[..=last].iter());
+        let mut state = self.fold(self.revisions[..=last].iter());
         state.table.compact(self.policies);
 
-        let folded = Vec::from_iter(self.steps.drain(..=last));
+        let folded = Vec::from_iter(self.revisions.drain(..=last));
         let archive = self.checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.archive_count);
         rows.put(archive_key(&self.subject, archive), &folded)?;
 
-        self.checkpoint = Some(Checkpoint {
+        self.checkpoint = Some(Convergence {
             entry: folded[last].sources[0],
             state,
-            step_count: self.folded_count() + folded.len(),
+            revision_count: self.folded_count() + folded.len(),
             archive_count: archive + 1,
         });
         Ok(())
     }
 
-    /// The position of the last step that can become the [`Checkpoint`].
+    /// The position of the last revision that can become the [`Convergence`].
     fn last_foldable(&self) -> Option<usize> {
         let mut first_unseen_later = usize::MAX;
-        for (position, step) in self.steps.iter().enumerate().rev() {
+        for (position, revision) in self.revisions.iter().enumerate().rev() {
             let number = self.folded_count() + position;
-            let is_old_entry = matches!(step.kind, StepKind::Entry(_))
-                && position + RECENT_STEPS < self.steps.len();
-            let saw_all_earlier = step.first_unseen == number;
+            let is_old_entry = matches!(revision.kind, RevisionKind::Entry(_))
+                && position + RECENT_REVISIONS < self.revisions.len();
+            let saw_all_earlier = revision.first_unseen == number;
             let is_seen_by_all_later = first_unseen_later > number;
 
             if is_old_entry && saw_all_earlier && is_seen_by_all_later {
                 return Some(position);
             }
-            first_unseen_later = first_unseen_later.min(step.first_unseen);
+            first_unseen_later = first_unseen_later.min(revision.first_unseen);
         }
         None
     }
 }
 
 impl State {
-    fn apply(&mut self, step: &Step) {
-        if let StepKind::Entry(entry) = step.kind {
-            self.last_entries.retain(|old| !step.follows_entries.contains(old));
+    fn apply(&mut self, revision: &Revision) {
+        if let RevisionKind::Entry(entry) = revision.kind {
+            self.last_entries.retain(|old| !revision.follows_entries.contains(old));
             self.last_entries.push(entry);
         }
 
-        if let Some(change) = &step.change {
-            self.last_changes.retain(|old| !step.follows_changes.contains(old));
+        if let Some(change) = &revision.change {
+            self.last_changes.retain(|old| !revision.follows_changes.contains(old));
             self.last_changes.push(change.reference);
             for operation in &change.operations {
                 self.table.apply(operation);
@@ -274,7 +275,7 @@ impl State {
     }
 }
 
-impl Step {
+impl Revision {
     fn is_seen_by(&self, clock: &Clock) -> bool {
         self.sources.iter().any(|source| source.is_in(clock))
     }

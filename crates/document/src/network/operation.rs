@@ -3,13 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 /// An Automerge actor: one office's log, or one merge change.
-pub(super) type Actor = [u8; 16];
+pub(super) type AutomergeActor = [u8; 16];
 
 /// Identifies an operation, and the object or character that it creates. Of concurrent values, the highest ID shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct OpId {
     pub(super) counter: u64,
-    pub(super) actor: Actor,
+    pub(super) actor: AutomergeActor,
 }
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -16,7 +16,7 @@ use automerge::ObjType;
 use fasti_events::event::canonical;
 use serde_json::Value;
 
-use super::encoder::{Encoder, LONG_TEXT_BYTES, Target, Whole};
+use super::encoder::{Destination, Encoder, LONG_TEXT_BYTES, Whole};
 use super::operation::{NewValue, OpId, Operation};
 use super::table::Table;
 use super::wanted::{Members, Wanted};
@@ -42,7 +42,7 @@ pub(super) enum ChangeKind {
 }
 
 /// The operations of one change, in both forms.
-pub(super) struct Plan {
+pub(super) struct PlannedChange {
     pub(super) encoder: Encoder,
     pub(super) operations: Vec<Operation>,
 }
@@ -50,19 +50,19 @@ pub(super) struct Plan {
 pub(super) struct Planner<'a> {
     table: &'a Table,
     kind: ChangeKind,
-    plan: Plan,
+    plan: PlannedChange,
 }
 
 /// A key of a map.
 #[derive(Clone, Copy)]
-struct Slot<'a> {
+struct MapKey<'a> {
     map: OpId,
     key: &'a str,
 }
 
 impl<'a> Planner<'a> {
     pub(super) fn new(table: &'a Table, kind: ChangeKind, encoder: Encoder) -> Self {
-        Self { table, kind, plan: Plan { encoder, operations: Vec::new() } }
+        Self { table, kind, plan: PlannedChange { encoder, operations: Vec::new() } }
     }
 
     /// Makes a policy show `content`, or removes it. `None` if it shows that already.
@@ -72,14 +72,14 @@ impl<'a> Planner<'a> {
         id: &str,
         content: Option<&Members>,
         version: u64,
-    ) -> Option<Plan> {
-        let slot = Slot { map: policies, key: id };
+    ) -> Option<PlannedChange> {
+        let slot = MapKey { map: policies, key: id };
         match content {
             None => self.set(slot, None),
             Some(members) => {
                 let policy = self.map_in(slot);
                 for (key, wanted) in members {
-                    self.set(Slot { map: policy, key }, Some(wanted));
+                    self.set(MapKey { map: policy, key }, Some(wanted));
                 }
                 self.set_version(policy, version);
             }
@@ -93,11 +93,11 @@ impl<'a> Planner<'a> {
         let has_changed = !self.plan.operations.is_empty();
         let has_conflict = self.table.values(policy, VERSION).len() > 1;
         if has_changed || has_conflict {
-            self.set_values(Slot { map: policy, key: VERSION }, &version.into(), &[]);
+            self.set_values(MapKey { map: policy, key: VERSION }, &version.into(), &[]);
         }
     }
 
-    fn set(&mut self, slot: Slot<'_>, wanted: Option<&Wanted>) {
+    fn set(&mut self, slot: MapKey<'_>, wanted: Option<&Wanted>) {
         match wanted {
             None => self.remove(slot, self.live_except(slot, &[])),
             Some(Wanted::Values { shown, rivals }) => self.set_values(slot, shown, rivals),
@@ -106,14 +106,14 @@ impl<'a> Planner<'a> {
                 let mut keys = BTreeSet::from_iter(self.table.keys(map));
                 keys.extend(members.keys().map(String::as_str));
                 for key in keys {
-                    self.set(Slot { map, key }, members.get(key));
+                    self.set(MapKey { map, key }, members.get(key));
                 }
             }
         }
     }
 
     /// Leaves one map in a slot: its highest value, or a new map.
-    fn map_in(&mut self, slot: Slot<'_>) -> OpId {
+    fn map_in(&mut self, slot: MapKey<'_>) -> OpId {
         match self.table.highest(slot.map, slot.key).filter(|id| self.table.is_map(*id)) {
             Some(map) => {
                 self.remove(slot, self.live_except(slot, &[map]));
@@ -129,7 +129,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Leaves exactly these values in a slot, with `shown` on top.
-    fn set_values(&mut self, slot: Slot<'_>, shown: &Value, rivals: &[Value]) {
+    fn set_values(&mut self, slot: MapKey<'_>, shown: &Value, rivals: &[Value]) {
         let mut kept = Vec::new();
         let mut missing = Vec::new();
         for rival in rivals {
@@ -155,7 +155,7 @@ impl<'a> Planner<'a> {
     }
 
     /// The slot's highest value, if that equals `shown`, if necessary after a splice.
-    fn reuse(&mut self, slot: Slot<'_>, shown: &Value, rivals: &[OpId]) -> Option<OpId> {
+    fn reuse(&mut self, slot: MapKey<'_>, shown: &Value, rivals: &[OpId]) -> Option<OpId> {
         let highest = self.table.highest(slot.map, slot.key)?;
         if self.table.json(highest) == Some(canonical(shown)) {
             return Some(highest);
@@ -169,7 +169,7 @@ impl<'a> Planner<'a> {
     }
 
     /// The highest live value that equals this one. Every merge keeps that same one, so concurrent merges commute.
-    fn find(&self, slot: Slot<'_>, value: &Value) -> Option<OpId> {
+    fn find(&self, slot: MapKey<'_>, value: &Value) -> Option<OpId> {
         let json = Some(canonical(value));
         let live = self.table.values(slot.map, slot.key);
         live.iter().copied().rfind(|id| self.table.json(*id) == json)
@@ -193,7 +193,7 @@ impl<'a> Planner<'a> {
         Some(())
     }
 
-    fn put(&mut self, slot: Slot<'_>, value: &Value, replaces: Vec<OpId>) {
+    fn put(&mut self, slot: MapKey<'_>, value: &Value, replaces: Vec<OpId>) {
         let json = canonical(value);
         let whole = self.whole_strings(json.len());
 
@@ -223,12 +223,12 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn record_put(&mut self, slot: Slot<'_>, id: OpId, value: NewValue, replaces: Vec<OpId>) {
+    fn record_put(&mut self, slot: MapKey<'_>, id: OpId, value: NewValue, replaces: Vec<OpId>) {
         let key = slot.key.to_owned();
         self.plan.operations.push(Operation::Put { map: slot.map, key, id, value, replaces });
     }
 
-    fn remove(&mut self, slot: Slot<'_>, replaces: Vec<OpId>) {
+    fn remove(&mut self, slot: MapKey<'_>, replaces: Vec<OpId>) {
         if replaces.is_empty() {
             return;
         }
@@ -259,7 +259,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn live_except(&self, slot: Slot<'_>, kept: &[OpId]) -> Vec<OpId> {
+    fn live_except(&self, slot: MapKey<'_>, kept: &[OpId]) -> Vec<OpId> {
         let mut live = self.table.values(slot.map, slot.key).to_vec();
         live.retain(|id| !kept.contains(id));
         live
@@ -270,9 +270,9 @@ impl<'a> Planner<'a> {
     }
 }
 
-impl<'a> Slot<'a> {
-    fn target(self, replaces: &'a [OpId]) -> Target<'a> {
-        Target::Member { map: self.map, key: self.key, replaces }
+impl<'a> MapKey<'a> {
+    fn target(self, replaces: &'a [OpId]) -> Destination<'a> {
+        Destination::Member { map: self.map, key: self.key, replaces }
     }
 }
 
@@ -315,7 +315,7 @@ mod tests {
         assert_eq!(second.encoder.size(), 3 + 3);
     }
 
-    fn plan(table: &Table, first_counter: u64, terms: &Value) -> Plan {
+    fn plan(table: &Table, first_counter: u64, terms: &Value) -> PlannedChange {
         let members = [("terms".to_owned(), terms.clone())].into_iter().collect();
         let content = wanted::of_policy(Adopted { members, rivals: Vec::new() });
 

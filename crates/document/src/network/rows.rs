@@ -3,8 +3,8 @@
 //! ```text
 //! "c" | number u32                  one change, in Automerge's format; dependencies have lower numbers
 //! "p" | subject                     a policy's history
-//! "a" | subject | number u32        the older steps of that history
-//! "e", "m", "x" | branch | number   the markers of edit changes, merge changes and concurrent steps
+//! "a" | subject | number u32        the older revisions of that history
+//! "e", "m", "x" | branch | number   the markers of edit changes, merge changes and concurrent revisions
 //! ```
 
 use std::collections::BTreeMap;

@@ -17,7 +17,7 @@ pub(super) struct Table {
 
 #[derive(Clone, Serialize, Deserialize)]
 enum Object {
-    Map(BTreeMap<String, Register>),
+    Map(BTreeMap<String, KeyValues>),
     Text(Text),
     /// Canonical JSON.
     Whole(Vec<u8>),
@@ -25,7 +25,7 @@ enum Object {
 
 /// The values of one key.
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct Register {
+struct KeyValues {
     /// Those that no operation has replaced or deleted, ascending.
     live: Vec<OpId>,
     /// The highest of all that the key has ever had.
@@ -120,11 +120,11 @@ impl Table {
         self.objects = live;
     }
 
-    fn register(&self, map: OpId, key: &str) -> Option<&Register> {
+    fn register(&self, map: OpId, key: &str) -> Option<&KeyValues> {
         self.members(map)?.get(key)
     }
 
-    fn members(&self, map: OpId) -> Option<&BTreeMap<String, Register>> {
+    fn members(&self, map: OpId) -> Option<&BTreeMap<String, KeyValues>> {
         match self.objects.get(&map)? {
             Object::Map(members) => Some(members),
             Object::Text(_) | Object::Whole(_) => None,

@@ -8,12 +8,12 @@ use super::operation::OpId;
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Text {
-    runs: Vec<Run>,
+    runs: Vec<CharacterRange>,
 }
 
 /// Adjacent characters with consecutive IDs.
 #[derive(Clone, Serialize, Deserialize)]
-struct Run {
+struct CharacterRange {
     first: OpId,
     /// The number of Unicode scalar values in `characters`.
     length: u64,
@@ -50,7 +50,8 @@ impl Text {
         }
 
         let length = characters.chars().count() as u64;
-        let run = Run { first, length, characters: characters.to_owned(), is_deleted: false };
+        let run =
+            CharacterRange { first, length, characters: characters.to_owned(), is_deleted: false };
         self.runs.insert(position, run);
     }
 
@@ -72,7 +73,7 @@ impl Text {
         self.runs.retain(|run| !run.is_deleted);
     }
 
-    fn visible_runs(&self) -> impl Iterator<Item = &Run> {
+    fn visible_runs(&self) -> impl Iterator<Item = &CharacterRange> {
         self.runs.iter().filter(|run| !run.is_deleted)
     }
 
@@ -83,7 +84,7 @@ impl Text {
         let kept = character.counter - run.first.counter + 1;
 
         if let Some((byte, _)) = run.characters.char_indices().nth(kept as usize) {
-            let rest = Run {
+            let rest = CharacterRange {
                 first: run.first.plus(kept),
                 length: run.length - kept,
                 characters: run.characters.split_off(byte),
@@ -96,7 +97,7 @@ impl Text {
     }
 }
 
-impl Run {
+impl CharacterRange {
     fn contains(&self, character: OpId) -> bool {
         let counters = self.first.counter..self.first.counter + self.length;
         counters.contains(&character.counter) && character.actor == self.first.actor

@@ -16,7 +16,7 @@ use automerge::{ActorId, AutomergeError, ChangeHash, ObjId, ObjType, Prop, ReadD
 use serde_json::Value as Json;
 
 use super::actors::{self, Author, low_actors, removing_actor};
-use super::diff::{self, Step};
+use super::diff::{self, DiffOperation};
 use super::history::History;
 use super::operation_cache::Operations;
 use super::update::Strings;
@@ -152,7 +152,7 @@ impl Places<'_> {
 
         // The last items are the likeliest to be assigned again, so they get the low actors.
         for step in diff::steps(&contents, wanted).into_iter().rev() {
-            if let Step::Pair(old, new) = step
+            if let DiffOperation::Pair(old, new) = step
                 && is_assigned[old]
             {
                 self.visit(list, old.into(), Some(&wanted[new]))?;

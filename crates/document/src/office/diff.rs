@@ -11,7 +11,7 @@ const STEPS_MAX: usize = 1 << 20;
 
 /// One step in turning an old list into a new one, with the positions of the items.
 #[derive(Clone, Copy)]
-pub(crate) enum Step {
+pub(crate) enum DiffOperation {
     /// An old item stays, or is changed into the new one.
     Pair(usize, usize),
     Delete(usize),
@@ -22,7 +22,7 @@ pub(crate) enum Step {
 pub(crate) type Hunk = (Range<usize>, Range<usize>);
 
 /// The steps for all items, in order. Lists that differ too much are paired by position.
-pub(crate) fn steps<T: PartialEq>(old: &[T], new: &[T]) -> Vec<Step> {
+pub(crate) fn steps<T: PartialEq>(old: &[T], new: &[T]) -> Vec<DiffOperation> {
     let hunks = hunks(old, new).unwrap_or_else(|| vec![(0..old.len(), 0..new.len())]);
     // An empty last hunk covers the equal items at the end.
     let end = (old.len()..old.len(), new.len()..new.len());
@@ -34,9 +34,9 @@ pub(crate) fn steps<T: PartialEq>(old: &[T], new: &[T]) -> Vec<Step> {
         let old = old_start..removed.end;
         let new = new_start..added.end;
         let paired = old.len().min(new.len());
-        steps.extend((0..paired).map(|at| Step::Pair(old.start + at, new.start + at)));
-        steps.extend(old.skip(paired).map(Step::Delete));
-        steps.extend(new.skip(paired).map(Step::Insert));
+        steps.extend((0..paired).map(|at| DiffOperation::Pair(old.start + at, new.start + at)));
+        steps.extend(old.skip(paired).map(DiffOperation::Delete));
+        steps.extend(new.skip(paired).map(DiffOperation::Insert));
         old_start = removed.end;
         new_start = added.end;
     }
@@ -201,13 +201,13 @@ mod tests {
             let (mut read, mut written, mut kept) = (Vec::new(), Vec::new(), 0);
             for step in steps(old, new) {
                 match step {
-                    Step::Pair(from, to) => {
+                    DiffOperation::Pair(from, to) => {
                         read.push(old[from]);
                         written.push(new[to]);
                         kept += usize::from(old[from] == new[to]);
                     }
-                    Step::Delete(from) => read.push(old[from]),
-                    Step::Insert(to) => written.push(new[to]),
+                    DiffOperation::Delete(from) => read.push(old[from]),
+                    DiffOperation::Insert(to) => written.push(new[to]),
                 }
             }
             assert_eq!((&read, &written, kept), (old, new, longest_common(old, new)));

@@ -5,7 +5,7 @@
 //! which has the adopted policies. A policy that may differ from the shared one is *stale*.
 //!
 //! In a *text document*, strings are collaborative text, and users type into them directly. Such a document also keeps
-//! the user's half-typed values, and those that await approval: its *overlay*.
+//! the user's half-typed values, and those that await approval: its [`OwnValues`].
 //!
 //! The *shown* value of a field is the one that Automerge reads, which can be a mix of concurrent edits. The *meant* value is the
 //! one that the user intended. A `past` is a set of changes with all of their ancestors, which a change of the node will follow.
@@ -25,7 +25,7 @@ use super::history::History;
 use super::intent::{Cache, Intent};
 use super::operation_cache::Operations;
 use super::outcomes::Answer;
-use super::overlay::{Overlay, PENDING_TAG};
+use super::own_values::{OwnValues, PENDING_TAG};
 use super::pending::WorkingCopy;
 use super::shared::{Shared, policy_ids};
 use super::update::{Strings, Update};
@@ -81,14 +81,14 @@ pub struct Editor {
     meant: Cache,
     /// The fields whose last edit was refused or dated.
     unwritten: Unwritten,
-    overlay: Overlay,
+    own_values: OwnValues,
 }
 
 impl Editor {
     /// The next changes to answer. Until [`Self::answer`], it takes no changes, so that each call and each restart
     /// gives the same writes.
     pub fn unanswered(&mut self) -> Option<Batch> {
-        let reader = Reader::new(&self.history, &self.overlay, &mut self.meant, self.strings);
+        let reader = Reader::new(&self.history, &self.own_values, &mut self.meant, self.strings);
         let mut batch = reader.read(&mut self.operations)?;
         batch.unwritten = self.unwritten.clone();
         self.is_sealed = true;
@@ -109,7 +109,7 @@ impl Editor {
         self.unwritten = std::mem::take(&mut batch.unwritten);
         if self.strings == Strings::Text {
             for recorded in &batch.recorded {
-                self.overlay.note(&recorded.edit, &recorded.outcomes, source.now);
+                self.own_values.note(&recorded.edit, &recorded.outcomes, source.now);
             }
         }
 
@@ -184,7 +184,7 @@ impl Editor {
             is_sealed: false,
             meant: Cache::default(),
             unwritten: Unwritten::default(),
-            overlay: Overlay::default(),
+            own_values: OwnValues::default(),
         }
     }
 
@@ -196,7 +196,7 @@ impl Editor {
     }
 
     /// Takes the next stored chunk. The first one can be a whole saved document. Each later one is a change, or belongs to the
-    /// overlay.
+    /// user's own values.
     pub(crate) fn load(&mut self, chunk: &[u8]) -> Result<(), Error> {
         if self.history.links.is_empty() {
             // A directly loaded document grows to several times its size when it is edited, so this applies its changes.
@@ -205,7 +205,7 @@ impl Editor {
         }
 
         if let [PENDING_TAG, json @ ..] = chunk {
-            return self.overlay.load(json);
+            return self.own_values.load(json);
         }
 
         let change = Change::try_from(chunk).map_err(|_| Error::Damaged)?;
@@ -247,7 +247,7 @@ impl Editor {
 
     /// Ends the pauses that are over, and returns whether there were any.
     pub(crate) fn end_pauses(&mut self, now: Instant) -> bool {
-        let policies = self.overlay.resume(now);
+        let policies = self.own_values.resume(now);
         for id in &policies {
             self.stale.get_or_insert_default().insert(id.clone());
         }
@@ -313,7 +313,7 @@ impl Editor {
     }
 
     pub(crate) fn take_unstored(&mut self) -> Vec<Vec<u8>> {
-        let pending = self.overlay.take_unstored();
+        let pending = self.own_values.take_unstored();
         self.history.size.add_history(pending.iter().map(Vec::len).sum());
         self.history.unstored.drain(..).chain(pending).collect()
     }
@@ -334,7 +334,7 @@ impl Editor {
         if replaces_all_policies {
             self.mark_all_stale(shared);
             // Later updates read the user's own values from this answer.
-            ids.extend(self.overlay.policies().cloned());
+            ids.extend(self.own_values.policies().cloned());
         }
         ids
     }
@@ -397,7 +397,7 @@ impl Editor {
         Ok(policies)
     }
 
-    /// An adopted policy as a text document shows it: ready for a text editor, and with the overlay. `heads` are those of `past`.
+    /// An adopted policy as a text document shows it: ready for a text editor, and with the user's own values. `heads` are those of `past`.
     fn for_text_document(
         &mut self,
         source: &Source<'_>,
@@ -410,7 +410,7 @@ impl Editor {
         let strings = self.strings;
 
         let mut working =
-            if self.overlay.has_pending(id) { (source.working_copy)(id)? } else { None };
+            if self.own_values.has_pending(id) { (source.working_copy)(id)? } else { None };
         if let Some(adopted) = &mut adopted {
             texts::prepare_policy(adopted);
         }
@@ -432,7 +432,7 @@ impl Editor {
             Arc::unwrap_or_clone(intent.at(&user_heads, None).value)
         };
 
-        let mut policy = self.overlay.apply(id, adopted, working, &self.unwritten, read_meant);
+        let mut policy = self.own_values.apply(id, adopted, working, &self.unwritten, read_meant);
         if let Some(policy) = &mut policy {
             keep_empty_texts(history, heads, id, policy);
             texts::restore_description(policy);

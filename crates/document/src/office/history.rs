@@ -32,7 +32,7 @@ pub(crate) struct History {
     pub(crate) document: Automerge,
     pub(crate) size: Size,
     /// All changes, each after its dependencies.
-    pub(crate) links: Vec<Link>,
+    pub(crate) links: Vec<IndexedChange>,
     /// The positions of the clients' changes.
     pub(crate) edits: Vec<usize>,
     /// Those that no change of the node descends from. They are the last ones, because answers come in order.
@@ -44,7 +44,7 @@ pub(crate) struct History {
     /// The chunks to append to the stored ones.
     pub(crate) unstored: Vec<Vec<u8>>,
     positions: HashMap<ChangeHash, usize>,
-    actors: HashMap<ActorId, Actor>,
+    actors: HashMap<ActorId, ChangeAuthor>,
     /// The positions of the changes of [`Author::Node`].
     updates: Vec<usize>,
     /// The changes that are in the index, but not yet in the document.
@@ -55,7 +55,7 @@ pub(crate) struct History {
 
 /// A change in the index.
 #[derive(Clone)]
-pub(crate) struct Link {
+pub(crate) struct IndexedChange {
     pub(crate) hash: ChangeHash,
     pub(crate) author: Author,
     /// Its actor's number.
@@ -70,7 +70,7 @@ pub(crate) struct Link {
 
 /// A writer of changes.
 #[derive(Clone)]
-struct Actor {
+struct ChangeAuthor {
     /// Actors are numbered in the order of their first changes.
     number: usize,
     /// The positions of its changes.
@@ -244,13 +244,13 @@ impl History {
 
         let next_number = self.actors.len();
         let actor = self.actors.entry(change.actor_id().clone());
-        let actor = actor.or_insert(Actor { number: next_number, changes: Vec::new() });
+        let actor = actor.or_insert(ChangeAuthor { number: next_number, changes: Vec::new() });
         let previous = actor.changes.last().copied();
         actor.changes.push(at);
 
         self.max_op = self.max_op.max(max_op);
         self.positions.insert(hash, at);
-        self.links.push(Link {
+        self.links.push(IndexedChange {
             hash,
             author,
             actor: actor.number,

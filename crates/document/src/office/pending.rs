@@ -34,7 +34,7 @@ pub struct WorkingCopy {
 
 /// The fields of one policy in which the user has a pending value.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Pending {
+pub(crate) struct PendingFields {
     fields: BTreeMap<String, Field>,
     /// The user's `fasti:review`. It stays in the terms, so that further typing cannot publish the proposal.
     pub(crate) review: Option<Value>,
@@ -65,7 +65,7 @@ struct Field {
 }
 
 /// The result of comparing a user's value with the policy.
-enum Verdict {
+enum ValueComparison {
     /// It was approved, rejected or replaced.
     Decided,
     /// It is still pending, and the field must not be updated while the user types.
@@ -74,7 +74,7 @@ enum Verdict {
     Show(Value),
 }
 
-impl Pending {
+impl PendingFields {
     pub(crate) fn is_empty(&self) -> bool {
         self.fields.is_empty()
     }
@@ -111,9 +111,9 @@ impl Pending {
         let mut values = Vec::new();
         self.fields.retain(|name, field| {
             match field.compare(name, policy, &working_terms[name], read_field(name)) {
-                Verdict::Decided => false,
-                Verdict::Paused => true,
-                Verdict::Show(value) => {
+                ValueComparison::Decided => false,
+                ValueComparison::Paused => true,
+                ValueComparison::Show(value) => {
                     values.push((name.clone(), value));
                     true
                 }
@@ -125,7 +125,13 @@ impl Pending {
 
 impl Field {
     /// Compares the user's value with the adopted `policy`, and with the field's value in the working copy.
-    fn compare(&mut self, name: &str, policy: &Value, working: &Value, user: UserValue) -> Verdict {
+    fn compare(
+        &mut self,
+        name: &str,
+        policy: &Value,
+        working: &Value,
+        user: UserValue,
+    ) -> ValueComparison {
         let adopted = &policy[TERMS][name];
         let is_paused = user.is_paused;
 
@@ -155,17 +161,17 @@ impl Field {
         let is_in_working_copy = is_included || has_conflict || is_respelled;
         let is_pending = adopted != working && *adopted != value && is_in_working_copy;
         if !is_pending {
-            return Verdict::Decided;
+            return ValueComparison::Decided;
         }
         if is_paused {
-            return Verdict::Paused;
+            return ValueComparison::Paused;
         }
 
         if !is_included && !has_conflict {
             value = without_rejected(name, working, adopted, &value).unwrap_or(value);
         }
         self.base = adopted.clone();
-        Verdict::Show(value)
+        ValueComparison::Show(value)
     }
 
     /// A value of the user, with the changes that were adopted since its base.

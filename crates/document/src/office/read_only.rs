@@ -9,7 +9,7 @@ use automerge::sync::{Message, State, SyncDoc as _};
 use automerge::{ActorId, Change, ObjType};
 
 use super::actors;
-use super::history::Link;
+use super::history::IndexedChange;
 use super::shared::Shared;
 use crate::operations::{Key, ObjectId, Op, OpId, OpType};
 use crate::paths::EDITS;
@@ -36,7 +36,7 @@ pub fn with_read_only_notice(
 }
 
 /// It directly follows the document's first change, so that its `edits` never hides a map of answers.
-fn notice(first: &Link, peer: &str, unix_time: Duration) -> Change {
+fn notice(first: &IndexedChange, peer: &str, unix_time: Duration) -> Change {
     let actor = ActorId::from([&[ACTOR_PREFIX], &unix_time.as_nanos().to_be_bytes()[..]].concat());
     let start = first.max_op + 1;
     // An object's ID is that of the operation that makes it.

@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::diff::{self, Hunk, Step};
+use super::diff::{self, DiffOperation, Hunk};
 use super::keystrokes::{Caret, Keystroke};
 use super::merge::{map_members, merge};
 use super::update::Strings;
@@ -74,7 +74,7 @@ impl Replay {
         let [at] = &changed[..] else { return None };
 
         let own = diff::steps(shown, meant).into_iter().find_map(|step| match step {
-            Step::Pair(old, own) if old == *at => Some(own),
+            DiffOperation::Pair(old, own) if old == *at => Some(own),
             _ => None,
         })?;
         let mut items = meant.to_vec();

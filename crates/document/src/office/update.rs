@@ -14,7 +14,7 @@ use automerge::{
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::diff::{self, Step};
+use super::diff::{self, DiffOperation};
 use crate::json::{self, PROTOTYPE, Size};
 
 /// A change ends with the policy that brings it to this many operations or bytes, because the checks decode whole changes.
@@ -157,13 +157,15 @@ impl<'a, 'd> Update<'a, 'd> {
         let mut done: usize = 0;
         for step in diff::steps(&contents, new) {
             match step {
-                Step::Pair(from, to) => {
+                DiffOperation::Pair(from, to) => {
                     self.change(list, to.into(), Some(&old[from]), Some(&new[to]))?;
                 }
-                Step::Delete(from) => self.change(list, done.into(), Some(&old[from]), None)?,
-                Step::Insert(to) => self.insert(list, to, &new[to])?,
+                DiffOperation::Delete(from) => {
+                    self.change(list, done.into(), Some(&old[from]), None)?
+                }
+                DiffOperation::Insert(to) => self.insert(list, to, &new[to])?,
             }
-            if !matches!(step, Step::Delete(_)) {
+            if !matches!(step, DiffOperation::Delete(_)) {
                 done += 1;
             }
         }

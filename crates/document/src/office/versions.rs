@@ -1,6 +1,6 @@
 //! Reads the values of one write from a document: those before it, those after it, and the others that its author had.
 //!
-//! A write comes from a *run*: consecutive changes of one client. The *terms* are a policy's editable fields. Among them
+//! A write comes from a *group*: consecutive changes of one client. The *terms* are a policy's editable fields. Among them
 //! can be two *directives*, `fasti:from` and `fasti:review`, which say how to write the others. An edit with
 //! `fasti:from` is *dated*: it amends the policy from that day.
 
@@ -189,7 +189,7 @@ impl Unwritten {
     }
 }
 
-/// The heads of the versions that a run of changes involves.
+/// The heads of the versions that a group of changes involves.
 pub(crate) struct Versions<'a> {
     pub(crate) document: &'a Automerge,
     pub(crate) before: &'a [ChangeHash],
@@ -199,7 +199,7 @@ pub(crate) struct Versions<'a> {
 }
 
 impl Versions<'_> {
-    /// Reads the `touched` fields, or all if the run replaced the terms.
+    /// Reads the `touched` fields, or all if the group replaced the terms.
     pub(crate) fn edit<'n>(
         &self,
         id: &str,
@@ -218,7 +218,7 @@ impl Versions<'_> {
         }
 
         for name in names {
-            // A directive has no base, because it applies whether or not this run has set it.
+            // A directive has no base, because it applies whether or not this group has set it.
             if !DIRECTIVES.contains(&name.as_str())
                 && let Some(terms) = &old_terms
                 && let Some(Ok(base)) = json::member(document, terms, &name, before)

@@ -8,7 +8,7 @@
 //!
 //! | Step | Modules |
 //! |---|---|
-//! | Split each version into [`units`] | [`blocks`], [`marks`], [`sentences`], [`spans`] |
+//! | Split each version into [`units`] | [`blocks`], [`prefixes`], [`sentences`], [`spans`] |
 //! | Compare each side with the base | [`hunks`], [`similarity`], [`moves`] |
 //! | Decide which hunks exclude each other | [`clashes`] |
 //! | Apply the hunks, once for each side as the winner | [`variants`] |
@@ -21,9 +21,9 @@ mod blocks;
 mod check;
 mod clashes;
 mod hunks;
-mod marks;
 mod moves;
 mod outline;
+mod prefixes;
 mod sections;
 mod sentences;
 mod similarity;
@@ -37,7 +37,7 @@ mod whitespace;
 use std::borrow::Cow;
 use std::ops::Range;
 
-use self::marks::Symbol;
+use self::prefixes::Symbol;
 use self::spans::{Span, collapse, is_space};
 use self::units::{Dictionary, Scale, Unit};
 
@@ -84,7 +84,7 @@ pub(super) fn parts(text: &str) -> Vec<Cow<'_, str>> {
     let blocks = blocks::split(text, &|_| false).into_iter();
     let parts = blocks.flat_map(|block| {
         let fragments = sentences::fragments(block.text).map(|range| &block.text[range]);
-        block.mark.label.into_iter().chain(fragments)
+        block.prefix.label.into_iter().chain(fragments)
     });
     parts.map(collapse).collect()
 }
@@ -105,20 +105,20 @@ pub(super) fn whole_sentences(text: &str) -> Vec<Cow<'_, str>> {
     found
 }
 
-/// The byte ranges of a text's whole sentences. A block's first one includes its mark.
+/// The byte ranges of a text's whole sentences. A block's first one includes its prefix.
 pub(super) fn sentence_ranges(text: &str) -> Vec<Range<usize>> {
     let mut ranges = Vec::new();
     let mut block_end = 0;
     for block in blocks::split(text, &|_| false) {
         let mut position = block_end + block.gap.len();
-        let mut mark_bytes = block.mark.text.len();
-        block_end = position + mark_bytes + block.text.len();
+        let mut prefix_bytes = block.prefix.text.len();
+        block_end = position + prefix_bytes + block.text.len();
 
         for sentence in sentences::split(block.text, &|_| false) {
             let start = position + sentence.gap.len();
-            position = start + mark_bytes + sentence.text.len();
+            position = start + prefix_bytes + sentence.text.len();
             ranges.push(start..position);
-            mark_bytes = 0;
+            prefix_bytes = 0;
         }
     }
     ranges
@@ -144,7 +144,7 @@ fn bounded_sentences<'a>(dictionary: &Dictionary, blocks: &'a [Unit<'_>]) -> Opt
 /// Whether a block is the row below a table's header, such as `|---|---|`.
 fn is_delimiter_row(block: &Span<'_>) -> bool {
     let has_words = block.text.contains(char::is_alphanumeric);
-    block.mark.symbol == Some(Symbol::TableRow) && block.text.contains('-') && !has_words
+    block.prefix.symbol == Some(Symbol::TableRow) && block.text.contains('-') && !has_words
 }
 
 fn trailing_space(text: &str) -> &str {

@@ -13,7 +13,7 @@ use super::{NO_END, Reader, is_amendment};
 use crate::item::Item;
 use crate::mapping::{REPEALED, STATUS, is_same_name};
 use crate::status::{Question, Status};
-use crate::table::columns::{Column, is_mark};
+use crate::table::columns::{Column, is_status_column};
 use crate::table::{Cell, Row, RowError};
 
 impl Reader {
@@ -28,7 +28,7 @@ impl Reader {
         let mut unknown = None;
         for cell in row.cells().chain(row.omitted()) {
             let Some(column) = cell.column() else { continue };
-            let has_status = is_lifecycle(column) || is_mark(&column.name);
+            let has_status = is_lifecycle(column) || is_status_column(&column.name);
             if !has_status || cell.is_placeholder() {
                 continue;
             }
@@ -102,7 +102,7 @@ fn is_earlier_version(row: &Row<'_>) -> bool {
 /// The status that a cell states under its column's name. `None` if that is unclear.
 fn stated_status(cell: Cell<'_>, column: &Column) -> Option<Status> {
     let is_repeal = column.meaning == REPEALED;
-    let question = if is_repeal || is_mark(&column.name) {
+    let question = if is_repeal || is_status_column(&column.name) {
         Some(Question::HasEnded)
     } else {
         column.question()

@@ -1,7 +1,7 @@
 //! The meaning of each column of a sheet.
 //!
 //! A *meaning* is the field that a column fills, such as `start_date`, or else [`TEXT`] or [`SKIP`]. It comes from the user's
-//! choice or from the column's name. If several columns *claim* one field, the best [`Claim`] wins.
+//! choice or from the column's name. If several columns *claim* one field, the best [`ColumnMatch`] wins.
 //!
 //! Names are compared by their [`key`]. For example, "Start Date" and "Date" both suggest an event's `start_date`, and the first wins
 //! because the [`Layout`] lists `startdate` before `date`.
@@ -26,7 +26,7 @@ const SAMPLE_ROWS: usize = 200;
 pub(crate) const NEVER_HIDDEN: [&str; 4] = ["private", "sensitivity", "uid", FROM];
 
 /// The columns in which an exported workbook marks the policies that are not in force. They never become fields.
-pub(crate) const MARKS: [&str; 2] = [CANCELED_MARK, UNADOPTED_MARK];
+pub(crate) const STATUS_COLUMNS: [&str; 2] = [CANCELED_MARK, UNADOPTED_MARK];
 
 /// The columns of one kind of table.
 pub(crate) struct Layout {
@@ -127,7 +127,7 @@ impl Layout {
 
 /// Why a column should get a field. The smallest claim wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Claim {
+enum ColumnMatch {
     /// The user chose it in this import.
     Chosen,
     /// The user chose it in an earlier import.
@@ -142,7 +142,7 @@ enum Claim {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Bid {
     field: &'static str,
-    claim: Claim,
+    claim: ColumnMatch,
     /// The column's position in [`Columns::list`].
     position: usize,
 }
@@ -166,7 +166,7 @@ impl Columns {
         for (at, (index, name)) in header.texts().enumerate() {
             let chosen = choice(header, index, name, layout, options);
             let claim = chosen.or_else(|| match export {
-                Some(meanings) => Some((*meanings.get(at)?, Claim::Export)),
+                Some(meanings) => Some((*meanings.get(at)?, ColumnMatch::Export)),
                 None => claim_by_name(name, &keys[at], index, sheet, layout),
             });
             let is_hidden = sheet.hidden_columns.contains(&index);
@@ -260,12 +260,12 @@ impl Column {
     }
 }
 
-/// Whether a column is one of [`MARKS`], in any letter case and punctuation.
-pub(crate) fn is_mark(name: &str) -> bool {
+/// Whether a column is one of [`STATUS_COLUMNS`], in any letter case and punctuation.
+pub(crate) fn is_status_column(name: &str) -> bool {
     fn plain(name: &str) -> impl Iterator<Item = char> {
         name.chars().filter(|c| c.is_alphanumeric()).map(|c| c.to_ascii_lowercase())
     }
-    MARKS.iter().any(|mark| plain(mark).eq(plain(name)))
+    STATUS_COLUMNS.iter().any(|mark| plain(mark).eq(plain(name)))
 }
 
 pub(super) fn has_date(row: &Cells) -> bool {
@@ -305,14 +305,15 @@ fn choice(
     name: &str,
     layout: &Layout,
     options: &Options,
-) -> Option<(&'static str, Claim)> {
-    if is_mark(name) {
-        return Some((SKIP, Claim::Export));
+) -> Option<(&'static str, ColumnMatch)> {
+    if is_status_column(name) {
+        return Some((SKIP, ColumnMatch::Export));
     }
 
     let letters = letters(index);
     let is_name = || header.texts().any(|(_, name)| is_same_name(name, &letters));
-    let mappings = [(&options.mapping, Claim::Chosen), (&options.remembered, Claim::Remembered)];
+    let mappings =
+        [(&options.mapping, ColumnMatch::Chosen), (&options.remembered, ColumnMatch::Remembered)];
     let found = mappings.into_iter().find_map(|(mapping, claim)| {
         let typed = match mapping.column(&letters) {
             Some(typed) if !is_name() => typed,
@@ -330,10 +331,11 @@ fn claim_by_name(
     index: usize,
     sheet: &Sheet,
     layout: &Layout,
-) -> Option<(&'static str, Claim)> {
+) -> Option<(&'static str, ColumnMatch)> {
     let (field, rank) = layout.field(key)?;
     let time = layout.times.iter().find(|(date, _)| *date == field && holds_times(sheet, index));
-    let claim = Claim::Name { holds_times: time.is_some(), rank, has_hint: name.contains('(') };
+    let claim =
+        ColumnMatch::Name { holds_times: time.is_some(), rank, has_hint: name.contains('(') };
     Some((time.map_or(field, |(_, time)| *time), claim))
 }
 

@@ -7,14 +7,14 @@ use super::times::{Local, Zone};
 
 /// An event's start and length, as JSCalendar writes them.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Period {
+pub(crate) struct EventTimes {
     pub(crate) start: String,
     pub(crate) zone: Zone,
     /// `None` without an end.
     pub(crate) duration: Option<String>,
 }
 
-impl Period {
+impl EventTimes {
     /// An end that is a date is the last day. An end that is a time is on the start's day.
     pub(crate) fn new(start: &Local, end: Option<&Local>, mut zone: Zone) -> anyhow::Result<Self> {
         let rules = zone.rules();
@@ -57,8 +57,8 @@ mod tests {
 
     fn period(start: &str, end: Option<&str>, zone: &str) -> anyhow::Result<String> {
         let end = end.map(|end| end.parse().unwrap());
-        let Period { start, zone, duration } =
-            Period::new(&start.parse().unwrap(), end.as_ref(), zone.parse().unwrap())?;
+        let EventTimes { start, zone, duration } =
+            EventTimes::new(&start.parse().unwrap(), end.as_ref(), zone.parse().unwrap())?;
         Ok(format!("{start} {} {}", zone.as_str(), duration.unwrap_or_default()))
     }
 

@@ -13,7 +13,7 @@ use fasti_events::time_fields::{RULES, START};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use super::{MeetingSeries, Slot, is_prefix};
+use super::{MeetingSeries, RegularOccurrence, is_prefix};
 use crate::meeting::{Anchored, Meeting, MeetingsByPeriod, meeting_on};
 
 /// The inputs of the search for an amendment that gives the meeting an edited series' occurrences.
@@ -21,7 +21,7 @@ pub(super) struct AmendmentSearch<'a> {
     pub(super) series: &'a MeetingSeries,
     pub(super) edited: &'a Object,
     /// The upcoming occurrences of `edited`.
-    pub(super) wanted: &'a [Slot],
+    pub(super) wanted: &'a [RegularOccurrence],
     /// The meetings of [`MeetingSeries::working`].
     pub(super) working: MeetingsByPeriod,
     /// The meetings of [`MeetingSeries::shown`].
@@ -34,7 +34,7 @@ pub(super) struct AmendmentSearch<'a> {
 pub(super) struct Amendment {
     pub(super) from: Date,
     pub(super) meeting: Meeting,
-    pub(super) slots: Vec<Slot>,
+    pub(super) slots: Vec<RegularOccurrence>,
 }
 
 impl AmendmentSearch<'_> {

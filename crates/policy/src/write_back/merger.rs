@@ -1,4 +1,4 @@
-//! The steps that compare a write-back's changes with the policy in Fasti. [`super::merge`] runs them in order on one [`Plan`].
+//! The steps that compare a write-back's changes with the policy in Fasti. [`super::merge`] runs them in order on one [`PlannedWrite`].
 //!
 //! In a *write-back*, an external system returns a delivered policy as an edited *record* of fields. A change in it is:
 //!
@@ -23,7 +23,7 @@ use super::base::{Base, value};
 use super::fingerprint::Salt;
 use super::periods::Periods;
 use super::values::{self, AmendedValue, History, Variants};
-use super::{MergedValue, Plan, record_in, undos};
+use super::{MergedValue, PlannedWrite, record_in, undos};
 use crate::fields::{END, START};
 use crate::outcomes::OutcomeKind::{Applied, Conflict, NotApplied};
 use crate::sender_time::{self, Sender};
@@ -61,7 +61,7 @@ pub(super) struct Merger<'a> {
 
 impl Merger<'_> {
     /// Forgets the undos that would change nothing in Fasti, and reports those that a stale record does not write.
-    pub(super) fn report_stale_undos(&self, plan: &mut Plan) {
+    pub(super) fn report_stale_undos(&self, plan: &mut PlannedWrite) {
         plan.undone.retain(|path| {
             let target = self.target(path);
             let sent = value(&target, &self.record[path]);
@@ -72,7 +72,7 @@ impl Merger<'_> {
     }
 
     /// Drops the changes to fields that the same source has set with a later time.
-    pub(super) fn drop_superseded(&self, plan: &mut Plan, sender: &mut Sender) {
+    pub(super) fn drop_superseded(&self, plan: &mut PlannedWrite, sender: &mut Sender) {
         let late = sender_time::drop_superseded(
             &mut plan.kind,
             &mut plan.changes,
@@ -86,7 +86,7 @@ impl Merger<'_> {
     }
 
     /// Adds the changes to the record that the system holds.
-    pub(super) fn advance(&self, held: &mut Base, plan: &Plan) {
+    pub(super) fn advance(&self, held: &mut Base, plan: &PlannedWrite) {
         match plan.kind {
             PolicyKind::Cancel => held.is_ended = true,
             PolicyKind::Start => held.is_ended = false,
@@ -103,7 +103,7 @@ impl Merger<'_> {
     }
 
     /// Notes the changes to fields whose value in Fasti is neither the base nor the new one.
-    pub(super) fn find_collisions(&self, plan: &mut Plan, sender: &Sender, today: Date) {
+    pub(super) fn find_collisions(&self, plan: &mut PlannedWrite, sender: &Sender, today: Date) {
         let new_first_day = match plan.changes.get(START.name) {
             Some(day) if !self.is_outdated(sender, START.name) => day.as_str().and_then(parse_day),
             _ => None,
@@ -149,7 +149,7 @@ impl Merger<'_> {
     }
 
     /// Counts a value as an undo if it lacks a passage or item of the system's own earlier write-back.
-    pub(super) fn find_partial_undos(&self, plan: &mut Plan) {
+    pub(super) fn find_partial_undos(&self, plan: &mut PlannedWrite) {
         for (path, leaf) in &plan.changes {
             if undos::lacks_part(self.salt, self.delivered, self.held, path, leaf, self.history) {
                 plan.undone.insert(path.clone());
@@ -158,7 +158,7 @@ impl Merger<'_> {
     }
 
     /// Merges each colliding text or list by its parts. It remains a collision only if passages of Fasti lose a clash.
-    pub(super) fn merge_collisions(&self, plan: &mut Plan, sender: &Sender) {
+    pub(super) fn merge_collisions(&self, plan: &mut PlannedWrite, sender: &Sender) {
         if plan.collisions.is_empty() {
             return;
         }
@@ -207,7 +207,7 @@ impl Merger<'_> {
     ///
     /// A user fixes a typo after the delivery, and the system then amends another paragraph from July. The amendment stores the
     /// whole text, so it would otherwise bring the typo back.
-    pub(super) fn merge_into_new_amendment(&self, plan: &mut Plan) {
+    pub(super) fn merge_into_new_amendment(&self, plan: &mut PlannedWrite) {
         let Self { salt, held, working_copy, history, .. } = *self;
         if !history.merges_parts() {
             return;
@@ -238,7 +238,7 @@ impl Merger<'_> {
     }
 
     /// Drops the collisions, and a change of status, if the change in Fasti is newer than the sender's time.
-    pub(super) fn drop_outdated(&self, plan: &mut Plan, sender: &Sender) {
+    pub(super) fn drop_outdated(&self, plan: &mut PlannedWrite, sender: &Sender) {
         let cancels = plan.kind == PolicyKind::Cancel;
         let changes_status = cancels != Status::has_cancellation(self.working_copy);
         let is_late = |path: &str| {
@@ -255,7 +255,7 @@ impl Merger<'_> {
     }
 
     /// Records the sender's time and an outcome for each field that is written.
-    pub(super) fn report(&self, plan: &mut Plan, sender: &mut Sender) {
+    pub(super) fn report(&self, plan: &mut PlannedWrite, sender: &mut Sender) {
         for path in sender_time::set_by(plan.kind, &plan.changes) {
             sender.record(&self.aliases(path));
             if plan.partly_outdated.iter().any(|other| other == path) {

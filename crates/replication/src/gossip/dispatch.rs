@@ -19,7 +19,7 @@ use super::fetch::Chunk;
 use super::message::{Message, Part};
 use super::outgoing::Outgoing;
 use super::overlay::MESH_MAX;
-use super::parts::Parts;
+use super::parts::PartialList;
 use super::{Gossip, Peer};
 use crate::log::graph::Index;
 use crate::replica::{Replica, StateMachine};
@@ -122,7 +122,7 @@ impl Gossip {
             self.heard_of_ourselves = true;
             if let Some(peer) = self.peers.get_mut(&from) {
                 peer.synced_below = replica.graph().len();
-                peer.offers = Parts::default();
+                peer.offers = PartialList::default();
             }
         } else {
             self.send_frontier(replica, from, true);

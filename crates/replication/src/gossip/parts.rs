@@ -8,20 +8,20 @@ const LIST_MAX: usize = 250_000;
 
 /// The parts of a list that have arrived.
 #[derive(Debug)]
-pub(super) struct Parts<T> {
+pub(super) struct PartialList<T> {
     pub(super) list: Vec<T>,
     /// All parts have arrived.
     pub(super) whole: bool,
     next: u32,
 }
 
-impl<T> Default for Parts<T> {
+impl<T> Default for PartialList<T> {
     fn default() -> Self {
         Self { list: Vec::new(), whole: false, next: 0 }
     }
 }
 
-impl<T> Parts<T> {
+impl<T> PartialList<T> {
     /// Adds a part, and returns whether it completes the list. Part 0 starts a new list, and a part out of sequence is
     /// discarded.
     pub(super) fn add(&mut self, part: Part, items: impl Iterator<Item = T>) -> bool {
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn a_list_is_whole_with_its_last_part_and_only_in_order() {
-        let mut parts = Parts::default();
+        let mut parts = PartialList::default();
         let list: Vec<u32> = (0..40_000).collect();
         let cut: Vec<_> = Part::cut(&list).collect();
         assert_eq!(cut.len(), 3);
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn a_list_without_end_is_kept_up_to_the_limit() {
-        let mut parts = Parts::default();
+        let mut parts = PartialList::default();
         for at in 0..100 {
             parts.add(Part { at, last: false }, 0..10_000);
         }

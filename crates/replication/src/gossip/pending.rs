@@ -17,7 +17,7 @@ pub(crate) const PENDING_BYTES_MAX: usize = 8 << 20;
 const PEER_SHARE: usize = 4;
 
 #[derive(Default)]
-pub(crate) struct Pending {
+pub(crate) struct BundleBuffer {
     /// By a running number.
     bundles: BTreeMap<u64, Buffered>,
     /// The bundles by one of their missing hashes. They are retried when that entry arrives.
@@ -40,7 +40,7 @@ struct Buffered {
     size: usize,
 }
 
-impl Pending {
+impl BundleBuffer {
     /// Keeps a bundle until an entry arrives. Returns false if there is no room.
     pub(crate) fn wait(&mut self, for_hash: EntryHash, from: OfficeId, bundle: Bundle) -> bool {
         let size = size(&bundle);

@@ -3,9 +3,9 @@
 //! [`spawn`] creates the node's thread, which has its own Tokio runtime and goes through these phases:
 //!
 //! 1. [`start`] checks the configuration, opens the database and binds the HTTP port.
-//! 2. [`Parts::start`] starts the peer-to-peer network, the API's services and the *engine*, the thread that runs all writes.
-//! 3. [`Parts::become_ready`] publishes the node's addresses and starts the background tasks. The caller then gets [`Started`].
-//! 4. [`Parts::serve`] runs until a stop or a failure, and [`Parts::stop`] closes everything, the database last.
+//! 2. [`Components::start`] starts the peer-to-peer network, the API's services and the *engine*, the thread that runs all writes.
+//! 3. [`Components::become_ready`] publishes the node's addresses and starts the background tasks. The caller then gets [`Started`].
+//! 4. [`Components::serve`] runs until a stop or a failure, and [`Components::stop`] closes everything, the database last.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -140,7 +140,7 @@ async fn start(
     mut config: Config,
     options: DaemonOptions,
     readers: &ReaderThreads,
-) -> Result<(Parts, Option<HttpServer>), StartError> {
+) -> Result<(Components, Option<HttpServer>), StartError> {
     let _starting = startup::mark(&config.dir);
     folder::require_node(&config.dir)?;
     // With the lock, a second node in this directory is told so, and not that its ports are in use.
@@ -153,7 +153,7 @@ async fn start(
     let opened = open::open(&config.dir, config.cache_bytes, &zone)?;
     let http = config.http.take().map(|http| HttpServer::bind(http, certificate, &config.dir));
     let mut http = http.transpose()?;
-    let mut parts = Parts::start(&config, &options, &zone, opened, readers).await?;
+    let mut parts = Components::start(&config, &options, &zone, opened, readers).await?;
     match parts.become_ready(config, options, &zone, http.as_mut()).await {
         Ok(()) => Ok((parts, http)),
         Err(error) => {
@@ -165,7 +165,7 @@ async fn start(
 }
 
 /// The parts that must be stopped in order.
-struct Parts {
+struct Components {
     store: Arc<Store>,
     network: net::Handle,
     /// Sends changes to external systems.
@@ -180,7 +180,7 @@ struct Parts {
     document_threads: Vec<JoinHandle<()>>,
 }
 
-impl Parts {
+impl Components {
     /// Starts the network and the engine.
     async fn start(
         config: &Config,

@@ -1,7 +1,7 @@
 //! Mails duties to users and to the `notices` recipients of mail subscriptions. Each item is sent once, also across restarts.
 //!
 //! A *duty* is something that needs a person's action, such as a conflict, a sign-off or a failing integration. An
-//! [`Assignee`] selects one recipient's duties, and an [`Item`] is a duty in the words of the mail.
+//! [`Assignee`] selects one recipient's duties, and a [`NoticeDuty`] is a duty in the words of the mail.
 //!
 //! A background task lists each recipient's duties every [`INTERVAL`], and mails those that the recipient's [`Sent`] record lacks.
 //! The records are stored in the database.
@@ -20,7 +20,7 @@ use fasti_store::Store;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use self::wording::Item;
+use self::wording::NoticeDuty;
 use crate::folder::settings::NOTIFIED;
 use crate::logging;
 
@@ -71,7 +71,7 @@ struct Notifier {
     zone: Zone,
     duties: Duties,
     /// The office's duties in the last round. Users' lists are computed again only when these change.
-    office_items: Vec<Item>,
+    office_items: Vec<NoticeDuty>,
     /// By subscription ID or user ID.
     sent: BTreeMap<String, Sent>,
 }
@@ -85,7 +85,7 @@ struct Recipient {
 }
 
 /// The items that anyone may see, by key.
-type PublicItems = BTreeMap<String, Arc<Item>>;
+type PublicItems = BTreeMap<String, Arc<NoticeDuty>>;
 
 /// The open items that a recipient knows about.
 #[derive(Default, Serialize, Deserialize)]
@@ -101,7 +101,7 @@ struct Sent {
     recovering: BTreeMap<String, Instant>,
     /// The recipient's items, and the role and settings for which they were computed.
     #[serde(skip)]
-    cached: Option<(Assignee, Vec<Arc<Item>>)>,
+    cached: Option<(Assignee, Vec<Arc<NoticeDuty>>)>,
     /// Present if the last attempt to send failed.
     #[serde(skip)]
     retry: Option<Backoff>,
@@ -168,10 +168,10 @@ impl Notifier {
         &self,
         assignee: &Assignee,
         public: &mut Option<PublicItems>,
-    ) -> Result<Vec<Arc<Item>>, CommandError> {
+    ) -> Result<Vec<Arc<NoticeDuty>>, CommandError> {
         let own = self.items(assignee).await?;
         let is_cached =
-            |item: &Item| public.as_ref().is_some_and(|all| all.contains_key(&item.key));
+            |item: &NoticeDuty| public.as_ref().is_some_and(|all| all.contains_key(&item.key));
         if !own.iter().all(is_cached) {
             let items = self.items(&Assignee::public()).await?.into_iter();
             *public = Some(items.map(|item| (item.key.clone(), Arc::new(item))).collect());
@@ -199,8 +199,8 @@ impl Notifier {
         Ok(all)
     }
 
-    async fn items(&self, assignee: &Assignee) -> Result<Vec<Item>, CommandError> {
-        let mut items: Vec<Item> = Vec::new();
+    async fn items(&self, assignee: &Assignee) -> Result<Vec<NoticeDuty>, CommandError> {
+        let mut items: Vec<NoticeDuty> = Vec::new();
         let mut next = Some(String::new());
         while let Some(after) = next {
             if items.iter().map(|item| item.text.len()).sum::<usize>() > TEXT_BYTES_MAX {
@@ -208,7 +208,7 @@ impl Notifier {
                 break;
             }
             let page = self.duties.page(&self.handle, assignee, &after, PAGE).await?;
-            items.extend(page.items.into_iter().map(|duty| Item::of(duty, &self.zone)));
+            items.extend(page.items.into_iter().map(|duty| NoticeDuty::of(duty, &self.zone)));
             next = page.next;
         }
         Ok(items)
@@ -216,7 +216,7 @@ impl Notifier {
 }
 
 /// Mail never has the details of a private event, even for its owner.
-fn redact(item: Item, public: Option<&PublicItems>) -> Arc<Item> {
+fn redact(item: NoticeDuty, public: Option<&PublicItems>) -> Arc<NoticeDuty> {
     match public.and_then(|all| all.get(&item.key)) {
         Some(public) => Arc::clone(public),
         None if item.kind == DutyKind::Resolve => Arc::new(item.without_details()),
@@ -226,7 +226,7 @@ fn redact(item: Item, public: Option<&PublicItems>) -> Arc<Item> {
 
 impl Sent {
     /// An item that is settled and comes back is mailed again.
-    fn forget_settled(&mut self, items: &[Arc<Item>]) {
+    fn forget_settled(&mut self, items: &[Arc<NoticeDuty>]) {
         let open: BTreeSet<&String> = items.iter().map(|item| &item.key).collect();
         // An integration that fails again loses the time that it has looked healthy.
         self.recovering.retain(|key, _| self.repairs.contains(key) && !open.contains(key));
@@ -241,9 +241,14 @@ impl Sent {
         self.ids.retain(|key| open.contains(key) || self.repairs.contains(key));
     }
 
-    async fn send_new(&mut self, recipient: &Notified, items: &[Arc<Item>], web_url: Option<&str>) {
+    async fn send_new(
+        &mut self,
+        recipient: &Notified,
+        items: &[Arc<NoticeDuty>],
+        web_url: Option<&str>,
+    ) {
         let now = Timestamp::now().as_millisecond();
-        let new: Vec<&Item> =
+        let new: Vec<&NoticeDuty> =
             items.iter().map(Arc::as_ref).filter(|item| !self.ids.contains(&item.key)).collect();
         let has_had_daily_notice = recipient.is_daily() && now - self.last < DAY_MS;
         let is_backing_off = self.retry.is_some_and(|retry| retry.failed.elapsed() < retry.wait);

@@ -21,7 +21,7 @@ use crate::life::requests::Purpose;
 use crate::oracles::published::Publishing;
 use crate::oracles::{Broken, Invariant};
 use crate::rng::Rng;
-use crate::world::lies::MARK;
+use crate::world::lies::FORGED_PREFIX;
 use crate::world::{Happening, MILLISECOND};
 
 /// What clients remember.
@@ -170,7 +170,7 @@ impl Life {
             ConflictKind::Field => {
                 // Keeping a forged value would make it an honest office's edit.
                 let values = conflict.values.iter().map(|side| side.value.clone());
-                values.filter(|value| !value.to_string().contains(MARK)).collect()
+                values.filter(|value| !value.to_string().contains(FORGED_PREFIX)).collect()
             }
             ConflictKind::Cancelled | ConflictKind::Occurrence | ConflictKind::Time => {
                 conflict.choices.iter().map(|choice| choice.keep.clone()).collect()

@@ -22,7 +22,7 @@ use crate::oracles::Broken;
 use crate::oracles::stored_log::removal_targets;
 use crate::world::World;
 use crate::world::disk::StoredEntry;
-use crate::world::lies::MARK;
+use crate::world::lies::FORGED_PREFIX;
 use crate::world::links::Lane;
 
 /// The incarnations of a liar's two extra logs.
@@ -48,7 +48,7 @@ impl Life {
         } else if self.world.scenario.faults.edits_members() && self.world.rng.chance(0.4) {
             self.forged_amendment(at)
         } else {
-            self.world.marked_edit(at)
+            self.world.forged_edit(at)
         };
 
         let Some(parents) = self.world.forged_parents(at, incarnation) else { return Ok(()) };
@@ -83,7 +83,7 @@ impl World {
     /// Sends many small forged entries to one office at once.
     pub(crate) fn forge_many(&mut self, at: usize, to: usize, count: usize) {
         for _ in 0..count {
-            let statement = self.marked_edit(at);
+            let statement = self.forged_edit(at);
             // Only the first needs parents: the others follow it in the log.
             let new = self.latest_forged(at, OPEN, 1).is_empty();
             let parents = if new { self.forged_parents(at, OPEN) } else { Some(Vec::new()) };
@@ -176,9 +176,9 @@ impl World {
     }
 
     /// A valid edit with a unique marker in its title.
-    fn marked_edit(&mut self, at: usize) -> Statement {
+    fn forged_edit(&mut self, at: usize) -> Statement {
         self.forged += 1;
-        let title = format!("{MARK}{}.", self.forged);
+        let title = format!("{FORGED_PREFIX}{}.", self.forged);
         let text = |text: &str| Some(Leaf::Text(text.to_owned()));
         let uid = match self.rng.chance(0.5) {
             true => format!("event-{}", self.rng.below(self.scenario.clients.events)),

@@ -20,7 +20,7 @@ use serde_json::json;
 use crate::life::Life;
 use crate::life::requests::{Operation, Purpose};
 use crate::oracles::{Broken, Invariant};
-use crate::world::lies::MARK;
+use crate::world::lies::FORGED_PREFIX;
 use crate::world::{Happening, MILLISECOND};
 
 /// What a subscription needs at the end of a run.
@@ -186,7 +186,8 @@ impl Life {
         let uid = (*self.world.rng.pick(&uids)?).clone();
         let copy = &system.copies[&uid].delivery.event;
         // Importing a forged value would make it an honest office's edit.
-        if !copy.contains_key("start") || serde_json::to_string(copy).ok()?.contains(MARK) {
+        if !copy.contains_key("start") || serde_json::to_string(copy).ok()?.contains(FORGED_PREFIX)
+        {
             return None;
         }
 

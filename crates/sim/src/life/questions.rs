@@ -9,7 +9,7 @@ use fasti_core::command::{BookingState, BookingsQuery, EventsQuery, Policies, Re
 use crate::life::Life;
 use crate::life::requests::Purpose;
 use crate::oracles::delivered::Calendar;
-use crate::oracles::views::{Part, View, all_bookings, questions};
+use crate::oracles::views::{View, ViewSection, all_bookings, questions};
 use crate::oracles::{Broken, settled};
 use crate::world::{Happening, SECOND};
 
@@ -22,7 +22,7 @@ impl Life {
         self.oracles.views.insert(at, View::default());
         for (part, command) in questions() {
             let purpose = match part {
-                Part::Bookings => {
+                ViewSection::Bookings => {
                     Purpose::AllBookings { known: self.world.offices[at].disk.held.clone() }
                 }
                 part => Purpose::View(part),
@@ -68,16 +68,16 @@ impl Life {
     pub(crate) fn ask_calendar(&mut self, at: usize) -> Result<(), Broken> {
         self.oracles.calendars.insert(at, Calendar::default());
         let query = EventsQuery { limit: 1000, ..EventsQuery::default() };
-        self.ask(at, Purpose::Calendar(Part::Events), Command::Events(query));
+        self.ask(at, Purpose::Calendar(ViewSection::Events), Command::Events(query));
         self.ask(
             at,
-            Purpose::Calendar(Part::Policies),
+            Purpose::Calendar(ViewSection::Policies),
             Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
         );
         // One page of all bookings may omit the displaced and tentative ones, which decide a delivery's state.
         for state in [Some(BookingState::Displaced), Some(BookingState::Tentative), None] {
             let query = BookingsQuery { state, ..all_bookings(None) };
-            self.ask(at, Purpose::Calendar(Part::Bookings), Command::Bookings(query));
+            self.ask(at, Purpose::Calendar(ViewSection::Bookings), Command::Bookings(query));
         }
         self.work(at)
     }

@@ -13,7 +13,7 @@ use crate::entries::Entries;
 use crate::life::Life;
 use crate::oracles::Broken;
 use crate::oracles::published::Publishing;
-use crate::oracles::views::Part;
+use crate::oracles::views::ViewSection;
 
 /// An operator's request about a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,13 +70,13 @@ pub(crate) enum Purpose {
     /// All bookings, for an oracle, when the office held these entries.
     AllBookings { known: Entries },
     /// For an oracle.
-    View(Part),
+    View(ViewSection),
     /// The status, to see whether all offices have acknowledged its entries.
     Acknowledged,
     /// The offices and systems that have an event.
     Reach,
     /// A part of the calendar, to compare with the systems' copies.
-    Calendar(Part),
+    Calendar(ViewSection),
     /// An operator's request about a subscription.
     Operation(Operation),
     /// An event to be erased.

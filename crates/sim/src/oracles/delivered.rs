@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 
 use crate::oracles::deliveries::Coverage;
 use crate::oracles::event_history::is_draft;
-use crate::oracles::views::Part;
+use crate::oracles::views::ViewSection;
 use crate::oracles::{Oracles, accepted};
 use crate::world::World;
 use crate::world::disk::StoredEntry;
@@ -76,14 +76,14 @@ impl Oracles {
     }
 
     /// Records a part of an office's calendar.
-    pub(crate) fn note_calendar(&mut self, at: usize, part: Part, answer: Answer) {
+    pub(crate) fn note_calendar(&mut self, at: usize, part: ViewSection, answer: Answer) {
         let calendar = self.calendars.entry(at).or_default();
         match (part, answer) {
-            (Part::Events, Answer::Events((events, _))) => {
+            (ViewSection::Events, Answer::Events((events, _))) => {
                 calendar.events = Some(events.into_iter().map(EventView::read).collect());
             }
-            (Part::Policies, Answer::Policies(all)) => calendar.policies = Some(all),
-            (Part::Bookings, Answer::Bookings((bookings, _))) => {
+            (ViewSection::Policies, Answer::Policies(all)) => calendar.policies = Some(all),
+            (ViewSection::Bookings, Answer::Bookings((bookings, _))) => {
                 calendar.bookings.get_or_insert_default().extend(bookings);
             }
             _ => {}

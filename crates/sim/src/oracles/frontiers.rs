@@ -11,7 +11,7 @@ use fasti_core::command::StatusView;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use crate::oracles::views::{Part, difference};
+use crate::oracles::views::{ViewSection, difference};
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
 
@@ -21,12 +21,12 @@ impl Oracles {
         &mut self,
         world: &mut World,
         at: usize,
-        part: Part,
+        part: ViewSection,
         answer: Answer,
     ) -> Result<(), Broken> {
         let Some(view) = self.views.get_mut(&at) else { return Ok(()) };
         view.take(part, answer);
-        if part != Part::StatusAfter {
+        if part != ViewSection::StatusAfter {
             return Ok(());
         }
         let Some(mut view) = self.views.remove(&at) else { return Ok(()) };

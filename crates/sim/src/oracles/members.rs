@@ -4,7 +4,7 @@
 //! An entry *counts* if the office accepts it. A removal *cuts off* the removed office's entries that it does not descend
 //! from. Denver writes entries 1 to 5, and Boston removes Denver when it has only 1 to 3. Then 4 and 5 are cut off.
 //!
-//! A *mark* is the number in a title that a malicious member has forged. A *group* is the indexes of honest offices that can
+//! A *forgery ID* is the number in a title that a malicious member has forged. A *group* is the indexes of honest offices that can
 //! reach each other. They have the same entries in the end, so the first one's disk stands for all.
 
 use std::collections::BTreeSet;
@@ -14,10 +14,10 @@ use fasti_core::row::{Rejection, Verdict};
 use fasti_core::statement::{Role, Statement};
 use fasti_core::{EntryHash, OfficeId};
 
-use crate::oracles::stored_log::{StoredLog, marks, office_keys, removal_targets};
+use crate::oracles::stored_log::{StoredLog, forgery_ids, office_keys, removal_targets};
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;
-use crate::world::lies::MARK;
+use crate::world::lies::FORGED_PREFIX;
 
 fn broken(detail: String) -> Result<(), Broken> {
     Err(Broken::new(Invariant::RemovedCountsForNothing, detail))
@@ -94,10 +94,12 @@ impl Oracles {
 
         let may_show: BTreeSet<u64> = (0..log.rows.len())
             .filter(|at| !cut.contains(at) && !misnumbered(*at) && !erased.contains(at))
-            .flat_map(|at| log.marks(at))
+            .flat_map(|at| log.forgery_ids(at))
             .collect();
-        match marks(shown).into_iter().find(|mark| !may_show.contains(mark)) {
-            Some(mark) => broken(format!("office {at} shows {MARK}{mark}, which doesn't count")),
+        match forgery_ids(shown).into_iter().find(|forgery_id| !may_show.contains(forgery_id)) {
+            Some(forgery_id) => broken(format!(
+                "office {at} shows {FORGED_PREFIX}{forgery_id}, which doesn't count"
+            )),
             None => Ok(()),
         }
     }
@@ -130,7 +132,7 @@ impl Oracles {
             world.stats.replacements_lost = world.stats.replacements_lost.max(lost.len() as u64);
             let cut = log.cut_off();
             let stayed = (0..log.rows.len()).filter(|at| {
-                !cut.contains(at) && log.marks(*at).next().is_some() && log.counts(*at)
+                !cut.contains(at) && log.forgery_ids(*at).next().is_some() && log.counts(*at)
             });
             world.stats.cut = world.stats.cut.max(cut.len() as u64);
             world.stats.stayed = world.stats.stayed.max(stayed.count() as u64);

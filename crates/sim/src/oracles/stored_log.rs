@@ -2,7 +2,7 @@
 //! `members` compares the results with the core's. The core is trusted only for the order in which removals are decided.
 //!
 //! An entry *counts* if the office accepts it. A removal *cuts off* the removed office's entries that it does not descend
-//! from. A *mark* is the number in a title that a malicious member has forged. An `OfficeId` is a key, and an office gets a
+//! from. A *forgery ID* is the number in a title that a malicious member has forged. An `OfficeId` is a key, and an office gets a
 //! new one by a rotation (`Succeed`, which it signs itself) or a replacement (`Replace`, which an admin signs).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use fasti_core::row::Verdict;
 use fasti_core::statement::Statement;
 
 use crate::world::disk::{EntryIndex, StoredEntry};
-use crate::world::lies::MARK;
+use crate::world::lies::FORGED_PREFIX;
 
 /// An office's log. Its methods identify entries by their indexes in `rows`.
 #[derive(Clone, Copy)]
@@ -129,14 +129,14 @@ impl StoredLog<'_> {
         erased
     }
 
-    /// The marks in an entry's edits.
-    pub(super) fn marks(&self, at: usize) -> impl Iterator<Item = u64> {
+    /// The forgery IDs in an entry's edits.
+    pub(super) fn forgery_ids(&self, at: usize) -> impl Iterator<Item = u64> {
         let fields = match self.statement(at) {
             Some(Statement::Edit(edit)) => &edit.fields[..],
             _ => &[],
         };
         fields.iter().flat_map(|(_, leaf)| match leaf {
-            Some(Leaf::Text(text)) => marks(text),
+            Some(Leaf::Text(text)) => forgery_ids(text),
             _ => Vec::new(),
         })
     }
@@ -169,8 +169,8 @@ pub(super) fn office_keys(rows: &[Rc<StoredEntry>], key: OfficeId) -> BTreeSet<O
     first_keys.into_iter().filter(|(_, other)| *other == first).map(|(key, _)| key).collect()
 }
 
-/// The numbers of the marks in a text.
-pub(super) fn marks(text: &str) -> Vec<u64> {
+/// The forgery IDs in a text.
+pub(super) fn forgery_ids(text: &str) -> Vec<u64> {
     let number = |rest: &str| rest.split_once('.')?.0.parse().ok();
-    text.split(MARK).skip(1).filter_map(number).collect()
+    text.split(FORGED_PREFIX).skip(1).filter_map(number).collect()
 }

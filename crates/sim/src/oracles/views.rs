@@ -25,36 +25,36 @@ pub(crate) struct View {
 }
 
 /// The requests for a view. The status is requested twice, which reveals any write in between.
-pub(crate) fn questions() -> [(Part, Command); 8] {
+pub(crate) fn questions() -> [(ViewSection, Command); 8] {
     let events = EventsQuery { limit: 1000, ..EventsQuery::default() };
     [
-        (Part::Status, Command::Status(Status)),
-        (Part::Events, Command::Events(events)),
-        (Part::Conflicts, Command::Conflicts(ConflictsQuery::default())),
-        (Part::FormerMembers, Command::FormerMembers(FormerMembers)),
+        (ViewSection::Status, Command::Status(Status)),
+        (ViewSection::Events, Command::Events(events)),
+        (ViewSection::Conflicts, Command::Conflicts(ConflictsQuery::default())),
+        (ViewSection::FormerMembers, Command::FormerMembers(FormerMembers)),
         (
-            Part::Policies,
+            ViewSection::Policies,
             Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
         ),
-        (Part::Resources, Command::Resources(Resources)),
-        (Part::Bookings, Command::Bookings(all_bookings(None))),
-        (Part::StatusAfter, Command::Status(Status)),
+        (ViewSection::Resources, Command::Resources(Resources)),
+        (ViewSection::Bookings, Command::Bookings(all_bookings(None))),
+        (ViewSection::StatusAfter, Command::Status(Status)),
     ]
 }
 
 impl View {
-    pub(crate) fn take(&mut self, part: Part, answer: Answer) {
+    pub(crate) fn take(&mut self, part: ViewSection, answer: Answer) {
         match (part, answer) {
-            (Part::Status, Answer::Status(status)) => self.status = Some(status),
-            (Part::Events, Answer::Events((events, _))) => {
+            (ViewSection::Status, Answer::Status(status)) => self.status = Some(status),
+            (ViewSection::Events, Answer::Events((events, _))) => {
                 self.events = events.into_iter().map(EventView::read).collect();
             }
-            (Part::Conflicts, Answer::Conflicts(all)) => self.conflicts = all,
-            (Part::FormerMembers, Answer::FormerMembers(all)) => self.former = all,
-            (Part::Policies, Answer::Policies(all)) => self.policies = all,
-            (Part::Resources, Answer::Resources(all)) => self.resources = all,
-            (Part::Bookings, Answer::Bookings((bookings, _))) => self.bookings = bookings,
-            (Part::StatusAfter, Answer::Status(status)) => self.after = Some(status),
+            (ViewSection::Conflicts, Answer::Conflicts(all)) => self.conflicts = all,
+            (ViewSection::FormerMembers, Answer::FormerMembers(all)) => self.former = all,
+            (ViewSection::Policies, Answer::Policies(all)) => self.policies = all,
+            (ViewSection::Resources, Answer::Resources(all)) => self.resources = all,
+            (ViewSection::Bookings, Answer::Bookings((bookings, _))) => self.bookings = bookings,
+            (ViewSection::StatusAfter, Answer::Status(status)) => self.after = Some(status),
             _ => {}
         }
     }
@@ -89,7 +89,7 @@ pub(crate) fn difference(a: &str, b: &str) -> String {
 
 /// Part of what an office shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum ViewSection {
     Status,
     Events,
     Conflicts,

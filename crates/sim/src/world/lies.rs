@@ -61,4 +61,4 @@ impl World {
 }
 
 /// The prefix of a forged value. A number follows.
-pub(crate) const MARK: &str = "forged-";
+pub(crate) const FORGED_PREFIX: &str = "forged-";

@@ -1,7 +1,7 @@
 //! Creates, opens and removes the files of the journal, the write-ahead log for small commits.
 //!
 //! `fasti.journal` has the records, and `fasti.position` the end of the last acknowledged one. While they are in use, the
-//! database has a *mark* that names the journal.
+//! database has a *journal ID* that names the journal.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _};
@@ -73,7 +73,7 @@ impl Location {
         options().create(true).truncate(false).open(position_path(path)).and_then(backend).ok()
     }
 
-    /// Call this before the database loses its mark, which would otherwise look like a rollback.
+    /// Call this before the database loses its journal ID, which would otherwise look like a rollback.
     pub(crate) fn remove_position(&self) -> io::Result<()> {
         match self {
             Self::File(path) if position_path(path).try_exists()? => {

@@ -1,7 +1,7 @@
 //! Encodes the records of the journal (the write-ahead log), and finds the valid ones after a crash.
 //!
 //! Each record is one commit. Its header has the journal's random salt and its *generation*, which together are the
-//! database's [`Mark`]. A checkpoint moves the rows into the database and starts a new generation at the front of the same
+//! database's [`JournalId`]. A checkpoint moves the rows into the database and starts a new generation at the front of the same
 //! file, so outdated records remain behind the current ones. `journal` shows the layout.
 
 use fasti_core::{Table, Write};
@@ -9,8 +9,8 @@ use serde_bytes::Bytes;
 
 use super::position::Position;
 use super::{BLOCK, JournaledRows};
-use crate::sealed::{CHECKSUM, unseal};
-use crate::tables::Mark;
+use crate::checksum::{CHECKSUM, strip_checksum};
+use crate::tables::JournalId;
 
 /// The bytes of the salt, the generation and the length.
 const HEADER: usize = 28;
@@ -29,11 +29,11 @@ pub(super) struct Scan {
     pub(super) is_torn: bool,
 }
 
-/// Reads the records that continue a database with this mark. `acknowledged` and `flushed` are positions that the journal
+/// Reads the records that continue a database with this journal ID. `acknowledged` and `flushed` are positions that the journal
 /// is known to have reached, so an earlier end means that records were lost.
 pub(super) fn scan(
     bytes: &[u8],
-    mark: Mark,
+    journal_id: JournalId,
     acknowledged: Option<Position>,
     flushed: Option<&[u8]>,
 ) -> Scan {
@@ -41,13 +41,13 @@ pub(super) fn scan(
         Scan { rows: JournaledRows::default(), end: BLOCK, is_complete: true, is_torn: false };
     let mut records = Vec::new();
     for offset in (BLOCK..bytes.len()).step_by(BLOCK) {
-        let Some(Record { generation, body }) = parse(bytes, offset, &mark) else { continue };
-        if generation < mark.generation {
+        let Some(Record { generation, body }) = parse(bytes, offset, &journal_id) else { continue };
+        if generation < journal_id.generation {
             // A checkpoint already covers this record.
             continue;
         }
         let writes = body.and_then(decode);
-        let is_next = generation == mark.generation && offset == found.end;
+        let is_next = generation == journal_id.generation && offset == found.end;
         match body {
             Some(body) if is_next && writes.is_some() => found.end += padded(body.len()),
             // A crash interrupted this write, unless a later record or a known position shows otherwise.
@@ -61,7 +61,8 @@ pub(super) fn scan(
     records.iter().for_each(|(_, writes)| found.rows.insert(writes));
 
     let mut known = acknowledged.into_iter().chain(flushed.and_then(Position::from_bytes));
-    found.is_complete &= known.all(|last| last.mark != mark || last.end <= found.end as u64);
+    found.is_complete &=
+        known.all(|last| last.journal_id != journal_id || last.end <= found.end as u64);
     found
 }
 
@@ -81,16 +82,18 @@ struct Record<'a> {
 }
 
 /// The record at an offset, if one with this journal's salt begins there.
-fn parse<'a>(bytes: &'a [u8], offset: usize, mark: &Mark) -> Option<Record<'a>> {
+fn parse<'a>(bytes: &'a [u8], offset: usize, journal_id: &JournalId) -> Option<Record<'a>> {
     let (header, rest) = bytes[offset..].split_first_chunk::<HEADER>()?;
     let (found, length) = header.split_last_chunk::<4>()?;
-    let found = Mark::from_bytes(found).filter(|found| found.salt == mark.salt)?;
-    let sealed = rest.get(..(u32::from_be_bytes(*length) as usize).saturating_add(CHECKSUM));
+    let found = JournalId::from_bytes(found).filter(|found| found.salt == journal_id.salt)?;
+    let checksummed = rest.get(..(u32::from_be_bytes(*length) as usize).saturating_add(CHECKSUM));
     // In store format 7, the checksum does not cover the offset.
-    let body = |sealed: &'a [u8]| {
-        unseal(&with_offset(header, offset), sealed).or_else(|_| unseal(header, sealed)).ok()
+    let body = |checksummed: &'a [u8]| {
+        strip_checksum(&with_offset(header, offset), checksummed)
+            .or_else(|_| strip_checksum(header, checksummed))
+            .ok()
     };
-    Some(Record { generation: found.generation, body: sealed.and_then(body) })
+    Some(Record { generation: found.generation, body: checksummed.and_then(body) })
 }
 
 pub(super) fn encode(writes: &[Write]) -> Result<Vec<u8>, postcard::Error> {

@@ -9,10 +9,10 @@ const CHUNK_ROWS_MAX: usize = 32;
 
 /// The last write of each row, sorted by table and key. Clones share their memory until one of them changes.
 #[derive(Clone, Default)]
-pub(crate) struct JournaledRows(Arc<Vec<Chunk>>);
+pub(crate) struct JournaledRows(Arc<Vec<RowGroup>>);
 
 #[derive(Clone)]
-struct Chunk {
+struct RowGroup {
     /// A row at the chunk's lowest position, kept here to save cache misses. Ignored in the first chunk.
     start: Row,
     rows: Arc<Vec<Row>>,
@@ -77,7 +77,7 @@ impl JournaledRows {
         for new in writes.iter().map(Row::new) {
             let index = chunk_of(chunks, new.position());
             let Some(chunk) = chunks.get_mut(index) else {
-                chunks.push(Chunk { start: new.clone(), rows: Arc::new(vec![new]) });
+                chunks.push(RowGroup { start: new.clone(), rows: Arc::new(vec![new]) });
                 continue;
             };
             let rows = Arc::make_mut(&mut chunk.rows);
@@ -87,14 +87,15 @@ impl JournaledRows {
             }
             if rows.len() > CHUNK_ROWS_MAX {
                 let upper = rows.split_off(CHUNK_ROWS_MAX / 2);
-                chunks.insert(index + 1, Chunk { start: upper[0].clone(), rows: Arc::new(upper) });
+                chunks
+                    .insert(index + 1, RowGroup { start: upper[0].clone(), rows: Arc::new(upper) });
             }
         }
     }
 }
 
 /// The index of the chunk in which a row belongs. Zero if there are none.
-fn chunk_of(chunks: &[Chunk], wanted: (Table, &[u8])) -> usize {
+fn chunk_of(chunks: &[RowGroup], wanted: (Table, &[u8])) -> usize {
     chunks.get(1..).unwrap_or_default().partition_point(|chunk| chunk.start.position() <= wanted)
 }
 

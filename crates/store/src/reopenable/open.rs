@@ -1,7 +1,7 @@
 //! The writer's state for an open database. It decides whether a commit goes to the journal or to the database.
 //!
 //! A small commit is appended to the *journal*, a write-ahead log. A *checkpoint* is a redb transaction that moves the
-//! journal's rows into their tables, and advances the *mark*, which names the journal records that still apply. A *flush*
+//! journal's rows into their tables, and advances the *journal ID*, which names the journal records that still apply. A *flush*
 //! copies most of those rows beforehand, on another thread.
 //!
 //! [`Reopenable`](super::Reopenable) holds its writer's lock during every call.
@@ -129,7 +129,7 @@ impl Open {
         transact(&self.database, |txn| {
             apply(txn, &rows)?;
             change(txn)?;
-            tables::put_mark(txn, self.journal.as_ref().map(Journal::next_mark))
+            tables::put_journal_id(txn, self.journal.as_ref().map(Journal::next_id))
         })?;
         self.has_old_format = false;
         self.journal.iter_mut().for_each(Journal::reset);
@@ -144,7 +144,7 @@ impl Open {
         }
         transact(&self.database, |txn| {
             apply(txn, &rows)?;
-            tables::put_mark(txn, None)
+            tables::put_journal_id(txn, None)
         })
     }
 }

@@ -25,7 +25,7 @@ enum Right {
 }
 
 /// One right of one user.
-struct Item {
+struct UserRight {
     id: AccessId,
     /// The user's author name.
     author: String,
@@ -98,7 +98,7 @@ impl Right {
 }
 
 /// The rights of all current users.
-fn items(registry: &Registry, salt: &str) -> Vec<Item> {
+fn items(registry: &Registry, salt: &str) -> Vec<UserRight> {
     // A user's ID is a hash of their name, so the time of creation identifies them instead. Users who were created in the
     // same millisecond are numbered. Removed ones count too, so that a removal changes no number.
     let mut users = Vec::from_iter(registry.all());
@@ -117,10 +117,10 @@ fn items(registry: &Registry, salt: &str) -> Vec<Item> {
 
 /// Adds the rights of the user whom `user_key` identifies. An ID is a hash that every office can read. An address is easy to
 /// guess, so its hash includes `salt`.
-fn add_rights(items: &mut Vec<Item>, user: &User, user_key: &str, salt: &str) {
+fn add_rights(items: &mut Vec<UserRight>, user: &User, user_key: &str, salt: &str) {
     let mut add = |kind: &str, key: &str, right, extent| {
         let author = user.account.author().to_owned();
-        items.push(Item { id: AccessId::new(kind, key), author, right, extent });
+        items.push(UserRight { id: AccessId::new(kind, key), author, right, extent });
     };
 
     if user.disabled.is_none() {

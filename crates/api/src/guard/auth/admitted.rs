@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Caller, Known, refused};
-use crate::access::large::Slot;
+use crate::access::large::LargePermit;
 use crate::access::people::Proof;
 use crate::access::tokens::Token;
 use crate::http::body::Doorkeeper;
@@ -29,7 +29,7 @@ pub(super) struct Admitted {
     /// The role that the route requires.
     role: UserRole,
     /// A large request's slot, which it holds until its handler returns.
-    slot: OnceLock<Slot>,
+    slot: OnceLock<LargePermit>,
     /// Its share of the memory for processing bodies.
     memory: OnceLock<OwnedSemaphorePermit>,
 }

@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, header};
 use subtle::ConstantTimeEq as _;
 
 use super::{By, Known, foreign, refused, wrong};
-use crate::access::attempts::Source;
+use crate::access::attempts::ClientNetwork;
 use crate::access::identity::{Identity, PROXY_SUBJECT};
 use crate::access::people::Proof;
 use crate::guard::browser;
@@ -22,7 +22,7 @@ pub(super) async fn authenticate(
     app: &ServerState,
     method: &Method,
     headers: &HeaderMap,
-    source: Source,
+    source: ClientNetwork,
 ) -> Result<Option<Known>, Problem> {
     let (Some(secret), Some(shown)) = (&app.sign_on.proxy, headers.get(SECRET_HEADER)) else {
         return Ok(None);

@@ -1,7 +1,7 @@
 //! One update of this office's Automerge documents: copies the policies that have changed from the database to the shared
 //! document. The keeper's thread runs it, and stores the result.
 //!
-//! The documents' [`Checkpoint`] says how far they reflect the *change feed*, which is the database's numbered list of
+//! The documents' [`DocumentProgress`] says how far they reflect the *change feed*, which is the database's numbered list of
 //! changes. A *plan* has the facts that only the engine knows, such as the network's day and the number of erasures.
 //!
 //! The documents are rebuilt from nothing after a restore, and after an erasure that may concern them, because Automerge's
@@ -19,7 +19,7 @@ use super::LOG_TARGET;
 use super::host::NodeHost;
 use super::timing::LIVE_INTERVAL;
 use crate::document::unavailable;
-use crate::office_document::content::{Checkpoint, Content};
+use crate::office_document::content::{Content, DocumentProgress};
 
 /// How long a new document waits for the engine to merge its entries.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -86,14 +86,14 @@ impl ChangeFeed {
     }
 
     /// Whether a checkpoint's position is one in this feed. After a restore, it means nothing.
-    fn continues(self, checkpoint: &Checkpoint) -> bool {
+    fn continues(self, checkpoint: &DocumentProgress) -> bool {
         checkpoint.numbering == self.numbering && checkpoint.position <= self.end
     }
 }
 
 /// The stored documents. `None` if there are none, or they cannot be read.
 fn load(host: &mut NodeHost) -> Option<Content> {
-    let checkpoint = Checkpoint::load(&mut *host.store).transpose()?;
+    let checkpoint = DocumentProgress::load(&mut *host.store).transpose()?;
     match checkpoint.and_then(|checkpoint| Content::load(checkpoint, host)) {
         Ok(content) => Some(content),
         Err(error) => {

@@ -13,7 +13,7 @@ use fasti_outbound::import::Refusal;
 use super::submit::Redelivery;
 use super::{Baseline, Importer, Phase, uid_of};
 use crate::mirror::guard;
-use crate::mirror::identity::Claim;
+use crate::mirror::identity::UidRelation;
 use crate::mirror::{LastSync, SyncRecord};
 use crate::remote::{Resource, is_same};
 
@@ -85,7 +85,7 @@ impl Importer {
         if let Some(found) = found.map_err(Refusal::Permanent)? {
             let event = self.identified(&href, &found).map_err(Refusal::Permanent)?;
             if uid_of(&event) == uid {
-                return self.import_item(href, found, event, Claim::Original).await;
+                return self.import_item(href, found, event, UidRelation::Original).await;
             }
         }
 

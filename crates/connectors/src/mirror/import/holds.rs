@@ -8,9 +8,9 @@ use crate::mirror::{Mirror, SyncRecord};
 
 /// The UIDs of events whose remote change awaits a decision.
 #[derive(Default)]
-pub(super) struct Holds(BTreeSet<String>);
+pub(super) struct HeldUids(BTreeSet<String>);
 
-impl Holds {
+impl HeldUids {
     pub(super) fn of(uids: BTreeSet<String>) -> Self {
         Self(uids)
     }

@@ -19,7 +19,7 @@ use serde_json::json;
 
 use super::queue::Change;
 use super::{Importer, Missing, Suspects, uid_of};
-use crate::mirror::identity::Claim;
+use crate::mirror::identity::UidRelation;
 use crate::mirror::{KnownResource, check, lock};
 use crate::remote::{Fetched, Resource};
 
@@ -28,7 +28,7 @@ struct Candidate {
     found: Resource,
     event: Object,
     /// How the item relates to others that carry the same UID.
-    claim: Claim,
+    claim: UidRelation,
 }
 
 impl Importer {
@@ -64,7 +64,7 @@ impl Importer {
             match candidate {
                 Ok(Some(candidate)) if !uid_of(&candidate.event).starts_with(check::UID_PREFIX) => {
                     let uid = uid_of(&candidate.event);
-                    self.queue.note_mark(&self.mirror, &href, uid, &candidate.found)?;
+                    self.queue.note_watermark(&self.mirror, &href, uid, &candidate.found)?;
                     if !self.postpone_if_reverted(&href, &candidate, suspects.as_deref_mut())? {
                         // A second item with the same UID stays pending, until the first is known.
                         by_uid.entry(uid.to_owned()).or_insert((href, candidate));
@@ -204,10 +204,10 @@ impl Importer {
 
         let claim = self.mirror.claim(&uid, href, &found).await?;
         match &claim {
-            Claim::Original | Claim::Supersedes => {}
-            Claim::Copy(own) => event["uid"] = json!(own),
-            Claim::Duplicate => return self.delete_duplicate(href).await.map(|()| None),
-            Claim::Ambiguous(other) => {
+            UidRelation::Original | UidRelation::Supersedes => {}
+            UidRelation::Copy(own) => event["uid"] = json!(own),
+            UidRelation::Duplicate => return self.delete_duplicate(href).await.map(|()| None),
+            UidRelation::Ambiguous(other) => {
                 return Err(ImportError::DuplicateUid { href: other.clone(), uid }.into());
             }
         }

@@ -25,7 +25,7 @@ struct RefusedItem {
     reason: DeliveryError,
 }
 
-/// An item that is marked as an office's copy of an event. This still applies if an app drops the mark before the import.
+/// An item that is marked as an office's copy of an event. This still applies if an app drops the watermark before the import.
 struct FoundCopy {
     uid: String,
     /// The start of that office's ID.
@@ -148,7 +148,7 @@ impl Queue {
     }
 
     /// Remembers which office marked the item as its copy, if any.
-    pub(super) fn note_mark(
+    pub(super) fn note_watermark(
         &mut self,
         mirror: &Mirror,
         href: &str,

@@ -11,7 +11,7 @@ use fasti_outbound::import::{Refusal, ask};
 use fasti_outbound::report::Report;
 
 use super::{Baseline, Importer, Phase, added_rooms};
-use crate::mirror::loops::Subject;
+use crate::mirror::loops::LoopKey;
 use crate::mirror::{LastSync, SyncRecord, guard, lock, roles};
 
 /// Whether a hold casts doubt on other changes.
@@ -44,7 +44,7 @@ impl Importer {
     ) -> Result<CopyOutcome, Refusal> {
         let mirror = &self.mirror;
         let subscription = self.subscription.id;
-        lock(&mirror.loops).note_import(&Subject::of(uid, event.as_ref(), before.is_some()));
+        lock(&mirror.loops).note_import(&LoopKey::of(uid, event.as_ref(), before.is_some()));
 
         observed.is_confirmed = self.phase == Phase::Resolving;
         observed.is_first_sync = self.phase == Phase::FirstSync;

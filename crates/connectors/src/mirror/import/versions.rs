@@ -4,7 +4,7 @@
 //!
 //! - An *echo* is the result of a write that seemed to fail, but took effect.
 //! - A *seal* in the item identifies the values that this or another office wrote.
-//! - A *placeholder* is the "Busy" that Fasti writes in place of a private event's details.
+//! - A *stand-in* is the "Busy" that Fasti writes in place of a private event's details.
 //!
 //! For example, Fasti moves a meeting to 10:00, and the request times out but takes effect. The next poll finds 10:00 where the
 //! record says 9:00. Importing that as an edit could undo a later move to 11:00, so the item becomes its own baseline.
@@ -28,8 +28,8 @@ use fasti_outbound::import::Refusal;
 
 use super::submit::HoldScope;
 use super::{Baseline, Importer, Phase, uid_of};
-use crate::mirror::identity::Claim;
-use crate::mirror::legacy_seal::{self, Source};
+use crate::mirror::identity::UidRelation;
+use crate::mirror::legacy_seal::{self, VersionWriter};
 use crate::mirror::{LastSync, SyncRecord, lock, shorten};
 use crate::remote::{Limits, Resource, is_same, occurrence_people};
 
@@ -40,7 +40,7 @@ impl Importer {
         href: String,
         found: Resource,
         event: Object,
-        claim: Claim,
+        claim: UidRelation,
     ) -> Result<CopyOutcome, Refusal> {
         let mirror = &self.mirror;
         let uid = uid_of(&event).to_owned();
@@ -53,7 +53,7 @@ impl Importer {
         let moved_from = last_href.filter(|old| *old != href && mirror.has_event_at(old, &uid));
         let duplicate = moved_from.clone().filter(|old| !self.queue.is_deleted(old));
         if let Some(old) = &duplicate
-            && claim != Claim::Supersedes
+            && claim != UidRelation::Supersedes
             && !self.invitation_replaces_copy(&found, last)
         {
             let error = ImportError::DuplicateUid { href: old.clone(), uid };
@@ -85,10 +85,10 @@ impl Importer {
         if let Some(last) = last {
             let is_duplicate =
                 moved_from.as_ref().is_some_and(|old| is_separate_creation(&found, last, old));
-            // A private event that moved here is not an edit of its placeholder.
+            // A private event that moved here is not an edit of its stand-in.
             let is_other_item = is_replacement || moved_from.is_some();
-            let replaces_placeholder = is_other_item && mirror.is_placeholder(&uid, last);
-            let is_unrelated = is_duplicate || replaces_placeholder;
+            let replaces_stand_in = is_other_item && mirror.is_stand_in(&uid, last);
+            let is_unrelated = is_duplicate || replaces_stand_in;
             if is_unrelated && !is_same(&last.text, &found.text) {
                 last_sync = None;
             }
@@ -187,14 +187,14 @@ impl Importer {
         observed.needs_delivery = self.queue.is_reread(&record.href) && record.is_busy_policy(&uid);
         mirror.observe_partial(&uid, &mut record, last, &mut observed);
         let source = self.read_seals(&mut record, last, &mut observed);
-        observed.is_sealed = source == Source::Writer;
+        observed.is_sealed = source == VersionWriter::Writer;
 
         let is_service = observed.scheduling == Scheduling::Service;
         let had_other_role =
             last.is_some_and(|last| last.owner.is_former() || last.owner.invitee().is_some());
         let became_organizer = record.owner == CopyOwner::Organizer && had_other_role;
-        let became_placeholder = observed.partial.contains(&CopyField::Details)
-            && last.is_some_and(|last| !mirror.is_placeholder(&uid, last));
+        let became_stand_in = observed.partial.contains(&CopyField::Details)
+            && last.is_some_and(|last| !mirror.is_stand_in(&uid, last));
 
         let mut before = last_sync.and_then(|sync| self.baseline(sync, &event));
         if let Some(before) = &before
@@ -205,9 +205,9 @@ impl Importer {
             observed.sealed.retain(|path| !edited.contains(path));
         }
 
-        // Another office that shares the calendar has written its placeholder over this office's details.
+        // Another office that shares the calendar has written its stand-in over this office's details.
         if echo.is_none()
-            && became_placeholder
+            && became_stand_in
             && record.owner == CopyOwner::Shared
             && let Some(Baseline { heads, .. }) = &before
             && Reader::office(&*mirror.disk).has_private_details(&uid).unwrap_or_default()
@@ -230,7 +230,7 @@ impl Importer {
                 before = Some(Baseline { event: written, heads });
             }
             // The legacy seal shows a write of this subscription whose record was lost, as in a crash.
-            (None, Some(before)) if source == Source::Unconfirmed => {
+            (None, Some(before)) if source == VersionWriter::Unconfirmed => {
                 observed.needs_delivery = true;
                 before.event = legacy_seal::as_written(&event, &before.event);
             }
@@ -254,16 +254,16 @@ impl Importer {
         record: &mut SyncRecord,
         last: Option<&SyncRecord>,
         observed: &mut Observation,
-    ) -> Source {
-        let Some(last) = last else { return Source::User };
+    ) -> VersionWriter {
+        let Some(last) = last else { return VersionWriter::User };
         // A rollback that an operator accepts returns to older seals.
         if self.phase == Phase::Resolving {
-            return Source::User;
+            return VersionWriter::User;
         }
 
         let id = self.subscription.id;
         match self.mirror.observe_seal(id, record, last, observed) {
-            Some(()) => Source::User,
+            Some(()) => VersionWriter::User,
             None => legacy_seal::source(id, record, last),
         }
     }

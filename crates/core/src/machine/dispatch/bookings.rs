@@ -90,7 +90,7 @@ impl Handler<ShiftedBookings> for Dispatcher<'_> {
 
 impl Handler<CollisionQuery> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CollisionQuery) -> Handled<CollisionQuery> {
-        Ok(collisions::marks(self.log, self.calendars, query, self.now.wall))
+        Ok(collisions::in_agenda(self.log, self.calendars, query, self.now.wall))
     }
 }
 

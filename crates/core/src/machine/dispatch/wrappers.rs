@@ -17,7 +17,7 @@ use fasti_base::ids::EntryHash;
 use fasti_base::person::Requester;
 
 use super::Dispatcher;
-use crate::machine::idempotency::{self, Created, Lookup, Record};
+use crate::machine::idempotency::{self, CompletedRequest, Created, Lookup};
 use crate::model::command::{
     Answer, ClaimKey, Command, Handled, Handler, IdempotencyKey, Outcome, ReasonOutcome,
     ReleaseKey, Reply, WrapperHandler,
@@ -43,7 +43,7 @@ impl WrapperHandler for Dispatcher<'_> {
         let Lookup { result, reused } = idempotency::look_up(self.pages, &key)?;
         let mut answer = match result {
             // This is a retry.
-            Some(Record { created, outcomes, .. }) => {
+            Some(CompletedRequest { created, outcomes, .. }) => {
                 if let Some(watch) = &mut self.notes.watch {
                     watch.outcomes.extend(outcomes);
                 }

@@ -45,7 +45,7 @@ impl Current<'_> {
             return None;
         }
 
-        self.content_of(interest.audience().version())
+        self.content_of(interest.outlet().version())
     }
 
     /// Whether a system must get nothing of the event, not even a stand-in.

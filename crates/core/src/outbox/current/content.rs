@@ -11,7 +11,7 @@ use fasti_policy::{self as policy, amendments, parts};
 
 use super::{Current, presented};
 use crate::outbox::interest::Interest;
-use crate::state::present::{Audience, VersionKind, Versions, present};
+use crate::state::present::{Outlet, VersionKind, Versions, present};
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 
@@ -59,7 +59,7 @@ impl Current<'_> {
                     effective::versions(self.log, self.calendars, copy)
                 }
             };
-            Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
+            Some(Event::new(present(versions, Outlet::Agenda)?.into_object()))
         };
         self.derived.effective.get_or_init(build).as_ref()
     }
@@ -72,11 +72,11 @@ impl Current<'_> {
 
         self.derived.approved.get_or_init(|| {
             let versions = self.own_record().and_then(|record| {
-                let content = record.version(Audience::ApprovedSubscriber)?;
+                let content = record.version(Outlet::ApprovedSubscriber)?;
                 let today = with_todays_terms(record, content, record.timeline());
                 Some(Versions::approved_only(&self.uid, today))
             });
-            presented(&self.uid, versions, Audience::ApprovedSubscriber)
+            presented(&self.uid, versions, Outlet::ApprovedSubscriber)
         })
     }
 }

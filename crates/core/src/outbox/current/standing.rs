@@ -13,7 +13,7 @@ use jiff::civil::Date;
 use super::Current;
 use crate::model::systems::DeliveryState;
 use crate::outbox::interest::Interest;
-use crate::outbox::row::Standing;
+use crate::outbox::row::NotBinding;
 use crate::outbox::transitions::is_canceled;
 use crate::state::calendars::dated::Notable;
 use crate::state::present::VersionKind;
@@ -34,19 +34,19 @@ impl Current<'_> {
 
     /// Whether a system must drop the event, although the working copy may not be canceled.
     pub(in crate::outbox) fn is_ended(&self, interest: Interest<'_>) -> bool {
-        self.is_absent(interest) || self.standing(interest).is_some_and(Standing::is_ended)
+        self.is_absent(interest) || self.standing(interest).is_some_and(NotBinding::is_ended)
     }
 
     /// Why the version that a system gets does not bind this office. `None` if nothing speaks against it.
-    pub(in crate::outbox) fn standing(&self, interest: Interest<'_>) -> Option<Standing> {
+    pub(in crate::outbox) fn standing(&self, interest: Interest<'_>) -> Option<NotBinding> {
         if interest.gets_working_copy() {
             // The plain format has no `approval` that could tell of a revocation.
             let is_revoked =
                 self.own_record().is_some_and(|record| record.lifecycle.is_withdrawn());
-            return (is_revoked && interest.is_plain).then_some(Standing::Cancelled);
+            return (is_revoked && interest.is_plain).then_some(NotBinding::Cancelled);
         }
 
-        let Some(event) = self.visible_to(interest) else { return Some(Standing::NotApplicable) };
+        let Some(event) = self.visible_to(interest) else { return Some(NotBinding::NotApplicable) };
         let lacks_approval = interest.version() == VersionKind::Approved && !self.has_approval();
         let is_canceled = is_canceled(event) || lacks_approval;
         let is_proposal =
@@ -62,23 +62,23 @@ impl Current<'_> {
         let today = self.calendars.today();
 
         match timeline.map(|timeline| timeline.nearest_standing(&self.own_office, today)) {
-            Some(policy::Standing::Superseded) => Some(Standing::Superseded),
-            Some(policy::Standing::Suspended) => Some(Standing::Suspended),
-            _ if is_canceled => Some(Standing::Cancelled),
-            _ if is_proposal => Some(Standing::Proposed),
+            Some(policy::Standing::Superseded) => Some(NotBinding::Superseded),
+            Some(policy::Standing::Suspended) => Some(NotBinding::Suspended),
+            _ if is_canceled => Some(NotBinding::Cancelled),
+            _ if is_proposal => Some(NotBinding::Proposed),
             _ => None,
         }
     }
 
     /// For the working copy: the adopted stay or successor that applies here today. It changes none of the copy's fields.
-    pub(in crate::outbox) fn overruling(&self, interest: Interest<'_>) -> Option<Standing> {
+    pub(in crate::outbox) fn overruling(&self, interest: Interest<'_>) -> Option<NotBinding> {
         if !interest.gets_working_copy() || self.is_ended(interest) {
             return None;
         }
         let timeline = self.own_record()?.shown_timeline();
         match timeline.nearest_standing(&self.own_office, self.calendars.today()) {
-            policy::Standing::Superseded => Some(Standing::Superseded),
-            policy::Standing::Suspended => Some(Standing::Suspended),
+            policy::Standing::Superseded => Some(NotBinding::Superseded),
+            policy::Standing::Suspended => Some(NotBinding::Suspended),
             _ => None,
         }
     }

@@ -8,7 +8,7 @@ use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 
 use crate::model::systems::{DeliveryState, Filter};
-use crate::outbox::origin::Origin;
+use crate::outbox::origin::CopyOrigin;
 use crate::outbox::row::{Holding, Row, Ruling};
 use crate::outbox::transitions::Transition;
 
@@ -38,7 +38,7 @@ pub(in crate::outbox) struct Known<'a> {
     pub(in crate::outbox) cursor: Index,
     pub(in crate::outbox) queue_state: QueueState<'a>,
     /// Whether Fasti made the copy in a synced calendar. Read only for an event that is not live, or is outside the filter's calendars.
-    pub(in crate::outbox) origin: Option<Origin>,
+    pub(in crate::outbox) origin: Option<CopyOrigin>,
     /// Whether the node may have delivered the event after the backup that it was restored from, or through a removed subscription.
     pub(in crate::outbox) is_forgotten: bool,
     /// Whether an entry behind the sent state has since been discarded, or accepted again.

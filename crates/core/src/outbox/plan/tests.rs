@@ -142,7 +142,8 @@ fn a_plain_callback_gets_a_start_before_an_end() {
         (&[ended], None),
     ];
     for (given, after_start) in cases {
-        let expected = Plan { kind: Some(END), is_recall: false, after_start: *after_start };
+        let expected =
+            DeliveryPlan { kind: Some(END), is_recall: false, after_start: *after_start };
         assert_eq!(with(given, |input, _| plan(input)), expected, "{given:?}");
     }
 }
@@ -239,7 +240,7 @@ fn base_case(filter: &Filter) -> Input<'_> {
 }
 
 fn apply(fact: Given, Input { system, known, version }: &mut Input<'_>) {
-    let canceled = || Ruling { status: Some(Standing::Cancelled), ..Ruling::default() };
+    let canceled = || Ruling { status: Some(NotBinding::Cancelled), ..Ruling::default() };
     match fact {
         Types(_) | ApprovedOnly => {}
         Plain(_) => system.is_plain = true,
@@ -280,8 +281,8 @@ fn apply(fact: Given, Input { system, known, version }: &mut Input<'_>) {
         Queued => known.queue_state = QueueState::Queued(None),
         Forgotten => known.is_forgotten = true,
         Void => known.is_history_changed = true,
-        Exported => known.origin = Some(Origin::Copy),
-        Imported => known.origin = Some(Origin::Original),
+        Exported => known.origin = Some(CopyOrigin::Copy),
+        Imported => known.origin = Some(CopyOrigin::Original),
     }
 }
 

@@ -20,7 +20,7 @@ use super::Reader;
 use crate::model::Rsvp;
 use crate::model::lists::Page;
 use crate::state::calendars::rows::{EffectiveRow, Placed, Stored, place_key};
-use crate::state::present::{Access, Audience, RoomNotes, UserInput, present};
+use crate::state::present::{Access, Outlet, RoomNotes, UserInput, present};
 
 /// An event in a calendar.
 #[derive(Clone, Debug, PartialEq)]
@@ -137,12 +137,12 @@ impl Reader<'_> {
 
     /// An event by its UID in Fasti, if it is in a calendar.
     pub fn item_of(&self, uid: &str) -> Result<Option<Item>, DiskError> {
-        self.item_for(uid, Audience::CalendarApp)
+        self.item_for(uid, Outlet::CalendarApp)
     }
 
     /// Like [`Self::item_of`], as a feed shows it outside this office. `None` if a feed omits it.
     pub fn item_told(&self, uid: &str) -> Result<Option<Item>, DiskError> {
-        Ok(self.item_for(uid, Audience::Feed)?.map(|item| Item { rsvps: Vec::new(), ..item }))
+        Ok(self.item_for(uid, Outlet::Feed)?.map(|item| Item { rsvps: Vec::new(), ..item }))
     }
 
     /// The calendar of the first place at or after a key.
@@ -199,14 +199,14 @@ impl Reader<'_> {
         row.map(|row| decode_head(name.as_bytes(), &row)).transpose()
     }
 
-    fn item_for(&self, uid: &str, audience: Audience) -> Result<Option<Item>, DiskError> {
+    fn item_for(&self, uid: &str, outlet: Outlet) -> Result<Option<Item>, DiskError> {
         let Some(stored) = self.stored(uid)? else { return Ok(None) };
         let Some((calendar, name)) = stored.place.clone() else { return Ok(None) };
         let effective = self.effective_row(uid)?;
         let item_etag = stored.item_etag(&effective);
         let mut rsvps = stored.rsvps.clone();
         rsvps.retain(|response| !RoomNotes::is_note(response));
-        let Some(presented) = self.presented(uid, stored, effective, audience)? else {
+        let Some(presented) = self.presented(uid, stored, effective, outlet)? else {
             return Ok(None);
         };
 
@@ -235,7 +235,7 @@ fn decode_head(name: &[u8], row: &[u8]) -> Result<ItemHead, DiskError> {
 /// A calendar's properties, unless it was deleted.
 fn properties(uid: &str, stored: Stored) -> Option<Object> {
     let versions = stored.into_versions(uid, EffectiveRow::default());
-    let properties = present(versions, Audience::Office)?.into_object();
+    let properties = present(versions, Outlet::Office)?.into_object();
     let is_deleted = properties.get(REMOVED) == Some(&json!(true));
     (!is_deleted).then_some(properties)
 }

@@ -5,7 +5,7 @@ use fasti_replication::gossip::message::Message;
 use jiff::Timestamp;
 
 use super::Reader;
-use crate::state::present::Audience;
+use crate::state::present::Outlet;
 
 /// A message is sent once its events reach this size.
 const BYTES_AT_ONCE: usize = 256 * 1024;
@@ -29,7 +29,7 @@ pub fn present(
     for uid in uids {
         let Some(stored) = reader.stored(&uid)? else { continue };
         let Some(presented) =
-            reader.presented(&uid, stored, reader.effective_row(&uid)?, Audience::NewOffice)?
+            reader.presented(&uid, stored, reader.effective_row(&uid)?, Outlet::NewOffice)?
         else {
             continue;
         };

@@ -1,6 +1,6 @@
 //! Whether a receipt that names an edit confirms that edit's own result.
 //!
-//! A *receipt* is an office's signed claim that a delivery reached its systems. A version's [`Source`] is a set of log entries that
+//! A *receipt* is an office's signed claim that a delivery reached its systems. A version's [`VersionSource`] is a set of log entries that
 //! together give its content.
 //!
 //! A delivery carries the merge of concurrent edits, and its receipt names them all. So an office that confirmed a
@@ -18,35 +18,35 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 use crate::state::rules::history;
-use crate::state::rules::record::versions::{PolicyVersion, Source};
+use crate::state::rules::record::versions::{PolicyVersion, VersionSource};
 use crate::state::{CalendarState, approvals};
 
 /// The edits that are concurrent with one source of a version.
-pub(super) struct Rivals<'a> {
+pub(super) struct ConfirmedEdits<'a> {
     log: &'a Replica,
     calendars: &'a CalendarState,
     uid: &'a str,
     version: &'a PolicyVersion,
-    source: &'a Source,
-    edits: Vec<Rival>,
+    source: &'a VersionSource,
+    edits: Vec<ConfirmedEdit>,
     /// For each set of edits that was merged so far, whether the result has the version's content.
     merges: BTreeMap<Vec<Index>, bool>,
 }
 
-struct Rival {
+struct ConfirmedEdit {
     edit: Index,
     /// The receipts of all offices that confirm it.
     receipts: Vec<Index>,
 }
 
-impl<'a> Rivals<'a> {
+impl<'a> ConfirmedEdits<'a> {
     /// Finds the rivals among the `edits` of the policy `uid`. An approved version has none, because an approval signs one content.
     pub(super) fn among(
         log: &'a Replica,
         calendars: &'a CalendarState,
         (uid, edits): (&'a str, &[Index]),
         version: &'a PolicyVersion,
-        source: &'a Source,
+        source: &'a VersionSource,
     ) -> Self {
         let graph = log.graph();
         let is_concurrent = |edit: &&Index| {
@@ -54,7 +54,7 @@ impl<'a> Rivals<'a> {
                 && !graph.is_ancestor(**edit, source)
                 && !source.iter().any(|at| graph.is_ancestor(*at, &[**edit]))
         };
-        let with_receipts = |&edit: &Index| Rival {
+        let with_receipts = |&edit: &Index| ConfirmedEdit {
             edit,
             receipts: calendars.receipts().naming(edit, Claim::Confirmed),
         };

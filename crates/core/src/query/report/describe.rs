@@ -21,8 +21,8 @@ use jiff::civil::Date;
 use super::dates::{Bounds, Writers};
 use super::offices::Offices;
 use super::period_evidence::{DecodedReceipts, PeriodEvidence};
-use super::subject::Subject;
-use super::{Bundle, Cut, HOLDERS_MAX, compliance, effects, legacy, unapproved};
+use super::subject::ReportedVersion;
+use super::{BundleInputs, Cut, HOLDERS_MAX, compliance, effects, legacy, unapproved};
 use crate::model::evidence::Question;
 use crate::model::report_rules::ReportRules;
 use crate::model::{
@@ -69,7 +69,7 @@ pub(super) fn describe(
     cut: &Cut,
     question: &Question,
     selection: &Selection<'_>,
-    bundle: Option<Bundle<'_>>,
+    bundle: Option<BundleInputs<'_>>,
 ) -> Result<Described, CommandError> {
     let is_whole_log = cut.inside == log.graph().now();
     let includes = |at| is_whole_log || cut.has(log.graph(), at);
@@ -120,7 +120,7 @@ struct Builder<'a> {
     scope: Scope<'a>,
     cut: &'a Cut,
     selection: &'a Selection<'a>,
-    bundle: Option<Bundle<'a>>,
+    bundle: Option<BundleInputs<'a>>,
     /// When the report was made, in Unix milliseconds.
     made: i64,
     /// The day that the cut describes.
@@ -144,7 +144,7 @@ struct Section {
     sources: Vec<Index>,
 }
 
-/// A section's description of its [`Subject`].
+/// A section's description of its [`ReportedVersion`].
 #[derive(Default)]
 struct SubjectPart {
     written: Vec<WrittenView>,
@@ -168,7 +168,7 @@ impl<'a> Builder<'a> {
         cut: &'a Cut,
         question: &Question,
         selection: &'a Selection<'a>,
-        bundle: Option<Bundle<'a>>,
+        bundle: Option<BundleInputs<'a>>,
     ) -> Self {
         let Scope { log, calendars, .. } = scope;
         let today = scope.day_at(cut.time(log.graph(), question));
@@ -290,9 +290,9 @@ impl<'a> Builder<'a> {
     fn subject(&self, record: &PolicyRecord<'_>) -> SubjectPart {
         let Scope { log, rules, .. } = self.scope;
         let subject = if rules.has_adopted_facts {
-            Subject::of(record)
+            ReportedVersion::of(record)
         } else {
-            Subject::approved_or_latest(record)
+            ReportedVersion::approved_or_latest(record)
         };
 
         let written = if self.is_full() { subject.written(record) } else { Vec::new() };

@@ -16,7 +16,7 @@ use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{AsOf, EventView};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, utc};
-use crate::state::present::{Access, Audience, Presented, present};
+use crate::state::present::{Access, Outlet, Presented, present};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, meetings, privacy};
@@ -55,7 +55,7 @@ impl ReadPlan {
                 let problem = format!("event {uid:?} did not exist at that time");
                 return Err(invalid("as_of", problem));
             }
-            present(copy.into_versions(), Audience::Office)
+            present(copy.into_versions(), Outlet::Office)
                 .map(Presented::into_view)
                 .ok_or_else(unknown)
         })

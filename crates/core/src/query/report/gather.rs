@@ -12,7 +12,7 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 
 use super::Cut;
-use super::subject::Subject;
+use super::subject::ReportedVersion;
 use crate::model::evidence::{Evidence, Question, Selection};
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
@@ -138,7 +138,7 @@ fn reported_entries(
         let record = PolicyRecord::at(scope, uid, calendars.today());
         let versions = record.versions().listed.iter();
         entries.extend(versions.flat_map(|version| version.sources.concat()));
-        entries.extend(Subject::of(&record).sources.concat());
+        entries.extend(ReportedVersion::of(&record).sources.concat());
     }
     entries
 }

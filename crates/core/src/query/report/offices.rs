@@ -3,7 +3,7 @@
 //! The evidence is signed log entries. An office has *received* an entry if it wrote a descendant, such as a *receipt*. It has
 //! *confirmed* it if a receipt says that its systems got it, and it *signs off* when it has implemented the policy.
 //!
-//! A version's [`Source`] is a set of entries that together give its content, so an office needs evidence for each of them. The
+//! A version's [`VersionSource`] is a set of entries that together give its content, so an office needs evidence for each of them. The
 //! [`Cut`] has the entries that the report covers. An entry is *cut off* if its author's removal made it void.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ use fasti_replication::statement::{Role, Statement};
 use jiff::civil::Date;
 
 use super::Cut;
-use super::confirmed::Rivals;
+use super::confirmed::ConfirmedEdits;
 use crate::model::{
     Compliance, EvidenceView, HolderView, OfficeEvidence, PeriodConfirmation, VersionReport,
     VersionTotals,
@@ -30,7 +30,7 @@ use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
-use crate::state::rules::record::versions::{PolicyVersion, Source};
+use crate::state::rules::record::versions::{PolicyVersion, VersionSource};
 
 /// The offices that had been admitted as of a report.
 pub(super) struct Offices<'a> {
@@ -68,7 +68,7 @@ struct VersionEvidence<'a> {
     confirmations: BTreeMap<Index, ByAuthor>,
     sign_offs: ByAuthor,
     /// Each source, with the edits that may have been merged with it.
-    sources: Vec<(&'a Source, Rivals<'a>)>,
+    sources: Vec<(&'a VersionSource, ConfirmedEdits<'a>)>,
 }
 
 /// Entries by the key that signed them.
@@ -176,7 +176,7 @@ impl<'a> Offices<'a> {
 
     /// The member keys in the audience of some content, and since when each has had one of these sources. An office that
     /// closed later stays listed.
-    pub(super) fn holders(&self, content: &Object, sources: &[Source]) -> Vec<HolderView> {
+    pub(super) fn holders(&self, content: &Object, sources: &[VersionSource]) -> Vec<HolderView> {
         let mut holders = Vec::new();
         for office in self.audience(content) {
             let has_closed = office.removal.is_some();
@@ -280,8 +280,9 @@ impl<'a> Offices<'a> {
         }
 
         let sign_offs = self.by_author(version.sign_offs.clone());
-        let with_rivals =
-            |source| (source, Rivals::among(self.log, self.calendars, edits, version, source));
+        let with_rivals = |source| {
+            (source, ConfirmedEdits::among(self.log, self.calendars, edits, version, source))
+        };
         let sources = version.sources.iter().map(with_rivals).collect();
         VersionEvidence { confirmations, sign_offs, sources }
     }
@@ -350,7 +351,7 @@ impl<'a> Offices<'a> {
     }
 
     /// Whether an office's removal followed one of these sources, so that it should have received it.
-    fn closed_after(&self, office: &Office, sources: &[Source]) -> bool {
+    fn closed_after(&self, office: &Office, sources: &[VersionSource]) -> bool {
         office.removal.is_some_and(|removal| {
             let precedes = |at: &Index| self.log.graph().is_ancestor(*at, &[removal]);
             sources.iter().any(|source| source.iter().all(precedes))
@@ -365,7 +366,7 @@ impl<'a> Offices<'a> {
 
     /// The first evidence that an office held a version or a revocation. Any descendant proves that its author had an entry,
     /// and a receipt ensures that there is one.
-    fn received(&self, office: &Office, sources: &[Source]) -> Option<EvidenceView> {
+    fn received(&self, office: &Office, sources: &[VersionSource]) -> Option<EvidenceView> {
         first_completed(sources, |entry| {
             let acknowledged = office.keys.iter().filter_map(|key| self.acknowledged(key, entry));
             let all = self.first_descendant(office, entry).into_iter().chain(acknowledged);
@@ -439,7 +440,7 @@ fn overdue_offices(compliance: &Compliance) -> BTreeSet<OfficeId> {
 
 /// The earliest evidence that completed any of these sources.
 pub(super) fn first_completed(
-    sources: &[Source],
+    sources: &[VersionSource],
     evidence_for: impl Fn(Index) -> Option<EvidenceView>,
 ) -> Option<EvidenceView> {
     sources.iter().filter_map(|source| completed(source, &evidence_for)).min_by_key(rank)
@@ -447,7 +448,7 @@ pub(super) fn first_completed(
 
 /// The evidence that completed a source, if each of its entries has some.
 fn completed(
-    source: &Source,
+    source: &VersionSource,
     evidence_for: impl Fn(Index) -> Option<EvidenceView>,
 ) -> Option<EvidenceView> {
     let all: Option<Vec<_>> = source.iter().map(|at| evidence_for(*at)).collect();

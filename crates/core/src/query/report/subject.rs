@@ -1,7 +1,7 @@
 //! The version that a policy's `written` and `holders` describe.
 //!
 //! In a report, `written` lists the edits that wrote this version's fields, and `holders` lists the offices that have received it.
-//! A [`Source`] is a set of log entries that together give a version's content.
+//! A [`VersionSource`] is a set of log entries that together give a version's content.
 
 use fasti_base::error::Object;
 use fasti_replication::log::graph::Index;
@@ -11,18 +11,18 @@ use crate::model::WrittenView;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::adopted::Adopted;
-use crate::state::rules::record::versions::Source;
+use crate::state::rules::record::versions::VersionSource;
 
-pub(super) struct Subject<'r> {
+pub(super) struct ReportedVersion<'r> {
     pub(super) content: &'r Object,
     /// An office that has any of these is a holder.
-    pub(super) sources: Vec<Source>,
+    pub(super) sources: Vec<VersionSource>,
     /// Selects the edits that the version has.
     has_edit: Box<dyn Fn(Index) -> bool + 'r>,
     is_approved: bool,
 }
 
-impl<'r> Subject<'r> {
+impl<'r> ReportedVersion<'r> {
     /// The adopted version, or else the first proposal. The holders of a revoked one are those of its revocation.
     pub(super) fn of(record: &'r PolicyRecord<'_>) -> Self {
         let mut subject =

@@ -3,7 +3,7 @@
 //! A row is a *payload*, which has a policy's or an amendment's fields by name. Rows come from the *working copy*, which includes
 //! the changes that await approval. So two more columns *mark* the rows that are not in force as they stand, such as with "Draft".
 //!
-//! Most marks follow from the stored approval status. Only the others need the policy's record, which costs a read of the log.
+//! Most status cells follow from the stored approval status. Only the others need the policy's record, which costs a read of the log.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ const CANCELED: &str = "Yes";
 const PENDING: &str = "Change pending";
 
 /// The cells that all rows of one policy share. `None` is an empty cell.
-struct Marks {
+struct StatusCells {
     /// In the column [`CANCELED_MARK`].
     canceled: Option<&'static str>,
     /// In the column [`UNADOPTED_MARK`].
@@ -44,11 +44,11 @@ impl Reader<'_> {
         offices: &[OfficeView],
     ) -> Result<Option<Vec<Object>>, DiskError> {
         let Some(view) = self.event(&policy::uid(id))? else { return Ok(Some(Vec::new())) };
-        let Some(marks) = stored_marks(&view) else { return Ok(None) };
+        let Some(cells) = stored_cells(&view) else { return Ok(None) };
         let event = policy::display::with_office_names(&view.event, |key| {
             offices.iter().find(|office| office.id == *key).map(|office| office.name.clone())
         });
-        Ok(Some(rows(&view.uid, &event, marks)))
+        Ok(Some(rows(&view.uid, &event, cells)))
     }
 }
 
@@ -69,9 +69,11 @@ impl PolicyCalendarPlan {
                 let copy = calendars.event(log, &policy::uid(id))?;
                 let record = views::policies::visible(log, calendars, &self.plan.actor, copy)?;
                 let event = record.scope.displayed(record.working().event.object());
-                let marks =
-                    Marks { canceled: canceled_mark(&record), unadopted: unadopted_mark(&record) };
-                Some(rows(&record.uid, &event, marks))
+                let cells = StatusCells {
+                    canceled: canceled_cell(&record),
+                    unadopted: unadopted_cell(&record),
+                };
+                Some(rows(&record.uid, &event, cells))
             };
             Ok(ids.iter().map(|id| read(id).unwrap_or_default()).collect())
         })
@@ -79,7 +81,7 @@ impl PolicyCalendarPlan {
 }
 
 /// A policy's original terms, and then its amendments.
-fn rows(uid: &str, event: &Object, marks: Marks) -> Vec<Object> {
+fn rows(uid: &str, event: &Object, cells: StatusCells) -> Vec<Object> {
     let Some(id) = policy::id_in(uid, event) else { return Vec::new() };
     let Some(original) = policy::published_fields(event) else { return Vec::new() };
 
@@ -93,18 +95,18 @@ fn rows(uid: &str, event: &Object, marks: Marks) -> Vec<Object> {
     }
 
     for row in &mut rows {
-        if let Some(mark) = marks.canceled {
-            row.insert(CANCELED_MARK.to_owned(), mark.into());
+        if let Some(cell) = cells.canceled {
+            row.insert(CANCELED_MARK.to_owned(), cell.into());
         }
-        if let Some(mark) = marks.unadopted {
-            row.insert(UNADOPTED_MARK.to_owned(), mark.into());
+        if let Some(cell) = cells.unadopted {
+            row.insert(UNADOPTED_MARK.to_owned(), cell.into());
         }
     }
     rows
 }
 
-/// `None` unless the approval status decides both marks.
-fn stored_marks(view: &EventView) -> Option<Marks> {
+/// `None` unless the approval status decides both status cells.
+fn stored_cells(view: &EventView) -> Option<StatusCells> {
     let is_canceled = Status::has_cancellation(&view.event);
     match view.approval {
         // A new node has no status for an event until it has verified it.
@@ -112,17 +114,17 @@ fn stored_marks(view: &EventView) -> Option<Marks> {
         // Only the record shows whether the cancellation is part of the pending change.
         Some(ApprovalStatus { changed: true, .. }) if is_canceled => None,
         Some(ApprovalStatus { changed: true, .. }) => {
-            Some(Marks { canceled: None, unadopted: Some(PENDING) })
+            Some(StatusCells { canceled: None, unadopted: Some(PENDING) })
         }
         // Published or approved, as it stands.
         None | Some(ApprovalStatus { state: PolicyState::Approved, disputed: false, .. }) => {
-            Some(Marks { canceled: is_canceled.then_some(CANCELED), unadopted: None })
+            Some(StatusCells { canceled: is_canceled.then_some(CANCELED), unadopted: None })
         }
         Some(_) => None,
     }
 }
 
-fn canceled_mark(record: &PolicyRecord<'_>) -> Option<&'static str> {
+fn canceled_cell(record: &PolicyRecord<'_>) -> Option<&'static str> {
     if !record.working().event.is_canceled() {
         return None;
     }
@@ -132,7 +134,7 @@ fn canceled_mark(record: &PolicyRecord<'_>) -> Option<&'static str> {
 }
 
 /// If a user deletes the workbook's hidden sheet of exported rows, an import reads these words as statuses.
-fn unadopted_mark(record: &PolicyRecord<'_>) -> Option<&'static str> {
+fn unadopted_cell(record: &PolicyRecord<'_>) -> Option<&'static str> {
     let is_replaced = || {
         let roster = record.scope.log.roster();
         let members = Vec::from_iter(roster.members().keys().map(|key| roster.identity(key)));

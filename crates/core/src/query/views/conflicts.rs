@@ -4,7 +4,7 @@
 //! keep those with the lowest IDs. The last steps describe them.
 //!
 //! A [`Conflict`] only names its subject, such as an event and a field. [`view`] passes each kind to the module that words it. A
-//! conflict's ID is a hash of its event's UID and of a path, or else of a [`Mark`], which names a conflict that has no single field.
+//! conflict's ID is a hash of its event's UID and of a path, or else of a [`ConflictHint`], which names a conflict that has no single field.
 
 mod of_events;
 mod of_policies;
@@ -25,7 +25,7 @@ use crate::model::{
 };
 use crate::query::viewer::Context;
 use crate::state::CalendarState;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::rules::conflicts::{self, Conflict};
 use crate::state::rules::meetings;
 use crate::state::rules::permissions::check_decision;
@@ -130,22 +130,22 @@ pub(super) fn is_visible(
 
 /// A conflict's ID, which is the same at every office.
 pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
-    let of_mark = |uid: &str, mark: Mark| conflict_id(uid, &mark.to_string());
+    let of_hint = |uid: &str, hint: ConflictHint| conflict_id(uid, &hint.to_string());
     match conflict {
         // An amendment that lacks a concurrent change has its own ID. Its choices are words, which
         // an ordinary field conflict would take as the value.
         Conflict::Field { uid, path } if conflicts::outdated::is_listed(calendars, uid, path) => {
-            of_mark(uid, Mark::Outdated(path.clone()))
+            of_hint(uid, ConflictHint::Outdated(path.clone()))
         }
         Conflict::Field { uid, path } => conflict_id(uid, path),
-        Conflict::Time { uid, id } => of_mark(uid, Mark::Time(id.clone())),
-        Conflict::Dropped { uid, id } => of_mark(uid, Mark::Dropped(id.clone())),
-        Conflict::Split { uid } => of_mark(uid, Mark::Split),
-        Conflict::Guest { uid, path } => of_mark(uid, Mark::Guest(path.clone())),
-        Conflict::Canceled { uid } => of_mark(uid, Mark::Canceled),
-        Conflict::Orphan { uid, id } => of_mark(uid, Mark::Orphan(id.clone())),
+        Conflict::Time { uid, id } => of_hint(uid, ConflictHint::Time(id.clone())),
+        Conflict::Dropped { uid, id } => of_hint(uid, ConflictHint::Dropped(id.clone())),
+        Conflict::Split { uid } => of_hint(uid, ConflictHint::Split),
+        Conflict::Guest { uid, path } => of_hint(uid, ConflictHint::Guest(path.clone())),
+        Conflict::Canceled { uid } => of_hint(uid, ConflictHint::Canceled),
+        Conflict::Orphan { uid, id } => of_hint(uid, ConflictHint::Orphan(id.clone())),
         Conflict::Moved { uid, resource, office } => {
-            of_mark(uid, Mark::Moved { resource: *resource, office: *office })
+            of_hint(uid, ConflictHint::Moved { resource: *resource, office: *office })
         }
         // Each version is a new conflict, so a decision applies only to what the user saw.
         Conflict::Policy { uid } => {

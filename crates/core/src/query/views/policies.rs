@@ -20,7 +20,7 @@ use crate::model::{Act, EventView, PolicyState, PolicyView};
 use crate::state::CalendarState;
 use crate::state::approvals::REJECTIONS;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{Access, Audience, present};
+use crate::state::present::{Access, Outlet, present};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::record::PolicyRecord;
@@ -58,7 +58,7 @@ pub(crate) fn visible<'a>(
         Access::Full => copy.into_versions(),
         access => copy.into_versions().with_access(access),
     };
-    let EventView { uid, etag, event, .. } = present(versions, Audience::Office)?.into_view();
+    let EventView { uid, etag, event, .. } = present(versions, Outlet::Office)?.into_view();
     Some(PolicyRecord::of(
         log,
         calendars,

@@ -21,7 +21,7 @@ use crate::model::{
     PolicySettingsView, TakeOver, TermsView,
 };
 use crate::state::approvals;
-use crate::state::present::Audience;
+use crate::state::present::Outlet;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::record::adopted::Adopted;
@@ -264,7 +264,7 @@ fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
 /// Editors also read the terms of a draft, which no calendar shows. An output with this content must therefore give the stage
 /// or the standing too.
 pub(crate) fn stated<'r>(record: &'r PolicyRecord<'_>) -> &'r Object {
-    match record.version(Audience::Agenda) {
+    match record.version(Outlet::Agenda) {
         Some(effective) => effective,
         None => record.working().event.object(),
     }

@@ -1,8 +1,8 @@
 //! The index of possible conflicts, so that listing them need not read every event. `rules::conflicts` detects them and decides
 //! which are open.
 //!
-//! A *mark* records one possible conflict within an event, and is stored. For example, if Boston and Denver retitle an event
-//! without seeing each other's edit, it gets `Mark::Field("title")`.
+//! A *hint* records one possible conflict within an event, and is stored. For example, if Boston and Denver retitle an event
+//! without seeing each other's edit, it gets `ConflictHint::Field("title")`.
 //!
 //! A *contested* policy is disputed, or was edited after its approval. Contested policies are kept only in memory, and found
 //! again after a start.
@@ -23,15 +23,15 @@ use fasti_replication::log::graph::Index;
 
 use super::rows::Stored;
 
-/// In [`Table::Meta`]: present once the policies that Fasti 0.1 stored have their marks.
+/// In [`Table::Meta`]: present once the policies that Fasti 0.1 stored have their hints.
 const DAYS_CHECKED: &[u8] = b"policy days checked";
 
 #[derive(Clone)]
 pub(crate) struct Conflicts {
     pages: Pages,
-    /// A copy of [`Table::Conflicts`]. Each pair is an event's UID and a mark in its stored form. A row's key joins
+    /// A copy of [`Table::Conflicts`]. Each pair is an event's UID and a hint in its stored form. A row's key joins
     /// them with a zero byte, and it has no value.
-    marks: BTreeSet<(String, String)>,
+    hints: BTreeSet<(String, String)>,
     /// The contested policies, by UID.
     policies: BTreeMap<String, Contest>,
     stale_policies: BTreeSet<String>,
@@ -53,7 +53,7 @@ pub(crate) struct Contest {
 
 /// A possible conflict within one event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Mark {
+pub(crate) enum ConflictHint {
     /// The field at this path has concurrent values.
     Field(String),
     /// A value at this path was removed or replaced, and that awaits a decision. For example, an external system wrote the field
@@ -84,7 +84,7 @@ impl Conflicts {
     pub(super) fn new(pages: Pages) -> Self {
         Self {
             pages,
-            marks: BTreeSet::new(),
+            hints: BTreeSet::new(),
             policies: BTreeMap::new(),
             stale_policies: BTreeSet::new(),
             replayed_policies: None,
@@ -95,21 +95,21 @@ impl Conflicts {
 
     pub(super) fn load(&mut self) {
         self.pages.each(Table::Conflicts, &[], |key, _| {
-            if let Some((uid, mark)) = String::from_utf8_lossy(key).split_once('\0') {
-                self.marks.insert((uid.into(), mark.into()));
+            if let Some((uid, hint)) = String::from_utf8_lossy(key).split_once('\0') {
+                self.hints.insert((uid.into(), hint.into()));
             }
             true
         });
         if self.pages.read(Table::Meta, DAYS_CHECKED).is_none() {
-            self.mark_stored_policies();
+            self.add_hints_to_stored_policies();
         }
     }
 
-    /// Adds the whole-schedule `Mark::Time` to policies that Fasti 0.1 stored.
+    /// Adds the whole-schedule `ConflictHint::Time` to policies that Fasti 0.1 stored.
     ///
     /// A policy has its dates in two forms: in its terms, and in the event's schedule. Fasti 0.1 did not compare them, and listed
     /// a separate conflict for each field of the schedule.
-    fn mark_stored_policies(&mut self) {
+    fn add_hints_to_stored_policies(&mut self) {
         let prefix = policy::uid("");
         let mut found = Vec::new();
         let mut has_policies = false;
@@ -120,7 +120,7 @@ impl Conflicts {
             }
             has_policies = true;
             if let Ok(row) = postcard::from_bytes::<Stored>(row)
-                && self.needs_schedule_mark(&uid, &row.into_working_copy(&uid).event)
+                && self.needs_schedule_hint(&uid, &row.into_working_copy(&uid).event)
             {
                 found.push(uid.into_owned());
             }
@@ -128,7 +128,7 @@ impl Conflicts {
         });
 
         for uid in found {
-            self.set(&uid, &Mark::Time(String::new()), true);
+            self.set(&uid, &ConflictHint::Time(String::new()), true);
         }
         if has_policies {
             self.pages.put(Table::Meta, DAYS_CHECKED, Vec::new());
@@ -136,10 +136,10 @@ impl Conflicts {
     }
 
     /// Whether a policy has a conflict in a field of its schedule, or its two forms of dates differ.
-    fn needs_schedule_mark(&self, uid: &str, event: &Event) -> bool {
+    fn needs_schedule_hint(&self, uid: &str, event: &Event) -> bool {
         let has_first_day = Policy::of(event.object()).is_some_and(|terms| terms.start().is_some());
-        let has_field_mark = |path: &&str| self.has(uid, &Mark::Field((*path).into()));
-        if has_first_day && OF_SERIES.iter().any(has_field_mark) {
+        let has_field_hint = |path: &&str| self.has(uid, &ConflictHint::Field((*path).into()));
+        if has_first_day && OF_SERIES.iter().any(has_field_hint) {
             return true;
         }
         !event.is_canceled() && days::disagree(uid, event.object())
@@ -153,36 +153,36 @@ impl Conflicts {
         &mut self.pages
     }
 
-    /// The marks of all events from this UID on, each with its event's UID, in UID order.
-    pub(crate) fn marks_from(&self, uid: String) -> impl Iterator<Item = (&str, Mark)> {
-        self.marks
+    /// The hints of all events from this UID on, each with its event's UID, in UID order.
+    pub(crate) fn hints_from(&self, uid: String) -> impl Iterator<Item = (&str, ConflictHint)> {
+        self.hints
             .range((uid, String::new())..)
-            .map(|(uid, mark)| (uid.as_str(), Mark::parse(mark)))
+            .map(|(uid, hint)| (uid.as_str(), ConflictHint::parse(hint)))
     }
 
-    pub(crate) fn marks_of(&self, uid: &str) -> impl Iterator<Item = Mark> {
-        let rest = self.marks.range((uid.to_owned(), String::new())..);
-        rest.take_while(move |(of, _)| of == uid).map(|(_, mark)| Mark::parse(mark))
+    pub(crate) fn hints_of(&self, uid: &str) -> impl Iterator<Item = ConflictHint> {
+        let rest = self.hints.range((uid.to_owned(), String::new())..);
+        rest.take_while(move |(of, _)| of == uid).map(|(_, hint)| ConflictHint::parse(hint))
     }
 
-    pub(crate) fn has(&self, uid: &str, mark: &Mark) -> bool {
-        self.marks.contains(&(uid.to_owned(), mark.to_string()))
+    pub(crate) fn has(&self, uid: &str, hint: &ConflictHint) -> bool {
+        self.hints.contains(&(uid.to_owned(), hint.to_string()))
     }
 
-    /// Adds or removes a mark.
-    pub(crate) fn set(&mut self, uid: &str, mark: &Mark, is_set: bool) {
-        let id = (uid.to_owned(), mark.to_string());
-        if self.marks.contains(&id) == is_set {
+    /// Adds or removes a hint.
+    pub(crate) fn set(&mut self, uid: &str, hint: &ConflictHint, is_set: bool) {
+        let id = (uid.to_owned(), hint.to_string());
+        if self.hints.contains(&id) == is_set {
             return;
         }
 
         let (_, stored_form) = &id;
         let key = [uid.as_bytes(), &[0], stored_form.as_bytes()].concat();
         if is_set {
-            self.marks.insert(id);
+            self.hints.insert(id);
             self.pages.put(Table::Conflicts, &key, Vec::new());
         } else {
-            self.marks.remove(&id);
+            self.hints.remove(&id);
             self.pages.remove(Table::Conflicts, &key);
         }
     }
@@ -238,7 +238,7 @@ impl Conflicts {
     }
 }
 
-impl Mark {
+impl ConflictHint {
     /// The inverse of `Display`. Text in no other form is a field's path.
     fn parse(text: &str) -> Self {
         if text.is_empty() {
@@ -271,7 +271,7 @@ impl Mark {
 }
 
 /// The stored form, which is also part of a conflict's ID. No field's path is empty or starts with a slash.
-impl fmt::Display for Mark {
+impl fmt::Display for ConflictHint {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Field(path) => out.write_str(path),

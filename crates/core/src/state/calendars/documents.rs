@@ -56,7 +56,7 @@ use self::listings::{LentListings, Listing, Listings};
 use self::newest::Newest;
 use self::open::{Open, Row};
 use self::ranking::{AuthorshipCache, Rules};
-use self::reconcile::{Merged, RemovedGuest, Source};
+use self::reconcile::{AcceptedEdits, Merged, RemovedGuest};
 use self::times::ScheduleWrites;
 use crate::model::policy_index::Extent;
 use crate::state::caching::is_caching;
@@ -374,7 +374,8 @@ impl Documents {
 
         let mut merged =
             Merged { fields, contested, may_clash: open.may_clash, ..Merged::default() };
-        let source = Source { rules, edits: &|| self.edits(graph, &open.uid).set, values: &values };
+        let source =
+            AcceptedEdits { rules, edits: &|| self.edits(graph, &open.uid).set, values: &values };
         source.reconcile(&mut merged, &mut open.variants.borrow_mut());
         merged
     }

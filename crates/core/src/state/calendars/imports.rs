@@ -5,7 +5,7 @@
 //!
 //! - A source's *mapping* says which column has which field. Its *group* is its owner's lists of the same kind.
 //! - A row's *name* is the hash of its key, such as its UID or policy ID.
-//! - A row's *baseline* has the hashes of its last imported cells. Its title and start are its *marks*, which find the row again
+//! - A row's *baseline* has the hashes of its last imported cells. Its title and start are its *match fields*, which find the row again
 //!   if its ID changes.
 //!
 //! Each number below is the length of a hashed [`Tag`].
@@ -38,7 +38,7 @@ pub(crate) const INDEXED: &[u8] = b"import/x";
 /// The rows of an older store that one step indexes.
 const BACKFILL_BATCH: usize = 500;
 /// The entries of a baseline by which a row is recognized.
-pub(crate) const MARKS: [&str; 2] = ["title", "start_date"];
+pub(crate) const MATCH_FIELDS: [&str; 2] = ["title", "start_date"];
 
 /// The letter after "import/" in a key.
 #[derive(Clone, Copy)]
@@ -68,7 +68,7 @@ pub(crate) struct SourceRow {
     pub(crate) sheet: String,
     /// Hashes that identify an event without a UID.
     pub(crate) traits: String,
-    /// A policy's cells, by field. An event carries its own baseline, and has only the [`MARKS`] here.
+    /// A policy's cells, by field. An event carries its own baseline, and has only the [`MATCH_FIELDS`] here.
     pub(crate) baseline: BTreeMap<Tag, Tag>,
     /// Whether it was canceled because the file no longer had it.
     pub(crate) is_canceled: bool,
@@ -78,19 +78,19 @@ pub(crate) struct SourceRow {
 
 impl SourceRow {
     /// The baseline of a row about an event.
-    pub(crate) fn marks_of(event: &Object) -> BTreeMap<Tag, Tag> {
-        let mut marks = BTreeMap::new();
-        for (mark, member) in MARKS.into_iter().zip(["title", "start"]) {
+    pub(crate) fn match_hashes(event: &Object) -> BTreeMap<Tag, Tag> {
+        let mut hashes = BTreeMap::new();
+        for (field, member) in MATCH_FIELDS.into_iter().zip(["title", "start"]) {
             if let Some(text) = event.get(member).and_then(|value| value.as_str()) {
-                marks.insert(Tag::of(mark), Tag::of(text));
+                hashes.insert(Tag::of(field), Tag::of(text));
             }
         }
-        marks
+        hashes
     }
 
-    /// The key under which [`ImportIndex::marked`] finds this row. `None` if it lacks a mark.
-    fn marks_key(&self, row_key: &[u8]) -> Option<Vec<u8>> {
-        let [title, start] = MARKS.map(|field| self.baseline.get(&Tag::of(field)));
+    /// The key under which [`ImportIndex::matching`] finds this row. `None` if it lacks a match field.
+    fn match_key(&self, row_key: &[u8]) -> Option<Vec<u8>> {
+        let [title, start] = MATCH_FIELDS.map(|field| self.baseline.get(&Tag::of(field)));
         Some(key(RowKind::ByMarks, *title?, &[&start?.0[..], row_key].concat()))
     }
 }
@@ -108,7 +108,7 @@ impl ImportIndex {
         }
     }
 
-    /// Whether [`Self::marked`] can miss rows.
+    /// Whether [`Self::matching`] can miss rows.
     pub(crate) fn is_indexing(&self) -> bool {
         self.unindexed.is_some()
     }
@@ -121,12 +121,12 @@ impl ImportIndex {
         rows.truncate(BACKFILL_BATCH);
 
         for (row_key, mut row) in rows {
-            // Release 0.3 stored no marks for events.
+            // Release 0.3 stored no match fields for events.
             if row.baseline.is_empty()
                 && let Some(copy) = projection.working_copy(&row.uid)
                 && copy.event.policy().is_none()
             {
-                row.baseline = SourceRow::marks_of(copy.event.object());
+                row.baseline = SourceRow::match_hashes(copy.event.object());
             }
             self.put_row(&row_key, &row);
         }
@@ -211,7 +211,7 @@ impl ImportIndex {
     }
 
     fn put_row(&mut self, row_key: &[u8], row: &SourceRow) {
-        if let Some(key) = row.marks_key(row_key) {
+        if let Some(key) = row.match_key(row_key) {
             self.pages.put(Table::Meta, &key, row.uid.clone().into_bytes());
         }
         self.pages.put_as(Table::Meta, row_key, row);
@@ -219,14 +219,14 @@ impl ImportIndex {
 
     fn remove_row(&mut self, row_key: &[u8]) {
         let row: Option<SourceRow> = self.pages.read_as(Table::Meta, row_key);
-        if let Some(key) = row.and_then(|row| row.marks_key(row_key)) {
+        if let Some(key) = row.and_then(|row| row.match_key(row_key)) {
             self.pages.remove(Table::Meta, &key);
         }
         self.pages.remove(Table::Meta, row_key);
     }
 
     /// The UIDs in up to `limit` rows, of any source, that were last imported with this title and start.
-    pub(crate) fn marked(&self, [title, start]: [Tag; 2], limit: usize) -> Vec<String> {
+    pub(crate) fn matching(&self, [title, start]: [Tag; 2], limit: usize) -> Vec<String> {
         let mut uids = Vec::new();
         let prefix = key(RowKind::ByMarks, title, &start.0);
         let end = [&prefix[..], &[0xff]].concat();

@@ -1,8 +1,8 @@
 //! A cache of the meetings that policies require, by time. With it, a write can check for collisions without expanding every
 //! policy's meeting.
 //!
-//! To *expand* a series is to compute its occurrences. Time is divided into *periods* of 32 days, numbered from 1970, and a
-//! period is expanded when a lookup first needs it.
+//! To *expand* a series is to compute its occurrences. Time is divided into *windows* of 32 days, numbered from 1970, and a
+//! window is expanded when a lookup first needs it.
 //!
 //! The cache is in memory only, and is filled on first use. `rules::collisions` supplies its content.
 
@@ -17,10 +17,10 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 
 /// Meetings are expanded for 32 days at a time.
-const PERIOD_SECONDS: i64 = 32 * 86_400;
-/// The limit on cached periods, and on those that one lookup reads.
-const PERIODS_MAX: usize = 48;
-/// The limit on one series' occurrences in a period. A meeting is at most daily, and others can be moved there.
+const WINDOW_SECONDS: i64 = 32 * 86_400;
+/// The limit on cached windows, and on those that one lookup reads.
+const WINDOWS_MAX: usize = 48;
+/// The limit on one series' occurrences in a window. A meeting is at most daily, and others can be moved there.
 const OCCURRENCES_MAX: usize = 1000;
 /// The limit on policies that wait to be read again. Beyond it, the whole cache is dropped.
 const STALE_MAX: usize = 4096;
@@ -50,15 +50,15 @@ struct Cache {
     /// The UIDs of the policies to read again.
     stale: BTreeSet<String>,
     /// A dry run clones the state. The `Arc` lets that clone share the index until one side changes it.
-    index: Arc<Index>,
+    index: Arc<MeetingIndex>,
 }
 
 #[derive(Clone, Default)]
-struct Index {
+struct MeetingIndex {
     /// The series of each policy that has a meeting, by the policy's UID.
     by_policy: BTreeMap<String, Vec<Arc<MeetingSeries>>>,
-    /// The occurrences in each expanded period, by period number. They are sorted by the series' UID.
-    periods: BTreeMap<i64, Vec<Occurrence>>,
+    /// The occurrences in each expanded window, by window number. They are sorted by the series' UID.
+    windows: BTreeMap<i64, Vec<Occurrence>>,
 }
 
 #[derive(Clone)]
@@ -110,20 +110,20 @@ impl RequiredMeetings {
     }
 
     /// Calls `visit` with the time and the series of each occurrence that overlaps a span, until it returns false. One can be visited
-    /// more than once. Only the span's first `PERIODS_MAX` periods are searched, which is about four years.
+    /// more than once. Only the span's first `WINDOWS_MAX` windows are searched, which is about four years.
     pub(crate) fn each_overlapping(
         &self,
         span: Span,
         mut visit: impl FnMut(Span, &MeetingSeries) -> bool,
     ) {
         let index = &mut self.0.borrow_mut().index;
-        let first = span.start.div_euclid(PERIOD_SECONDS);
-        let last = (span.end - 1).div_euclid(PERIOD_SECONDS);
-        for period in (first..=last).take(PERIODS_MAX) {
-            if !index.periods.contains_key(&period) {
-                Arc::make_mut(index).expand(period);
+        let first = span.start.div_euclid(WINDOW_SECONDS);
+        let last = (span.end - 1).div_euclid(WINDOW_SECONDS);
+        for window in (first..=last).take(WINDOWS_MAX) {
+            if !index.windows.contains_key(&window) {
+                Arc::make_mut(index).expand(window);
             }
-            for Occurrence { time, meeting } in index.periods.get(&period).into_iter().flatten() {
+            for Occurrence { time, meeting } in index.windows.get(&window).into_iter().flatten() {
                 if time.overlaps(span) && !visit(*time, meeting) {
                     return;
                 }
@@ -132,17 +132,17 @@ impl RequiredMeetings {
     }
 }
 
-impl Index {
-    /// Replaces a policy's series, and their occurrences in every expanded period.
+impl MeetingIndex {
+    /// Replaces a policy's series, and their occurrences in every expanded window.
     fn replace(&mut self, policy: String, meetings: Vec<Arc<MeetingSeries>>) {
         let old = self.by_policy.remove(&policy).unwrap_or_default();
-        for (period, occurrences) in &mut self.periods {
+        for (window, occurrences) in &mut self.windows {
             for gone in &old {
                 occurrences.retain(|occurrence| !Arc::ptr_eq(&occurrence.meeting, gone));
             }
             for meeting in &meetings {
                 let at = occurrences.partition_point(|other| other.meeting.uid <= meeting.uid);
-                occurrences.splice(at..at, occurrences_in(*period, meeting));
+                occurrences.splice(at..at, occurrences_in(*window, meeting));
             }
         }
         if !meetings.is_empty() {
@@ -150,20 +150,20 @@ impl Index {
         }
     }
 
-    fn expand(&mut self, period: i64) {
-        if self.periods.len() == PERIODS_MAX {
-            self.periods.clear();
+    fn expand(&mut self, window: i64) {
+        if self.windows.len() == WINDOWS_MAX {
+            self.windows.clear();
         }
         let meetings = self.by_policy.values().flatten();
-        let mut all = Vec::from_iter(meetings.flat_map(|meeting| occurrences_in(period, meeting)));
+        let mut all = Vec::from_iter(meetings.flat_map(|meeting| occurrences_in(window, meeting)));
         all.sort_by(|a, b| a.meeting.uid.cmp(&b.meeting.uid));
-        self.periods.insert(period, all);
+        self.windows.insert(window, all);
     }
 }
 
-fn occurrences_in(period: i64, meeting: &Arc<MeetingSeries>) -> Vec<Occurrence> {
-    let [start, end] = [period, period + 1]
-        .map(|number| Timestamp::from_second(number * PERIOD_SECONDS).unwrap_or(Timestamp::MAX));
+fn occurrences_in(window: i64, meeting: &Arc<MeetingSeries>) -> Vec<Occurrence> {
+    let [start, end] = [window, window + 1]
+        .map(|number| Timestamp::from_second(number * WINDOW_SECONDS).unwrap_or(Timestamp::MAX));
     let found = meeting.series.occurrences(start..end, &Zone::utc(), OCCURRENCES_MAX).occurrences;
     let spans = found.iter().map(|occurrence| Span {
         start: occurrence.starts_at.as_second(),

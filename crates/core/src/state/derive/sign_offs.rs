@@ -23,7 +23,7 @@ use crate::state::CalendarState;
 use crate::state::calendars::dated::StaleSignOffs;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, remove_derived};
-use crate::state::present::Audience;
+use crate::state::present::Outlet;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::recent::RecentRecords;
@@ -131,7 +131,7 @@ fn stored(calendars: &CalendarState, policy: &str) -> Vec<String> {
 fn shown(record: &PolicyRecord<'_>) -> Option<Shown> {
     let uid = &record.uid;
     let today = record.today;
-    let terms = record.version(Audience::Agenda)?;
+    let terms = record.version(Outlet::Agenda)?;
     let requests = Request::all(terms);
     let id = policy::id_in(uid, terms)?;
     if requests.is_empty() || record.timeline().is_draft {

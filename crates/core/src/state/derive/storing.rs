@@ -4,7 +4,7 @@
 //! the *number* of its last change in the node's change feed, by which calendar apps find it at their next sync.
 //!
 //! An event's `versions` are its working copy, with all edits, and its effective version, which calendars show. They are `None`
-//! if the event is gone. A *mark* records a possible conflict in an event.
+//! if the event is gone. A *hint* records a possible conflict in an event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,8 +60,8 @@ pub(super) fn store_affected(
         calendars.conflicts_mut().set_policy(uid, contest);
     }
     for uid in rebooked {
-        for (mark, is_set) in moved::detect(log, calendars, &uid) {
-            calendars.conflicts_mut().set(&uid, &mark, is_set);
+        for (hint, is_set) in moved::detect(log, calendars, &uid) {
+            calendars.conflicts_mut().set(&uid, &hint, is_set);
         }
         note_rebooking(log, calendars, &uid);
     }
@@ -107,7 +107,7 @@ pub(super) fn store(
     calendars.projection_mut().store(uid, number, versions, rsvps);
 }
 
-/// Like [`store`], after updating the event's marks and the record of its people.
+/// Like [`store`], after updating the event's hints and the record of its people.
 fn store_edited(
     log: &Replica,
     calendars: &mut CalendarState,
@@ -117,8 +117,8 @@ fn store_edited(
     number: u64,
 ) {
     let event = versions.as_ref().map(|(copy, _)| &copy.event);
-    for (mark, is_set) in detect(log, calendars, uid, changed, event) {
-        calendars.conflicts_mut().set(uid, &mark, is_set);
+    for (hint, is_set) in detect(log, calendars, uid, changed, event) {
+        calendars.conflicts_mut().set(uid, &hint, is_set);
     }
 
     if let Some(event) = event {

@@ -17,7 +17,7 @@ use fasti_events::privacy::is_redacted;
 use fasti_events::room_label;
 use serde_json::{Value, json};
 
-use super::{Audience, Content};
+use super::{Content, Outlet};
 use crate::model::{Attendance, Rsvp};
 
 /// In the API, the member that marks a location as the booked room.
@@ -123,20 +123,19 @@ impl RoomNotes {
         }
     }
 
-    pub(super) fn shown_to(&self, audience: Audience, event: Content) -> Content {
+    pub(super) fn shown_to(&self, outlet: Outlet, event: Content) -> Content {
         // An export gets no label, which importing it would store in the title.
-        if audience == Audience::Export {
-            return self.clone().without_label().shown_to(Audience::Agenda, event);
+        if outlet == Outlet::Export {
+            return self.clone().without_label().shown_to(Outlet::Agenda, event);
         }
-        let sees_notes =
-            matches!(audience, Audience::Agenda | Audience::CalendarApp | Audience::Feed);
+        let sees_notes = matches!(outlet, Outlet::Agenda | Outlet::CalendarApp | Outlet::Feed);
         if self.is_empty() || !sees_notes {
             return event;
         }
 
         // Only the agenda gets the mark. iCalendar has none, so copies are recognized by the room's name instead.
         let marked_room = match &self.booked {
-            Some(name) if audience == Audience::Agenda => {
+            Some(name) if outlet == Outlet::Agenda => {
                 Some(json!({ "1": { "@type": "Location", "name": name, BOOKED: true } }))
             }
             _ => None,

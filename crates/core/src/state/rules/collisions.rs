@@ -1,11 +1,11 @@
-//! Finds what events collide with, for the warnings of writes and the marks in agendas. It also has the rule behind rooms' labels.
+//! Finds what events collide with, for the warnings of writes and the notes in agendas. It also has the rule behind rooms' labels.
 //!
 //! | A future occurrence collides with | If |
 //! |---|---|
 //! | A room | It books or names the room, and [`occupancy`] finds that taken |
 //! | A meeting | It is timed and busy, and a policy in force requires that meeting of its office |
 //!
-//! Each occurrence (a [`Candidate`]) of one event (the [`Subject`]) is checked. An event's *office* is the one that created it. An
+//! Each occurrence (a [`Candidate`]) of one event (the [`CheckedEvent`]) is checked. An event's *office* is the one that created it. An
 //! event's *effective version* is the one that calendars show.
 //!
 //! A policy's meeting can be several recurring events, whose UIDs begin with one *base UID*. It does not collide with itself, nor
@@ -47,15 +47,15 @@ const ROOM_HORIZON: i64 = 20 * 365 * 86_400;
 const OCCURRENCES_MAX: usize = 4000;
 
 /// The collisions with which an agenda marks its occurrences. `now` is a Unix time in milliseconds.
-pub(crate) fn marks(
+pub(crate) fn in_agenda(
     log: &Replica,
     calendars: &CalendarState,
     query: CollisionQuery,
     now: i64,
 ) -> Vec<Collision> {
-    let mut marks = Vec::new();
+    let mut collisions = Vec::new();
     if !can_collide(log, calendars) {
-        return marks;
+        return collisions;
     }
 
     let now = now.div_euclid(1000);
@@ -64,10 +64,10 @@ pub(crate) fn marks(
         for (position, kind, name) in found {
             let id = &candidate.occurrences[position].recurrence_id;
             let recurrence_id = (!id.is_empty()).then(|| id.clone());
-            marks.push(Collision { uid: candidate.uid.clone(), recurrence_id, kind, name });
+            collisions.push(Collision { uid: candidate.uid.clone(), recurrence_id, kind, name });
         }
     }
-    marks
+    collisions
 }
 
 /// The names of an occurrence's own locations. `None` unless it is an event that takes place.
@@ -100,7 +100,7 @@ pub(crate) fn office_of(log: &Replica, calendars: &CalendarState, uid: &str) -> 
 
 /// An event whose occurrences are checked.
 #[derive(Clone, Copy)]
-struct Subject<'s> {
+struct CheckedEvent<'s> {
     uid: &'s str,
     event: &'s Event,
     /// The event's office. For a policy's meeting, the offices that attend it.
@@ -109,7 +109,7 @@ struct Subject<'s> {
     related: &'s BTreeSet<String>,
 }
 
-impl Subject<'_> {
+impl CheckedEvent<'_> {
     fn includes(&self, uid: &str) -> bool {
         is_same_event(self.uid, self.related, uid)
     }
@@ -158,7 +158,7 @@ fn of_candidate(
     }
 
     if *may_lack_room && let Some(event) = effective::scheduled(log, calendars, uid) {
-        let subject = Subject { uid, event: &event, offices: &offices, related: &related };
+        let subject = CheckedEvent { uid, event: &event, offices: &offices, related: &related };
         for need in rooms::needs(calendars, &subject) {
             let name = &need.room.description().name;
             let contests =
@@ -175,7 +175,7 @@ fn offices_of(log: &Replica, calendars: &CalendarState, uid: &str) -> [OfficeIde
     [if parts::is_part(uid) { log.origin() } else { office_of(log, calendars, uid) }]
 }
 
-/// See [`Subject::related`].
+/// See [`CheckedEvent::related`].
 fn related_meetings(
     log: &Replica,
     calendars: &CalendarState,

@@ -34,7 +34,7 @@ use crate::model::{ApprovalStatus, PolicyStage, PolicyState, PolicyView, Signatu
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
-use crate::state::present::{Audience, Content, Shown, Versions};
+use crate::state::present::{Content, Outlet, Shown, Versions};
 
 /// An event's effective version at this office, and the parts that follow from it.
 pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -> Effective {
@@ -130,7 +130,7 @@ pub(crate) fn parts_at(
     // A policy that is revoked in June keeps its meeting in May. So the parts come from the version before it was canceled,
     // and the timeline ends them.
     if record.lifecycle.shows_revocation()
-        && let Some(content) = record.version(Audience::Agenda)
+        && let Some(content) = record.version(Outlet::Agenda)
     {
         event = Cow::Owned(record.working().with_content(content));
     }

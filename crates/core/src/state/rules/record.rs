@@ -55,7 +55,7 @@ use crate::state::calendars::conflicts::Contest;
 use crate::state::calendars::dated::Notable;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{Audience, VersionKind};
+use crate::state::present::{Outlet, VersionKind};
 
 /// One policy's state, as a function of the entries in a scope and of the day.
 ///
@@ -216,11 +216,11 @@ impl<'a> PolicyRecord<'a> {
 
 /// The content: working copy, adopted version and earlier versions.
 impl<'a> PolicyRecord<'a> {
-    /// The content that an audience, such as calendars or a subscribed system, gets. `None` if it gets nothing.
+    /// The content that an outlet, such as calendars or a subscribed system, gets. `None` if it gets nothing.
     ///
     /// Amendments, labels and a revocation are not applied yet.
-    pub(crate) fn version(&self, audience: Audience) -> Option<&Object> {
-        match audience.version() {
+    pub(crate) fn version(&self, outlet: Outlet) -> Option<&Object> {
+        match outlet.version() {
             VersionKind::Working => Some(self.working().event.object()),
             VersionKind::Effective => match self.adopted() {
                 Some(adopted) => Some(adopted.content()),

@@ -1,6 +1,6 @@
 //! Which conflicts an approver settles by approving one side, and which approver may do that.
 //!
-//! A conflict's *sides* are the concurrent edits that clash, and its [`Subject`] names them. Under the *four-eyes* rule, users
+//! A conflict's *sides* are the concurrent edits that clash, and its [`ConflictTopic`] names them. Under the *four-eyes* rule, users
 //! cannot approve content that they wrote.
 
 use std::collections::BTreeSet;
@@ -11,13 +11,13 @@ use fasti_replication::log::graph::Index;
 
 use super::adoption::{Scope, decisions_in};
 use super::conflicts::choosing;
-use super::conflicts::subject::Subject;
+use super::conflicts::subject::ConflictTopic;
 use super::record::PolicyRecord;
 use super::{four_eyes, permissions};
 use crate::model::command::PolicyStage;
 
 /// Whether a side of a conflict is a request to the approvers. It stays one if they approve the working copy without it.
-pub(crate) fn is_awaited(record: &PolicyRecord<'_>, subject: &Subject) -> bool {
+pub(crate) fn is_awaited(record: &PolicyRecord<'_>, subject: &ConflictTopic) -> bool {
     if record.scope.calendars.private().contains(&record.uid) {
         return false;
     }
@@ -34,7 +34,7 @@ pub(crate) fn is_awaited(record: &PolicyRecord<'_>, subject: &Subject) -> bool {
 pub(crate) fn check(
     record: &PolicyRecord<'_>,
     actor: &Actor,
-    subject: &Subject,
+    subject: &ConflictTopic,
 ) -> Result<(), CommandError> {
     let scope = record.scope;
     permissions::check_approver(scope.log, actor, "approve policies")?;
@@ -54,7 +54,7 @@ pub(crate) fn check(
 /// The sides, and the edits that were pending in each when it was written.
 ///
 /// Today's pending change can lack them. If Ana's sentence was rejected while Bo edited the same text, Bo's side still has it.
-fn contributions(record: &PolicyRecord<'_>, subject: &Subject) -> BTreeSet<Index> {
+fn contributions(record: &PolicyRecord<'_>, subject: &ConflictTopic) -> BTreeSet<Index> {
     let scope = record.scope;
     let rules = scope.calendars.documents().rules(scope.log.graph());
 

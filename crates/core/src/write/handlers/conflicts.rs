@@ -26,12 +26,12 @@ use super::rooms::claims;
 use crate::model::Approve;
 use crate::query::views;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::conflicts::subject::Subject;
+use crate::state::rules::conflicts::subject::ConflictTopic;
 use crate::state::rules::conflicts::{
     self, ADD, Conflict, DROP, choosing, guests, outdated, schedules, splits,
 };
 use crate::state::rules::{four_eyes, permissions};
-use crate::write::interpret::{Change, Target};
+use crate::write::interpret::{Change, EditTarget};
 use crate::write::open_conflicts::Resolution;
 use crate::write::transaction::Transaction;
 
@@ -60,7 +60,7 @@ pub(super) fn decide(
 
     // Only an offered choice has a subject: the fields and edits that the conflict is about.
     let (keep, subject) = match offered(tx, conflict, choice) {
-        Ok(keep) => (keep, Subject::of(scope, conflict)),
+        Ok(keep) => (keep, ConflictTopic::of(scope, conflict)),
         Err(_) if accepts_other_value(scope, conflict, choice) => (choice.clone(), None),
         Err(error) => return Err(error),
     };
@@ -207,7 +207,7 @@ fn resolve_orphan(
     id: &str,
     choice: &str,
 ) -> Result<Written, CommandError> {
-    let target = Target::load(tx.log(), tx.calendars(), uid);
+    let target = EditTarget::load(tx.log(), tx.calendars(), uid);
 
     // The series may have moved again since the choices were listed.
     let is_occurrence = || {
@@ -274,7 +274,7 @@ fn resolve_split(
     let outcome = outcomes.find(|outcome| outcome.time.name == choice);
     let outcome = outcome.ok_or_else(|| invalid("keep", "expected one of the listed choices"))?;
     // Check that the original series stays valid before anything is written.
-    Target::load(tx.log(), tx.calendars(), uid).after(&outcome.time.edits)?;
+    EditTarget::load(tx.log(), tx.calendars(), uid).after(&outcome.time.edits)?;
 
     for (part, mut edits) in outcome.kept {
         // Any edit makes an opposite decision at another office a conflict, not a silent deletion.

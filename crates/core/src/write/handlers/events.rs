@@ -28,7 +28,7 @@ use crate::model::PolicyStage;
 use crate::model::command::Respond;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, holds, meetings, names, policies};
-use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
+use crate::write::interpret::{Change, EditImpact, Interpretation, Reply, STAYS_PRIVATE};
 use crate::write::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -137,7 +137,7 @@ pub(super) fn apply(
 
     // If the edit withdraws a change to a policy, this also takes that change out of later amendments.
     let (entry, effect) = carry::commit(tx, *edit)?;
-    let Effect { before, after, etag, warnings, outcomes, is_own_part, cause, .. } = effect;
+    let EditImpact { before, after, etag, warnings, outcomes, is_own_part, cause, .. } = effect;
 
     // A user's own part is their response and personal data, which affect no booking and need no approval.
     if !is_own_part {

@@ -9,7 +9,7 @@
 //! For example, Boston proposes a limit of $50 while Denver proposes $60 and a new title. Approving $60 adopts that limit, and the
 //! title stays pending. A first proposal can only be approved whole, so there the title is among the other terms.
 //!
-//! A [`Subject`] has the fields and edits that a conflict is about. A [`Change`] is one pending change, and its `after` names the
+//! A [`ConflictTopic`] has the fields and edits that a conflict is about. A [`Change`] is one pending change, and its `after` names the
 //! changes to earlier *periods* (the original terms or earlier amendments) that it builds on.
 //!
 //! [`approve`] takes these steps:
@@ -39,7 +39,7 @@ use crate::query::views::cards::shown::ShownFields;
 use crate::query::views::{self, cards, terms};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN};
-use crate::state::rules::conflicts::subject::Subject;
+use crate::state::rules::conflicts::subject::ConflictTopic;
 use crate::state::rules::conflicts::{choosing, sides};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::pending::Change;
@@ -82,7 +82,7 @@ pub(crate) fn approve(
 struct Choice {
     uid: String,
     conflict: Conflict,
-    subject: Subject,
+    subject: ConflictTopic,
     /// Identifies the choice among those offered.
     keep: Value,
     /// The edits that the chosen value comes from. It repeats only the changes to earlier periods that they knew.
@@ -104,7 +104,7 @@ impl Choice {
         )?;
 
         let uid = conflict.event().ok_or_else(nothing_to_approve)?.to_owned();
-        let subject = Subject::of(scope, &conflict).ok_or_else(nothing_to_approve)?;
+        let subject = ConflictTopic::of(scope, &conflict).ok_or_else(nothing_to_approve)?;
         let record = tx.policy(&uid);
         if !side_approval::is_awaited(&record, &subject) {
             return Err(nothing_to_approve());
@@ -219,7 +219,7 @@ impl Choice {
 fn sources(
     scope: Scope<'_>,
     conflict: &Conflict,
-    subject: &Subject,
+    subject: &ConflictTopic,
     keep: &Value,
 ) -> Option<Vec<Index>> {
     let Conflict::Field { uid, path } = conflict else { return None };
@@ -233,7 +233,7 @@ fn sources(
 /// The terms that approving a version adopts in addition to those on the card.
 fn other_terms(
     record: &PolicyRecord<'_>,
-    subject: &Subject,
+    subject: &ConflictTopic,
     shown: &ShownFields,
     version: &Object,
 ) -> Result<Vec<ChangedTerm>, CommandError> {

@@ -20,7 +20,7 @@ use fasti_events::status::Status;
 use fasti_events::timing;
 use serde_json::Value;
 
-use super::target::Target;
+use super::target::EditTarget;
 
 /// One attendee's response to a series or to one occurrence.
 pub(crate) struct Reply {
@@ -39,7 +39,7 @@ struct Responder<'a> {
 }
 
 impl<'a> Responder<'a> {
-    fn new(target: &'a Target<'_>, address: &'a str) -> Self {
+    fn new(target: &'a EditTarget<'_>, address: &'a str) -> Self {
         let meeting = Meeting::of(&event::unflatten(target.fields()));
         Self { fields: target.fields(), meeting, address, edits: FieldEdits::new() }
     }
@@ -92,7 +92,7 @@ impl<'a> Responder<'a> {
 
 /// Returns the edits for an explicit reply. A reply to the series also answers its unanswered occurrences. If the attendee
 /// is invited only to single occurrences, it answers all of those.
-pub(super) fn respond(target: &Target<'_>, reply: &Reply) -> Result<FieldEdits, CommandError> {
+pub(super) fn respond(target: &EditTarget<'_>, reply: &Reply) -> Result<FieldEdits, CommandError> {
     let Reply { address, occurrence, response } = reply;
     let mut responder = Responder::new(target, address);
     let event = event::unflatten(target.fields());
@@ -119,7 +119,7 @@ pub(super) fn respond(target: &Target<'_>, reply: &Reply) -> Result<FieldEdits, 
 }
 
 /// Returns the edits that decline the series and every occurrence, for each of the user's addresses.
-pub(super) fn decline_all(target: &Target<'_>, user: &User) -> FieldEdits {
+pub(super) fn decline_all(target: &EditTarget<'_>, user: &User) -> FieldEdits {
     let mut responder = Responder::new(target, user.address());
     for address in &user.addresses {
         responder.address = address;
@@ -133,7 +133,7 @@ pub(super) fn decline_all(target: &Target<'_>, user: &User) -> FieldEdits {
 /// # Errors
 /// If the copy has another time or room, or visible changes and no new response. The app would show them until it syncs.
 pub(super) fn upload(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     user: &User,
     shown: &Object,
     copy: &Object,

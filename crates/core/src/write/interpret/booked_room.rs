@@ -30,7 +30,7 @@ const APP_LAG_MAX: i64 = 7 * 86_400_000;
 
 /// Where an input comes from, which decides the rooms that Fasti may have put there.
 #[derive(Clone, Copy)]
-pub(crate) enum Source {
+pub(crate) enum InputKind {
     /// A program or the web UI. Fasti marks the room in what they read.
     Api,
     /// A calendar app, at this Unix time in milliseconds.
@@ -47,15 +47,15 @@ pub(crate) fn remove(
     calendars: &CalendarState,
     uid: &str,
     event: &mut Object,
-    source: Source,
+    source: InputKind,
 ) -> bool {
-    let is_marked = remove_marks(event);
+    let is_marked = remove_room_flags(event);
     // Besides the rooms that are booked, those whose bookings changed since this time count.
     let since = match source {
-        Source::Api if !is_marked => return false,
-        Source::Api | Source::Archive => i64::MIN,
-        Source::App(now) => now - APP_LAG_MAX,
-        Source::Current => i64::MAX,
+        InputKind::Api if !is_marked => return false,
+        InputKind::Api | InputKind::Archive => i64::MIN,
+        InputKind::App(now) => now - APP_LAG_MAX,
+        InputKind::Current => i64::MAX,
     };
 
     let may_have_room = has_location(event) || event.contains_key(OVERRIDES);
@@ -135,17 +135,17 @@ pub(crate) fn remove_from_copy(
 
     // A copy that had the room at its last sync may still have it, however long ago the booking ended.
     let may_repeat = match before {
-        Some((before, _)) => remove(log, calendars, uid, before, Source::Archive),
+        Some((before, _)) => remove(log, calendars, uid, before, InputKind::Archive),
         None => true,
     };
     if let Some(event) = event {
-        let source = if may_repeat { Source::Archive } else { Source::Current };
+        let source = if may_repeat { InputKind::Archive } else { InputKind::Current };
         remove(log, calendars, uid, event, source);
     }
 }
 
 /// Removes the `BOOKED` flag from all locations. Returns whether any had it.
-fn remove_marks(event: &mut Object) -> bool {
+fn remove_room_flags(event: &mut Object) -> bool {
     let mut is_marked = false;
     let mut unmark = |event: &mut Object| {
         let places = event.get_mut(LOCATIONS).and_then(Value::as_object_mut).into_iter().flatten();

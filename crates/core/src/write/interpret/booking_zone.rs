@@ -15,14 +15,14 @@ use fasti_events::schedule::ZONE;
 use fasti_events::time_fields::START;
 
 use super::Request;
-use super::target::{Resolved, Target};
+use super::target::{EditTarget, Resolved};
 use crate::state::CalendarState;
 use crate::state::rules::{room_zones, wanted};
 
 /// Adds the zone if the edit needs one. Returns a warning if it books a room at hours that may not be the room's own.
 pub(super) fn record(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     resolved: &mut Resolved,
 ) -> Option<String> {
     let Request { log, calendars, channel, time, .. } = request;

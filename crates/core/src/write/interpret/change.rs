@@ -28,7 +28,7 @@ use serde_json::{Value, json};
 use self::save::Saved;
 use super::attendee::{self, Reply};
 use super::privacy::deleted_calendar;
-use super::target::{Resolved, Target, check_condition};
+use super::target::{EditTarget, Resolved, check_condition};
 use super::{import, publication, write_back};
 use crate::model::{ImportEdit, Observation};
 use crate::state::CalendarState;
@@ -177,7 +177,7 @@ pub(super) struct Remarks {
 pub(super) fn resolve(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     change: Change<'_>,
     condition: &Condition,
 ) -> Result<(Resolved, Remarks), CommandError> {
@@ -268,7 +268,7 @@ impl Remarks {
 fn effective_with_etag(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     condition: &Condition,
 ) -> Option<WorkingCopy> {
     let Condition::Matches(etags) = condition else { return None };
@@ -282,7 +282,7 @@ fn effective_with_etag(
 fn remove(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     condition: &Condition,
 ) -> Result<FieldEdits, CommandError> {
     let effective = target.effective(log, calendars);

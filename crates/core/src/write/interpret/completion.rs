@@ -23,8 +23,8 @@ use fasti_replication::replica::Branch;
 use fasti_replication::statement::annotation::ANNOTATIONS;
 
 use super::privacy::{self, PrivateUpdate};
-use super::target::Target;
-use super::{Channel, Edit, Effect, Interpretation, Request};
+use super::target::EditTarget;
+use super::{Channel, Edit, EditImpact, Interpretation, Request};
 use super::{import, invited_rooms, ownership, review, terms};
 use crate::state::calendars::working_copy::add_derived;
 use crate::state::rules::conflicts;
@@ -40,7 +40,7 @@ struct Completed {
 /// Completes edits that follow the current version, or create the event.
 pub(super) fn of_current_version(
     request: Request<'_>,
-    target: Target<'_>,
+    target: EditTarget<'_>,
     mut edits: FieldEdits,
 ) -> Result<Interpretation, CommandError> {
     let Request { log, calendars, time, .. } = request;
@@ -87,14 +87,14 @@ pub(super) fn of_current_version(
     add_derived(&mut after, uid, created, time);
     let etag = is_predictable.then(|| event::etag(&after));
 
-    let effect = Effect { warnings, ..Effect::new(before, Event::new(after), etag) };
+    let effect = EditImpact { warnings, ..EditImpact::new(before, Event::new(after), etag) };
     Ok(Edit::of_event(uid, shared, private, None, effect))
 }
 
 /// Completes edits of the earlier version at `branch`. `after` is the current version with the edits, before any merge.
 pub(super) fn of_earlier_version(
     request: Request<'_>,
-    target: Target<'_>,
+    target: EditTarget<'_>,
     mut edits: FieldEdits,
     branch: Branch,
     after: Object,
@@ -109,7 +109,7 @@ pub(super) fn of_earlier_version(
     }
 
     let before = target.into_current().map(|current| current.event);
-    let effect = Effect::new(before, Event::new(after), None);
+    let effect = EditImpact::new(before, Event::new(after), None);
     Ok(Edit::of_event(uid, edits, None, Some(branch), effect))
 }
 
@@ -125,7 +125,7 @@ fn check_mergeable(request: Request<'_>, uid: &str) -> Result<(), CommandError> 
 /// Normalizes the requested edits, and applies the rules of privacy and ownership. Returns their warnings.
 fn prepare(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Vec<String>, CommandError> {
     let Request { log, calendars, user, channel, .. } = request;
@@ -148,7 +148,7 @@ fn prepare(
 /// Validates the edited event, and adds the edits that follow for its occurrences, responses and amendments.
 fn complete(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
     warnings: &mut Vec<String>,
 ) -> Result<Completed, CommandError> {
@@ -186,7 +186,7 @@ fn complete(
 /// event is new or is no meeting.
 fn complete_responses(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Option<FieldEdits> {
     let Request { log, calendars, user, channel, .. } = request;
@@ -215,7 +215,7 @@ fn complete_responses(
 /// Checks the right to change a stay, and gives edits of amendments their stored form.
 fn complete_amendments(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<(), CommandError> {
     let Request { log, calendars, .. } = request;
@@ -228,7 +228,7 @@ fn complete_amendments(
 
 /// Removes the hidden fields of each occurrence that the edits write. A new override replaces an orphan with the same
 /// recurrence ID, which its author never saw.
-fn replace_orphans(request: Request<'_>, target: &Target<'_>, edits: &mut FieldEdits) {
+fn replace_orphans(request: Request<'_>, target: &EditTarget<'_>, edits: &mut FieldEdits) {
     let written = edits.iter().filter(|(_, value)| value.is_some());
     let written_ids: BTreeSet<String> =
         written.filter_map(|(path, _)| overrides::recurrence_id(path)).map(str::to_owned).collect();

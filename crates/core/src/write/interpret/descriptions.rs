@@ -1,7 +1,7 @@
 //! Completes an edit that rewords only one form of a description, so that all apps show the same text.
 //!
-//! Some apps store a *twin* beside the plain description: the same text as HTML, which Fasti preserves. If an edit changes the
-//! words of only the twin, the plain text gets them too. If it changes only the plain text, the twin is dropped.
+//! Some apps store an *HTML copy* beside the plain description: the same text as HTML, which Fasti preserves. If an edit changes the
+//! words of only the HTML copy, the plain text gets them too. If it changes only the plain text, the HTML copy is dropped.
 
 use fasti_base::error::CommandError;
 use fasti_calendar::ical::formatted;
@@ -25,7 +25,7 @@ pub(super) fn keep_in_step(fields: &Flat, resolved: &mut Resolved) -> Result<(),
     let before = event::unflatten(fields);
     let requested = event::unflatten(&event::edited(fields.clone(), edits));
     let mut completed = requested.clone();
-    // A twin from an earlier version has other words even if its author only made one of them bold.
+    // An HTML copy from an earlier version has other words even if its author only made one of them bold.
     if saw_current_version {
         formatted::replace_outdated_texts(&before, &mut completed);
     }

@@ -46,7 +46,7 @@ pub(super) use self::answered_time::stamps;
 pub(super) use self::organizer::settles_conflicts;
 pub(crate) use self::responses::Responses;
 use self::wanted::{difference, drop_late_write, drop_resource_responses, keep_private_details};
-use super::target::{Resolved, Target, check_uid};
+use super::target::{EditTarget, Resolved, check_uid};
 use super::{privacy, seen};
 use crate::model::{CopyOwner, ImportEdit, Observation, Scheduling};
 use crate::state::CalendarState;
@@ -61,7 +61,7 @@ use crate::state::rules::{effective, history};
 struct Comparison<'a> {
     log: &'a Replica,
     calendars: &'a CalendarState,
-    target: &'a Target<'a>,
+    target: &'a EditTarget<'a>,
     current: &'a WorkingCopy,
     import: &'a ImportEdit,
     observed: &'a Observation,
@@ -73,7 +73,7 @@ struct Comparison<'a> {
 pub(super) fn compare(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     import: &ImportEdit,
     observed: &Observation,
     branch_log: Incarnation,
@@ -380,7 +380,7 @@ fn changes_content(fields: &Flat, edits: &FieldEdits) -> bool {
 fn create(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     import: &ImportEdit,
 ) -> Result<Resolved, CommandError> {
     // The system's copy of an erased event is about to be deleted.

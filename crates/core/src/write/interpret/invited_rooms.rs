@@ -16,7 +16,7 @@ use fasti_replication::bodies::resource::ResourceKind;
 use serde_json::{Value, json};
 
 use super::booked_room::{LOCATIONS, is_of_locations, location_members};
-use super::target::Target;
+use super::target::EditTarget;
 use crate::state::CalendarState;
 use crate::state::present::ROOM_SEPARATOR;
 use crate::state::rules::invitations::Invited;
@@ -27,7 +27,7 @@ const SERIES: &str = "";
 /// Adds the changes of location to edits of the current version.
 pub(super) fn relocate(
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<(), CommandError> {
     if !edits.keys().any(|path| path.contains(PARTICIPANTS)) {

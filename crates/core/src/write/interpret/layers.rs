@@ -38,7 +38,7 @@ use serde_json::Value;
 use super::change::Change;
 use super::personal::{self, Split};
 use super::seen;
-use super::target::{Target, check_condition};
+use super::target::{EditTarget, check_condition};
 use super::{attendee, others};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -65,7 +65,7 @@ pub(super) enum Replicated<'a> {
 struct Divider<'a> {
     log: &'a Replica,
     calendars: &'a CalendarState,
-    target: &'a Target<'a>,
+    target: &'a EditTarget<'a>,
     user: &'a User,
     /// The user's personal data about the event. It starts as the stored data, and the methods update it.
     personal: Personal,
@@ -101,7 +101,7 @@ struct Saver {
 pub(super) fn divide<'a>(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     user: Option<&User>,
     change: Change<'a>,
     condition: &Condition,
@@ -122,7 +122,7 @@ pub(super) fn divide<'a>(
 }
 
 fn divide_without_user<'a>(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     mut change: Change<'a>,
     condition: &Condition,
 ) -> Result<Replicated<'a>, CommandError> {

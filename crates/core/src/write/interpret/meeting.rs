@@ -18,7 +18,7 @@ use fasti_replication::replica::Replica;
 
 use super::change::Change;
 use super::layers::{self, Layers, Replicated};
-use super::target::{Target, check_condition};
+use super::target::{EditTarget, check_condition};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::{meetings, room_status, staff};
@@ -44,7 +44,7 @@ impl MeetingInput {
         if !parts::is_meeting(uid) {
             return Ok(None);
         }
-        let target = Target::load(log, calendars, uid);
+        let target = EditTarget::load(log, calendars, uid);
         let Some(current) = target.current() else { return Ok(None) };
 
         let change = match change {

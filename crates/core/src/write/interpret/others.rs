@@ -14,7 +14,7 @@ use fasti_events::participant::{Participant, Response};
 use fasti_events::responses::{self, Slot};
 use fasti_policy::outcomes::{FieldOutcome, OutcomeKind};
 
-use super::Effect;
+use super::EditImpact;
 use super::attendee::occurrences_among;
 use crate::state::CalendarState;
 use crate::state::rules::meetings;
@@ -126,7 +126,7 @@ pub(super) fn keep_in_edits(
 }
 
 /// Reports the requested responses that an edit did not set.
-pub(super) fn report(requested: &Object, effect: &mut Effect) -> Result<(), CommandError> {
+pub(super) fn report(requested: &Object, effect: &mut EditImpact) -> Result<(), CommandError> {
     let wanted = event::flatten(requested)?;
     let stored = event::flatten(effect.after.object())?;
     for FieldOutcome { field, outcome, .. } in &mut effect.outcomes {

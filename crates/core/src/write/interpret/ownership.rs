@@ -17,7 +17,7 @@ use fasti_events::status::Status;
 use fasti_replication::replica::Replica;
 
 use super::Request;
-use super::target::Target;
+use super::target::EditTarget;
 use crate::state::CalendarState;
 use crate::state::rules::meetings::{self, Role};
 use crate::state::rules::{history, privacy};
@@ -31,7 +31,7 @@ const LISTED_MAX: usize = 10;
 pub(super) fn check(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     user: &User,
     edits: &FieldEdits,
 ) -> Result<(), CommandError> {
@@ -86,7 +86,7 @@ pub(super) fn warn_of_private_version(
 
 /// Turns mail off for a meeting that an app saves on an outsider's behalf, and for a second copy of a meeting. Turns it on
 /// again when the organizer edits a meeting that came from a file. An edit that sets `INVITE` itself is left alone.
-pub(super) fn set_inviter(request: Request<'_>, target: &Target<'_>, edits: &mut FieldEdits) {
+pub(super) fn set_inviter(request: Request<'_>, target: &EditTarget<'_>, edits: &mut FieldEdits) {
     let Request { log, calendars, user, channel, .. } = request;
     if edits.is_empty() || edits.get(INVITE).is_some_and(Option::is_some) {
         return;
@@ -135,7 +135,7 @@ fn is_from_system(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
 /// Whether the organizer of `meeting`, which is the target after the edit, is none of the network's users.
 fn has_outside_organizer(
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     meeting: &Meeting,
 ) -> bool {
     match target.current().map(|copy| copy.event.object()) {

@@ -18,7 +18,7 @@ use fasti_policy::{self as policy, POLICIES};
 use fasti_replication::replica::Replica;
 
 use super::Request;
-use super::target::Target;
+use super::target::EditTarget;
 use crate::state::CalendarState;
 use crate::state::calendars::private::Overlay;
 use crate::state::rules::privacy::{changes_privacy, effective, has_private_part};
@@ -34,7 +34,7 @@ pub(crate) enum PrivateUpdate {
 /// part before or after the edits.
 pub(super) fn divide(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     mut edits: FieldEdits,
 ) -> Result<(FieldEdits, Option<PrivateUpdate>), CommandError> {
     let Request { log, calendars, time, is_catching_up, .. } = request;
@@ -109,11 +109,11 @@ pub(super) fn divide(
 /// edit marks an occurrence of another office's public series, or makes one of any shared series secret.
 ///
 /// JSCalendar has one privacy setting per series (RFC 8984, section 4.3.5), but calendar apps let users mark one
-/// occurrence. Ignoring the mark would publish the text that it protects.
+/// occurrence. Ignoring the setting would publish the text that it protects.
 pub(super) fn protect_occurrences(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Option<String>, CommandError> {
     if !edits.keys().any(|path| path == Privacy::FIELD || overrides::recurrence_id(path).is_some())
@@ -127,14 +127,14 @@ pub(super) fn protect_occurrences(
     }
 
     let before = effective(calendars, target.uid(), target.fields());
-    let marks =
+    let settings =
         edits.iter().filter_map(|(path, leaf)| Some(Privacy::of_mark(path, leaf.as_ref()?)));
-    let written_mark = marks.max().unwrap_or(Privacy::Public);
+    let written_setting = settings.max().unwrap_or(Privacy::Public);
 
     let creator = target.current().and_then(|copy| copy.creator);
     let is_ours = creator.is_none_or(|office| log.roster().keys(&log.origin()).contains(&office));
     if !is_ours && before == Privacy::Public {
-        if written_mark == Privacy::Public {
+        if written_setting == Privacy::Public {
             return Ok(None);
         }
         return Err(invalid(
@@ -148,8 +148,8 @@ pub(super) fn protect_occurrences(
     let hides_series = match own {
         Privacy::Public => wanted == Privacy::Secret,
         Privacy::Private => false,
-        // Reading iCalendar has already given the series the mark of its occurrence.
-        Privacy::Secret => written_mark == Privacy::Secret,
+        // Reading iCalendar has already given the series the setting of its occurrence.
+        Privacy::Secret => written_setting == Privacy::Secret,
     };
     let is_shared_series =
         before != Privacy::Secret && !calendars.shared_fields(log.graph(), target.uid()).is_empty();

@@ -24,7 +24,7 @@ use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::json;
 
-use super::target::Target;
+use super::target::EditTarget;
 use super::terms;
 use crate::state::CalendarState;
 use crate::state::rules::record::PolicyRecord;
@@ -44,7 +44,7 @@ enum Extent {
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     publication: &PolicyEvent,
     periods: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
@@ -59,7 +59,7 @@ pub(super) fn edits(
 pub(super) fn publisher_edits(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     publication: &PolicyEvent,
     adopted: &Object,
 ) -> Result<FieldEdits, CommandError> {
@@ -81,7 +81,7 @@ pub(super) fn publisher_edits(
 fn edits_in(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     publication: &PolicyEvent,
     periods: Option<&Object>,
     extent: Extent,
@@ -198,7 +198,7 @@ fn add_dated(edits: &mut FieldEdits, dated: FieldEdits) -> Result<(), CommandErr
 fn check_review(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     review: Option<&str>,
     edits: &FieldEdits,
 ) -> Result<(), CommandError> {

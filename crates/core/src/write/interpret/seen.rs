@@ -29,7 +29,7 @@ use fasti_policy::{FieldOutcome, OutcomeKind, amendments, carry, marks, readable
 use jiff::civil::DateTime;
 use serde_json::Value;
 
-use super::target::Target;
+use super::target::EditTarget;
 
 /// The event properties that determine its time together, so that one cannot be taken from another version than the rest.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
@@ -42,7 +42,11 @@ const REPLACED: &str = "replaced a pending change, which the edited version did 
 /// Reports for each edited field whether the edit simply applied, or replaced a pending change that its editor did not see.
 /// Unchanged and derived fields get no outcome, and neither does a new event. `base` has the stored fields of the version
 /// that the editor saw.
-pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> Vec<FieldOutcome> {
+pub(super) fn outcomes(
+    target: &EditTarget<'_>,
+    base: &Flat,
+    edits: &FieldEdits,
+) -> Vec<FieldOutcome> {
     let Some(current) = target.current() else { return Vec::new() };
     let is_policy = current.event.policy().is_some();
 
@@ -165,7 +169,7 @@ pub(super) fn is_derived(path: &str, edits: &FieldEdits) -> bool {
 /// This removes the additions from the edited texts, keeps the schedule consistent, and directs each edit of a term to the
 /// amendment that supplies it today, if any.
 pub(super) fn rebase(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     before: &Object,
     after: &Object,
     mut edits: FieldEdits,
@@ -184,7 +188,7 @@ pub(super) fn rebase(
         }
     }
 
-    remove_notes_from_twins(before, after, working_copy, &mut edits)?;
+    remove_notes_from_html_copies(before, after, working_copy, &mut edits)?;
 
     // Dragging the approved version must not inherit the length of a pending change.
     if SCHEDULE.iter().any(|name| edits.contains_key(*name)) {
@@ -199,9 +203,9 @@ pub(super) fn rebase(
     Ok(target.correct(edits))
 }
 
-/// Keeps notes out of the edits of an ordinary event's *twins*, the HTML versions that apps store beside the plain
+/// Keeps notes out of the edits of an ordinary event's *HTML copies*, the HTML versions that apps store beside the plain
 /// description.
-fn remove_notes_from_twins(
+fn remove_notes_from_html_copies(
     before: &Object,
     after: &Object,
     working_copy: &Object,

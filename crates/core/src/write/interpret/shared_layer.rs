@@ -12,15 +12,15 @@ use fasti_replication::replica::Replica;
 
 use super::calendar_name::{self, Naming};
 use super::change::{self, Change, Remarks};
-use super::target::{Resolved, Target};
-use super::{Channel, Edit, Effect, Interpretation, Request};
+use super::target::{EditTarget, Resolved};
+use super::{Channel, Edit, EditImpact, Interpretation, Request};
 use super::{booking_zone, completion, descriptions, others, ownership, privacy};
 use crate::state::rules::office_names;
 
 /// `condition` is the request's precondition on the shared layer.
 pub(super) fn edit(
     request: Request<'_>,
-    target: Target<'_>,
+    target: EditTarget<'_>,
     change: Change<'_>,
     condition: &Condition,
 ) -> Result<Interpretation, CommandError> {
@@ -64,7 +64,7 @@ fn office_warnings(log: &Replica, change: &Change<'_>) -> Vec<String> {
 /// Creates the edit, and attaches the `remarks` and `warnings` from resolving the change.
 fn edit_current_version(
     request: Request<'_>,
-    target: Target<'_>,
+    target: EditTarget<'_>,
     mut edits: FieldEdits,
     remarks: Remarks,
     warnings: Vec<String>,
@@ -100,7 +100,7 @@ fn edit_current_version(
 /// Returns the event as it was requested, if responses were taken out.
 fn apply_meeting_rules(
     request: Request<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Option<Object>, CommandError> {
     let is_from_file = matches!(request.channel, Channel::File);
@@ -119,11 +119,14 @@ fn apply_meeting_rules(
 }
 
 /// Divides an unchanged event between the log and the private details again, after its calendar's privacy changed.
-fn reclassify(request: Request<'_>, target: Target<'_>) -> Result<Interpretation, CommandError> {
+fn reclassify(
+    request: Request<'_>,
+    target: EditTarget<'_>,
+) -> Result<Interpretation, CommandError> {
     let (shared, private) = privacy::divide(request, &target, FieldEdits::new())?;
 
     let uid = target.uid();
     let after = Event::new(event::unflatten(target.fields()));
     let before = target.into_current().map(|current| current.event);
-    Ok(Edit::of_event(uid, shared, private, None, Effect::new(before, after, None)))
+    Ok(Edit::of_event(uid, shared, private, None, EditImpact::new(before, after, None)))
 }

@@ -20,7 +20,7 @@ use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::effective;
 
 /// The event or calendar that a change is about. It need not exist.
-pub(crate) struct Target<'a> {
+pub(crate) struct EditTarget<'a> {
     uid: &'a str,
     fields: Flat,
     /// The working copy. `None` if the event does not exist.
@@ -46,7 +46,7 @@ pub(super) enum Resolved {
     Outdated(Vec<EntryHash>),
 }
 
-impl<'a> Target<'a> {
+impl<'a> EditTarget<'a> {
     pub(crate) fn load(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Self {
         let fields = calendars.visible_fields(log.graph(), uid);
         Self {

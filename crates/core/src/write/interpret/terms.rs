@@ -22,7 +22,7 @@ use serde_json::Value;
 
 pub(super) use self::values::stay;
 use self::values::validate;
-use super::target::Target;
+use super::target::EditTarget;
 use crate::state::CalendarState;
 use crate::state::rules::{adoption, office_names};
 
@@ -88,7 +88,7 @@ pub(crate) fn stored_form(
 pub(super) fn check_stay(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &FieldEdits,
 ) -> Result<(), CommandError> {
     let is_stay = |path: &String| Term::at(path).is_some_and(|term| term.kind == Kind::Stay);

@@ -18,10 +18,10 @@ use fasti_policy::{amendments, marks};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::{FieldNote, FieldNotes};
 
-use super::target::Target;
+use super::target::EditTarget;
 use super::{publication, seen};
 use crate::state::CalendarState;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::lasting::TextEdit;
@@ -30,7 +30,7 @@ use crate::state::rules::conflicts::lasting::TextEdit;
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     write_back: &WriteBack,
 ) -> Result<(FieldEdits, FieldNotes), CommandError> {
     let WriteBack { publication, collisions, periods, is_repeat, merges } = write_back;
@@ -98,14 +98,14 @@ fn is_result_of(merge: &MergedValue, path: &str, written: Option<&Leaf>) -> bool
 
 fn has_open_conflict(calendars: &CalendarState, uid: &str, path: &str) -> bool {
     let conflicts = calendars.conflicts();
-    conflicts.has(uid, &Mark::Field(path.to_owned()))
-        || conflicts.has(uid, &Mark::Overwritten(path.to_owned()))
+    conflicts.has(uid, &ConflictHint::Field(path.to_owned()))
+        || conflicts.has(uid, &ConflictHint::Overwritten(path.to_owned()))
 }
 
 /// Makes an edit of a removed amendment collide with the removal itself. `stored` includes the records of removals.
 fn collide_with_removals(
     stored: &Flat,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &FieldEdits,
     colliding: &mut BTreeSet<String>,
 ) {

@@ -19,7 +19,7 @@
 //!
 //! [`NewEdit`] has the edit's circumstances. Its `parents` are set if it is based on an earlier version, as with an old ETag, and it
 //! then replaces only the writes that this version had. `edits` has its new value for each path, or `None` for a removal. Its
-//! [`Effect`] has the event before it. A field's *open writes* are those that no edit has replaced without a mark.
+//! [`EditImpact`] has the event before it. A field's *open writes* are those that no edit has replaced without a mark.
 
 use std::collections::BTreeSet;
 
@@ -33,7 +33,7 @@ use fasti_policy::{candidate_id, marks};
 use super::NewEdit;
 use crate::state::rules::conflicts::{Conflict, nested, outdated, sides, splits};
 use crate::state::rules::history;
-use crate::write::interpret::Effect;
+use crate::write::interpret::EditImpact;
 
 /// The end of the path that holds a participant's response.
 const RESPONSE: &str = "/participationStatus";
@@ -45,7 +45,7 @@ const RESPONSE: &str = "/participationStatus";
 pub(super) fn drop_repeats(
     new: NewEdit<'_>,
     edits: &mut FieldEdits,
-    effect: &Effect,
+    effect: &EditImpact,
     conflict: &Conflict,
 ) {
     let disputed = DisputedFields::of(new, conflict);
@@ -68,7 +68,7 @@ pub(super) fn drop_repeats(
 pub(super) fn fields_to_mark(
     new: NewEdit<'_>,
     edits: &FieldEdits,
-    effect: &Effect,
+    effect: &EditImpact,
     conflict: &Conflict,
 ) -> Vec<String> {
     let edit = CopyEdit { new, edits, shown: fields_shown_to_author(new, effect) };
@@ -262,7 +262,7 @@ impl<'a> DisputedFields<'a> {
 }
 
 /// The version that the edit is based on: the current one, or the one at its parents.
-fn fields_shown_to_author(new: NewEdit<'_>, effect: &Effect) -> Flat {
+fn fields_shown_to_author(new: NewEdit<'_>, effect: &EditImpact) -> Flat {
     let NewEdit { scope, uid, parents, .. } = new;
     let Some(parents) = parents else { return current_fields(effect) };
 
@@ -271,7 +271,7 @@ fn fields_shown_to_author(new: NewEdit<'_>, effect: &Effect) -> Flat {
 }
 
 /// The event as it is stored before the edit.
-fn current_fields(effect: &Effect) -> Flat {
+fn current_fields(effect: &EditImpact) -> Flat {
     let Some(event) = &effect.before else { return Flat::new() };
     event::flatten(event.object()).unwrap_or_default()
 }

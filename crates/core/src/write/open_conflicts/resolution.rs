@@ -7,9 +7,9 @@ use fasti_replication::statement::annotation::Cause;
 
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::Conflict;
-use crate::state::rules::conflicts::subject::Subject;
+use crate::state::rules::conflicts::subject::ConflictTopic;
 use crate::state::rules::record::PolicyRecord;
-use crate::write::interpret::Effect;
+use crate::write::interpret::EditImpact;
 
 /// The conflict that a command resolves.
 pub(crate) struct Resolution {
@@ -17,7 +17,7 @@ pub(crate) struct Resolution {
     /// Whether its user [only chooses](crate::state::rules::conflicts::choosing), and becomes no author.
     pub(crate) is_choice: bool,
     /// The fields that the conflict is about, if the command keeps one of the offered values.
-    pub(crate) offered: Option<Subject>,
+    pub(crate) offered: Option<ConflictTopic>,
 }
 
 impl Resolution {
@@ -26,7 +26,7 @@ impl Resolution {
         &self,
         scope: Scope<'_>,
         edits: &mut FieldEdits,
-        effect: &mut Effect,
+        effect: &mut EditImpact,
     ) {
         if effect.cause != Cause::Authored {
             return;
@@ -41,7 +41,7 @@ impl Resolution {
     }
 
     /// Whether one of the conflict's values was only proposed, and the result differs from the adopted policy in its fields.
-    fn keeps_proposed_value(&self, scope: Scope<'_>, effect: &Effect) -> bool {
+    fn keeps_proposed_value(&self, scope: Scope<'_>, effect: &EditImpact) -> bool {
         let (Conflict::Field { uid, .. } | Conflict::Time { uid, .. }) = &self.conflict else {
             return false;
         };

@@ -22,14 +22,14 @@ use crate::state::calendars::projection::Address;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::collisions::warnings::{Written, may_collide};
 use crate::state::rules::{history, policies};
-use crate::write::interpret::{Edit, Effect, Parts, PrivateUpdate};
+use crate::write::interpret::{DividedEdit, Edit, EditImpact, PrivateUpdate};
 use crate::write::open_conflicts::{EndedConflict, NewEdit, OpenConflicts};
 
 impl Transaction<'_> {
     /// Writes an edit: first the part that all offices share, then the parts that stay on this node. Returns its entry, or the
     /// event's last one if nothing is shared.
-    pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, Effect), CommandError> {
-        let Parts { uid, shared, private, personal, branch, mut effect } = edit.into_parts();
+    pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, EditImpact), CommandError> {
+        let DividedEdit { uid, shared, private, personal, branch, mut effect } = edit.into_parts();
 
         let is_private = matches!(private, Some(PrivateUpdate::Set(_)));
         let reason = self
@@ -88,7 +88,7 @@ impl Transaction<'_> {
         &mut self,
         uid: &str,
         mut edits: FieldEdits,
-        effect: &mut Effect,
+        effect: &mut EditImpact,
         reason: String,
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
@@ -123,7 +123,7 @@ impl Transaction<'_> {
         &mut self,
         uid: &str,
         edits: &mut FieldEdits,
-        effect: &mut Effect,
+        effect: &mut EditImpact,
         branch: Option<&Branch>,
     ) -> OpenConflicts {
         let scope = Scope::now(self.log, self.calendars);
@@ -162,7 +162,7 @@ impl Transaction<'_> {
         &self,
         uid: &str,
         edits: &FieldEdits,
-        effect: &mut Effect,
+        effect: &mut EditImpact,
         branch: Option<&Branch>,
     ) -> Annotation {
         let mut fields = std::mem::take(&mut effect.merges);

@@ -17,7 +17,7 @@ use crate::state::calendars::imports::ImportIndex;
 use crate::state::calendars::private::Overlay;
 use crate::state::calendars::sent::SentIndex;
 use crate::state::rules::meetings;
-use crate::write::interpret::{Effect, PrivateUpdate};
+use crate::write::interpret::{EditImpact, PrivateUpdate};
 
 impl Transaction<'_> {
     /// Gives a private event or calendar to a user. That changes who sees its details, so calendar apps must fetch it again.
@@ -73,7 +73,7 @@ impl Transaction<'_> {
     pub(super) fn note_people(
         &mut self,
         uid: &str,
-        effect: &Effect,
+        effect: &EditImpact,
         private: Option<&PrivateUpdate>,
     ) {
         let is_new = match &effect.before {

@@ -1,7 +1,7 @@
 //! Reads a user's unanswered Automerge changes, and builds the [`Batch`] of writes for them.
 //!
-//! 1. Divide the changes into *runs*: consecutive changes of one client with one message, however long it took to make them.
-//! 2. For each policy that a run touches, read the *terms* (its editable fields) before and after the run. That is an [`Edit`].
+//! 1. Divide the changes into *groups*: consecutive changes of one client with one message, however long it took to make them.
+//! 2. For each policy that a group touches, read the *terms* (its editable fields) before and after the group. That is an [`Edit`].
 //! 3. Where Automerge showed a mix of concurrent edits, replace those values with the ones that the user *meant*.
 //! 4. Add the other values that the user has *seen*. Overwriting one of those is no conflict.
 //!
@@ -21,7 +21,7 @@ use crate::office::history::History;
 use crate::office::intent::{Cache, Intent};
 use crate::office::operation_cache::Operations;
 use crate::office::outcomes::{ANSWERS_KEPT, Answer, EditOutcome};
-use crate::office::overlay::Overlay;
+use crate::office::own_values::OwnValues;
 use crate::office::texts;
 use crate::office::update::Strings;
 use crate::office::versions::{Edit, PendingValues, Versions};
@@ -43,13 +43,13 @@ pub(crate) fn unanswered_max(strings: Strings) -> usize {
     }
 }
 
-/// Reads the runs of one batch.
+/// Reads the groups of one batch.
 pub(crate) struct Reader<'a> {
     history: &'a History,
-    overlay: &'a Overlay,
+    own_values: &'a OwnValues,
     meant: &'a mut Cache,
     strings: Strings,
-    /// Caches [`Versions::pending_values`], by the node's latest changes that the run's author had.
+    /// Caches [`Versions::pending_values`], by the node's latest changes that the group's author had.
     pending: BTreeMap<Vec<ChangeHash>, PendingValues>,
     /// The time of each change, by index.
     times: Vec<i64>,
@@ -58,7 +58,7 @@ pub(crate) struct Reader<'a> {
 }
 
 /// Consecutive changes of one actor, which are written together.
-struct Run<'a> {
+struct ChangeGroup<'a> {
     first: &'a Change,
     first_position: usize,
     last: &'a Change,
@@ -71,14 +71,14 @@ struct Run<'a> {
 impl<'a> Reader<'a> {
     pub(crate) fn new(
         history: &'a History,
-        overlay: &'a Overlay,
+        own_values: &'a OwnValues,
         meant: &'a mut Cache,
         strings: Strings,
     ) -> Self {
         meant.start_batch();
         Self {
             history,
-            overlay,
+            own_values,
             meant,
             strings,
             pending: BTreeMap::new(),
@@ -91,7 +91,7 @@ impl<'a> Reader<'a> {
     pub(crate) fn read(mut self, operations: &mut Operations) -> Option<Batch> {
         let history = self.history;
         let mut batch = Batch::default();
-        let mut run = None::<Run<'_>>;
+        let mut group = None::<ChangeGroup<'_>>;
         let mut path_count = 0;
         let mut operation_count = 0;
 
@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
         for (number, (&position, change)) in (answered_count + 1..).zip(&history.unanswered) {
             operations.trim();
             let paths = operations.touched(history, position);
-            if let Some(ended) = run.take_if(|run| !run.continues_with(change, &paths)) {
+            if let Some(ended) = group.take_if(|group| !group.continues_with(change, &paths)) {
                 self.interpret(&ended, &mut batch);
             }
             if self.bytes >= BATCH_BYTES || self.meant.has_read_enough() {
@@ -109,11 +109,11 @@ impl<'a> Reader<'a> {
             path_count += paths.len();
             operation_count += change.len();
 
-            let run = run.get_or_insert_with(|| Run::starting_with(change, position));
-            run.last = change;
-            run.last_position = position;
+            let group = group.get_or_insert_with(|| ChangeGroup::starting_with(change, position));
+            group.last = change;
+            group.last_position = position;
             for path in &paths {
-                run.paths.entry(path.clone()).or_default().push(batch.hashes.len());
+                group.paths.entry(path.clone()).or_default().push(batch.hashes.len());
             }
             self.add_change(change, number, paths, &mut batch);
 
@@ -122,8 +122,8 @@ impl<'a> Reader<'a> {
             }
         }
 
-        if let Some(run) = &run {
-            self.interpret(run, &mut batch);
+        if let Some(group) = &group {
+            self.interpret(group, &mut batch);
         }
         (!batch.hashes.is_empty()).then_some(batch)
     }
@@ -151,19 +151,19 @@ impl<'a> Reader<'a> {
         self.times.push(change.timestamp());
     }
 
-    /// Adds a run's writes and refusals to the batch.
-    fn interpret(&mut self, run: &Run<'_>, batch: &mut Batch) {
+    /// Adds a group's writes and refusals to the batch.
+    fn interpret(&mut self, group: &ChangeGroup<'_>, batch: &mut Batch) {
         let history = self.history;
-        let node_heads = history.node_heads(&history.links[run.first_position].ancestors);
+        let node_heads = history.node_heads(&history.links[group.first_position].ancestors);
         let versions = Versions {
             document: &history.document,
-            before: run.first.deps(),
-            after: &[run.last.hash()],
+            before: group.first.deps(),
+            after: &[group.last.hash()],
             node: &history.hashes(&node_heads),
         };
 
         let mut policies = BTreeMap::<&str, FieldChanges>::new();
-        for (path, indexes) in &run.paths {
+        for (path, indexes) in &group.paths {
             let keys = Vec::from_iter(path.iter().map(|key| &**key));
             match keys[..] {
                 // A client may delete answers. That is no write.
@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
         }
 
         for (id, changes) in policies {
-            self.interpret_policy(run, &versions, id, changes, batch);
+            self.interpret_policy(group, &versions, id, changes, batch);
         }
     }
 
@@ -198,10 +198,10 @@ impl<'a> Reader<'a> {
         EditOutcome::refused(policy, &keys.join("/"), value, READ_ONLY)
     }
 
-    /// Adds a run's writes to one policy, or a refusal if the run deleted the policy's terms.
+    /// Adds a group's writes to one policy, or a refusal if the group deleted the policy's terms.
     fn interpret_policy(
         &mut self,
-        run: &Run<'_>,
+        group: &ChangeGroup<'_>,
         versions: &Versions<'_>,
         id: &str,
         changes: FieldChanges,
@@ -223,8 +223,8 @@ impl<'a> Reader<'a> {
 
         let count = writes.len();
         for (number, changes) in (1..).zip(writes) {
-            let mut edit = self.edit(run, versions, id, &changes);
-            // Each write needs its own idempotency key. The last one keeps the run's.
+            let mut edit = self.edit(group, versions, id, &changes);
+            // Each write needs its own idempotency key. The last one keeps the group's.
             if number < count {
                 edit.key = format!("{number} {}", edit.key);
             }
@@ -235,7 +235,7 @@ impl<'a> Reader<'a> {
     /// The write of the fields that `changes` touched.
     fn edit(
         &mut self,
-        run: &Run<'_>,
+        group: &ChangeGroup<'_>,
         versions: &Versions<'_>,
         id: &str,
         changes: &FieldChanges,
@@ -247,7 +247,7 @@ impl<'a> Reader<'a> {
         }
 
         let mut edit = versions.edit(id, names.iter(), changes.replacement.is_some());
-        self.find_intent(run, &mut edit);
+        self.find_intent(group, &mut edit);
         if self.needs_answers(&edit, &versions.pending_fields(id)) {
             self.add_pending_values(versions, &mut edit);
         }
@@ -259,8 +259,8 @@ impl<'a> Reader<'a> {
         if !edit.is_new && changes.replacement.is_none() {
             edit.groups = changes.groups();
         }
-        edit.key = format!("{} {id}", run.last.hash());
-        edit.message = Arc::clone(&run.message);
+        edit.key = format!("{} {id}", group.last.hash());
+        edit.message = Arc::clone(&group.message);
         // Zero is the default of Automerge's Rust library, and so means no time.
         let time = self.times[changes.last];
         edit.time = (time > 0).then_some(time);
@@ -281,7 +281,8 @@ impl<'a> Reader<'a> {
     /// `pending` has the names of the policy's fields that await approval.
     fn needs_answers(&self, edit: &Edit, pending: &[Value]) -> bool {
         let is_hidden = |name: &str| {
-            pending.contains(&Value::from(name)) && !self.overlay.shows_pending(&edit.policy, name)
+            pending.contains(&Value::from(name))
+                && !self.own_values.shows_pending(&edit.policy, name)
         };
         match self.strings {
             Strings::Scalar => edit.is_new || !pending.is_empty(),
@@ -290,10 +291,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Replaces the values on the author's screen with the ones that they meant.
-    fn find_intent(&mut self, run: &Run<'_>, edit: &mut Edit) {
+    fn find_intent(&mut self, group: &ChangeGroup<'_>, edit: &mut Edit) {
         let history = self.history;
         let strings = self.strings;
-        let first = &history.links[run.first_position];
+        let first = &history.links[group.first_position];
         let mut names = BTreeSet::from_iter(edit.base.keys().chain(edit.terms.keys()).cloned());
         names.retain(|name| !DIRECTIVES.contains(&name.as_str()) && !edit.not_json.contains(name));
 
@@ -301,11 +302,11 @@ impl<'a> Reader<'a> {
             let mut intent =
                 Intent { history, cache: self.meant, strings, policy: &edit.policy, name };
             let before = intent.at(&first.parents, Some(first.actor));
-            let after = intent.at(&[run.last_position], None);
+            let after = intent.at(&[group.last_position], None);
             replace(&mut edit.terms, name, &after.value);
 
             // A guess keeps the screen as its base. The policy differs from that in the same place, so it is a conflict.
-            let is_guess = after.guess.is_some_and(|position| position >= run.first_position);
+            let is_guess = after.guess.is_some_and(|position| position >= group.first_position);
             if !is_guess {
                 replace(&mut edit.base, name, &before.value);
                 edit.seen.push((json::escape(name), Value::clone(&before.origin)));
@@ -314,7 +315,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-impl<'a> Run<'a> {
+impl<'a> ChangeGroup<'a> {
     fn starting_with(change: &'a Change, position: usize) -> Self {
         Self {
             first: change,
@@ -326,8 +327,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Whether a change that touches these paths joins the run. A new directive or message must not reach back to earlier
-    /// changes, so it starts another run.
+    /// Whether a change that touches these paths joins the group. A new directive or message must not reach back to earlier
+    /// changes, so it starts another group.
     fn continues_with(&self, change: &Change, paths: &BTreeSet<Path>) -> bool {
         // A field's path is `policies/ID/terms/NAME`.
         let is_plain_field =

@@ -1,12 +1,12 @@
 //! Splits a text into blocks: its lines, joined wherever a line break may be only a wrap.
 //!
-//! A *block* is a paragraph, heading, list item or table row. A line's *mark* is its indentation with any bullet or
+//! A *block* is a paragraph, heading, list item or table row. A line's *prefix* is its indentation with any bullet or
 //! label, such as `  - ` or `2. `, and it is *plain* if it has only indentation. A *stop* ends a sentence.
 //! "Units" in `docs/reference/text-merge.md` specifies these rules, which are part of the protocol.
 
 use std::ops::Range;
 
-use super::marks::{Mark, Symbol};
+use super::prefixes::{LinePrefix, Symbol};
 use super::sentences::{self, FULL_WIDTH_STOPS, STOPS};
 use super::spans::{Gap, Span, is_space};
 
@@ -18,11 +18,11 @@ const FULL_BYTES: usize = 60;
 /// A line that is not blank.
 struct Line<'a> {
     span: Span<'a>,
-    /// Its mark and its text.
+    /// Its prefix and its text.
     whole: &'a str,
-    /// The position of its text, after the mark.
+    /// The position of its text, after the prefix.
     range: Range<usize>,
-    /// The number of characters in its mark.
+    /// The number of characters in its prefix.
     margin: usize,
 }
 
@@ -53,7 +53,7 @@ fn count_wraps(
     is_known: &dyn Fn(&str) -> bool,
 ) -> usize {
     let first = &lines[0];
-    let is_prose = is_prose_paragraph || !first.span.mark.is_plain();
+    let is_prose = is_prose_paragraph || !first.span.prefix.is_plain();
     let continues = |previous: &Line<'_>, line: &Line<'_>| {
         can_continue(first, line) && may_wrap(previous, line, is_prose) && !is_known(line.span.text)
     };
@@ -68,13 +68,13 @@ fn lines(text: &str) -> Vec<Line<'_>> {
     for raw in text.split_inclusive('\n') {
         let whole = raw.trim_end_matches(is_space);
         if !whole.is_empty() {
-            let (mark, rest) = Mark::parse(whole);
+            let (prefix, rest) = LinePrefix::parse(whole);
             let end = start + whole.len();
             lines.push(Line {
-                span: Span { gap: &text[previous_end..start], mark, text: rest },
+                span: Span { gap: &text[previous_end..start], prefix, text: rest },
                 whole,
                 range: end - rest.len()..end,
-                margin: mark.text.chars().count(),
+                margin: prefix.text.chars().count(),
             });
             previous_end = end;
         }
@@ -83,13 +83,13 @@ fn lines(text: &str) -> Vec<Line<'_>> {
     lines
 }
 
-/// Whether the marks allow a line in the block that starts with `first`.
+/// Whether the prefixes allow a line in the block that starts with `first`.
 fn can_continue(first: &Line<'_>, line: &Line<'_>) -> bool {
-    match (first.span.mark.symbol, line.span.mark) {
+    match (first.span.prefix.symbol, line.span.prefix) {
         (Some(Symbol::Heading(_) | Symbol::TableRow), _) => false,
-        (_, Mark { symbol: Some(_), .. }) => false,
+        (_, LinePrefix { symbol: Some(_), .. }) => false,
         // A wrap can put a number such as "(10)" at the start of a line.
-        (_, Mark { label: Some(_), indent, .. }) => indent == first.margin,
+        (_, LinePrefix { label: Some(_), indent, .. }) => indent == first.margin,
         _ => true,
     }
 }
@@ -98,11 +98,13 @@ fn can_continue(first: &Line<'_>, line: &Line<'_>) -> bool {
 /// lines that has a stop. Outside prose, short lines are a list without bullets.
 fn may_wrap(previous: &Line<'_>, line: &Line<'_>, is_prose: bool) -> bool {
     let length = previous.whole.len();
-    let Span { mark, text, .. } = line.span;
+    let Span { prefix, text, .. } = line.span;
     // After a stop or a colon, only a line that cannot start a sentence continues it, such as "$40 per day".
     if sentences::surely_ends(previous.whole, text) || previous.whole.ends_with(':') {
         let is_mid_sentence = |first| matches!(first, 'a'..='z' | '0'..='9' | '$' | '§');
-        return length >= SHORT_BYTES && mark.label.is_none() && text.starts_with(is_mid_sentence);
+        return length >= SHORT_BYTES
+            && prefix.label.is_none()
+            && text.starts_with(is_mid_sentence);
     }
 
     // As in "Owner: Finance".

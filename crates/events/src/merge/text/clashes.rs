@@ -212,7 +212,7 @@ fn are_compatible<'a>(
 fn is_self_contained(base: &[Unit<'_>], insertion: &Hunk<'_>) -> bool {
     let first = &insertion.new[0];
     let depth = first.depth();
-    let is_numbered = first.mark.label.is_some();
+    let is_numbered = first.prefix.label.is_some();
     let leaves_parent = insertion.new.iter().any(|unit| unit.depth() < depth);
     let adopts_next = base.get(insertion.start).is_some_and(|next| next.depth() > depth);
     !is_numbered && !leaves_parent && !adopts_next

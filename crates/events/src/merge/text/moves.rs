@@ -14,14 +14,14 @@ use super::units::{Dictionary, Unit, Wording};
 /// The sentences that a side removes, or those that it adds. The three lists are parallel.
 #[derive(Default)]
 struct Sentences {
-    sources: Vec<Source>,
+    sources: Vec<SentenceOrigin>,
     words: Vec<Words>,
     /// Of an edited sentence, only the words that its other version lacks.
     changed_words: Vec<Words>,
 }
 
 /// The origin of a removed or added sentence.
-struct Source {
+struct SentenceOrigin {
     hunk: usize,
     wording: Wording,
     /// Whether the hunk has another version of the sentence, so that it was reworded in place.
@@ -76,7 +76,12 @@ pub(super) fn find(
 }
 
 /// Whether an added sentence may be a removed one, given the similarity of all their words and of their changed words.
-fn is_move(from: &Source, to: &Source, similarity: usize, changed_similarity: usize) -> bool {
+fn is_move(
+    from: &SentenceOrigin,
+    to: &SentenceOrigin,
+    similarity: usize,
+    changed_similarity: usize,
+) -> bool {
     if from.hunk == to.hunk {
         return false;
     }
@@ -96,7 +101,7 @@ impl Sentences {
         let kept = Words::of(other_version.map_or("", |other| &other.text));
         for sentence in sentences {
             let words = Words::of(&sentence.text);
-            self.sources.push(Source {
+            self.sources.push(SentenceOrigin {
                 hunk,
                 wording: sentence.wording,
                 is_edited: other_version.is_some(),

@@ -1,7 +1,7 @@
 //! Reads a text as an outline, and gives each of its units a *place*: the context on which its meaning depends.
 //!
 //! A *unit* is a block, such as a paragraph or list item, or a sentence. It has the same [`Id`] in all versions of the text, and
-//! its [`Wording`] is its text, ignoring whitespace. Its *mark* is its indentation, bullet and *label*, such as `2.` or `(a)`.
+//! its [`Wording`] is its text, ignoring whitespace. Its *prefix* is its indentation, bullet and *label*, such as `2.` or `(a)`.
 //! Its parent is the nearest preceding unit of a lower [`Depth`].
 //!
 //! ```text
@@ -14,7 +14,7 @@
 
 use std::collections::BTreeMap;
 
-use super::marks::{Mark, Symbol};
+use super::prefixes::{LinePrefix, Symbol};
 use super::units::{Depth, Dictionary, Id, Rank, Unit, Wording};
 
 /// The context that gives a unit its meaning.
@@ -23,7 +23,7 @@ pub(super) struct Place<'a> {
     id: Id,
     indent: usize,
     pub(super) parent: Option<Id>,
-    /// For indented prose, the length of its parent's mark, with which it may be aligned.
+    /// For indented prose, the length of its parent's prefix, with which it may be aligned.
     margin: Option<usize>,
     /// The outermost item that contains it.
     outer_item: Option<OuterItem>,
@@ -56,7 +56,7 @@ struct OuterItem {
 struct Parent {
     id: Id,
     depth: Depth,
-    /// The length of its mark (indentation, bullet and label), in bytes.
+    /// The length of its prefix (indentation, bullet and label), in bytes.
     margin: usize,
     /// The outermost item that contains it, or that it is.
     outer_item: Option<OuterItem>,
@@ -90,28 +90,28 @@ pub(super) fn places<'a>(dictionary: &Dictionary, units: &[Unit<'a>]) -> Vec<Pla
 impl<'a> Outline<'a> {
     /// Advances to the next unit, and returns its place.
     fn visit(&mut self, dictionary: &Dictionary, unit: &Unit<'a>) -> Place<'a> {
-        let mark = unit.mark;
+        let prefix = unit.prefix;
         let depth = unit.depth();
         let parent = self.enter(dictionary, unit, depth);
         let parent_id = parent.map(|parent| parent.id);
-        let previous_labels = self.record_label(mark, depth.rank, parent_id);
+        let previous_labels = self.record_label(prefix, depth.rank, parent_id);
         self.record_row(unit);
 
         let mut place = Place {
             id: unit.id,
-            indent: mark.indent,
+            indent: prefix.indent,
             parent: parent_id,
             margin: None,
             outer_item: parent.and_then(|parent| parent.outer_item),
-            label: mark.label,
+            label: prefix.label,
             previous_labels: None,
             lead_in: None,
             header: None,
         };
-        if mark.is_plain() && mark.indent > 0 {
+        if prefix.is_plain() && prefix.indent > 0 {
             place.margin = parent.map(|parent| parent.margin);
         }
-        if !mark.starts_numbering() {
+        if !prefix.starts_numbering() {
             place.previous_labels = previous_labels;
         }
         if unit.is_new() {
@@ -134,30 +134,30 @@ impl<'a> Outline<'a> {
         self.ancestors.push(Parent {
             id: unit.id,
             depth,
-            margin: unit.mark.text.len(),
+            margin: unit.prefix.text.len(),
             outer_item,
             lead_in: lead_in(dictionary, unit),
         });
         parent
     }
 
-    /// Records a unit's label, and returns those before it. `None` if the mark has no label.
+    /// Records a unit's label, and returns those before it. `None` if the prefix has no label.
     fn record_label(
         &mut self,
-        mark: Mark<'a>,
+        prefix: LinePrefix<'a>,
         rank: Rank,
         parent: Option<Id>,
     ) -> Option<PreviousLabels<'a>> {
-        let label = mark.label?;
-        let in_text = self.last_labels.insert((mark.pattern(), LabelScope::WholeText), label);
+        let label = prefix.label?;
+        let in_text = self.last_labels.insert((prefix.pattern(), LabelScope::WholeText), label);
         let siblings = LabelScope::Siblings { rank, parent };
-        let among_siblings = self.last_labels.insert((mark.pattern(), siblings), label);
+        let among_siblings = self.last_labels.insert((prefix.pattern(), siblings), label);
         Some(PreviousLabels { in_text, among_siblings })
     }
 
     /// Tracks the current table. A blank line, or a unit that is no row, ends it.
     fn record_row(&mut self, unit: &Unit<'a>) {
-        if unit.mark.symbol != Some(Symbol::TableRow) {
+        if unit.prefix.symbol != Some(Symbol::TableRow) {
             self.header = None;
         } else if self.header.is_none() || unit.gap.has_blank_line() {
             self.header = Some(unit.wording);

@@ -10,7 +10,7 @@
 use std::iter;
 use std::ops::Range;
 
-use super::marks::Mark;
+use super::prefixes::LinePrefix;
 use super::spans::{Span, is_space};
 
 pub(super) const STOPS: [char; 3] = ['.', '?', '!'];
@@ -80,7 +80,7 @@ pub(super) fn split<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Vec<S
         } else {
             start = fragment.start;
             let gap = &text[previous.end..start];
-            sentences.push(Span { gap, mark: Mark::default(), text: next });
+            sentences.push(Span { gap, prefix: LinePrefix::default(), text: next });
         }
         previous = fragment;
     }

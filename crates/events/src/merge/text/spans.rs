@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use super::marks::Mark;
+use super::prefixes::LinePrefix;
 
 /// Three consecutive slices of a text.
 #[derive(Clone, Copy)]
@@ -11,7 +11,7 @@ pub(super) struct Span<'a> {
     /// The whitespace since the previous span.
     pub(super) gap: &'a str,
     /// The indentation, bullet and label.
-    pub(super) mark: Mark<'a>,
+    pub(super) prefix: LinePrefix<'a>,
     pub(super) text: &'a str,
 }
 

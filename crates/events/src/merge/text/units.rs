@@ -1,14 +1,14 @@
 //! The *units* that a text merge compares: blocks, such as paragraphs and list items, or the sentences of one block.
 //!
 //! A merge has several concurrent versions (the *sides*) and their common ancestor (the *base*). In `  2. Keep receipts.`,
-//! the unit's *mark* is `  2. `, and its *label* is `2.`. Marks and punctuation give each unit a [`Depth`], by which
+//! the unit's *prefix* is `  2. `, and its *label* is `2.`. Prefixes and punctuation give each unit a [`Depth`], by which
 //! units nest like an outline.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::marks::{Mark, Symbol};
+use super::prefixes::{LinePrefix, Symbol};
 use super::similarity::is_word_character;
 use super::spans::{Gap, Span, collapse};
 use super::{blocks, sentences};
@@ -23,9 +23,9 @@ pub(super) enum Scale {
 /// A block or a sentence.
 #[derive(Clone)]
 pub(super) struct Unit<'a> {
-    /// The whitespace before its mark.
+    /// The whitespace before its prefix.
     pub(super) gap: Gap<'a>,
-    pub(super) mark: Mark<'a>,
+    pub(super) prefix: LinePrefix<'a>,
     pub(super) text: Cow<'a, str>,
     pub(super) wording: Wording,
     pub(super) id: Id,
@@ -76,7 +76,7 @@ pub(super) struct Dictionary(RefCell<BTreeMap<String, Wording>>);
 impl Unit<'_> {
     /// Whether two units differ at most in their gaps and wrapping.
     pub(super) fn reads_like(&self, other: &Self) -> bool {
-        self.wording == other.wording && self.mark == other.mark
+        self.wording == other.wording && self.prefix == other.prefix
     }
 
     pub(super) fn is_new(&self) -> bool {
@@ -92,7 +92,7 @@ impl Unit<'_> {
     pub(super) fn depth(&self) -> Depth {
         let is_number = |label: &str| label.starts_with(|first| matches!(first, '§' | '0'..='9'));
         let stands_alone = self.gap.has_blank_line() && self.text.ends_with(is_word_character);
-        let rank = match (self.mark.symbol, self.mark.label) {
+        let rank = match (self.prefix.symbol, self.prefix.label) {
             (Some(Symbol::Heading(level)), _) => {
                 return Depth { indent: 0, rank: Rank::Heading(level) };
             }
@@ -105,7 +105,7 @@ impl Unit<'_> {
             _ if self.text.ends_with(':') => Rank::LeadIn,
             _ => Rank::Title,
         };
-        Depth { indent: self.mark.indent, rank }
+        Depth { indent: self.prefix.indent, rank }
     }
 }
 
@@ -150,9 +150,9 @@ impl Dictionary {
             Scale::Blocks => blocks::split(text, is_known),
             Scale::Sentences => sentences::split(text, is_known),
         };
-        let unit = |Span { gap, mark, text }| {
+        let unit = |Span { gap, prefix, text }| {
             let wording = self.wording(text);
-            Unit { gap: Gap::new(gap), mark, text: text.into(), wording, id: Id::New(wording) }
+            Unit { gap: Gap::new(gap), prefix, text: text.into(), wording, id: Id::New(wording) }
         };
         spans.into_iter().map(unit).collect()
     }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::check::Structure;
 use super::clashes::Clashes;
 use super::hunks::{self, Hunk};
-use super::marks::Mark;
+use super::prefixes::LinePrefix;
 use super::spans::{Gap, collapse};
 use super::units::{Dictionary, Id, Scale, Unit};
 use super::whitespace::{self, Gaps};
@@ -110,7 +110,7 @@ fn respaced(
     old: &Unit<'_>,
     spaced: &str,
 ) -> Option<String> {
-    let is_reworded = edited.wording != old.wording && edited.mark == old.mark;
+    let is_reworded = edited.wording != old.wording && edited.prefix == old.prefix;
     if !is_reworded || spaced == old.text {
         return None;
     }
@@ -152,7 +152,8 @@ struct EditsKey {
 impl<'a> EditMerger<'a> {
     fn new(dictionary: &'a Dictionary, scale: Scale, hunks: &[Hunk<'a>]) -> Self {
         let renumbers = |hunk: &&Hunk<'a>| {
-            !hunk.is_edit() && hunk.old.iter().chain(hunk.new).any(|unit| unit.mark.label.is_some())
+            !hunk.is_edit()
+                && hunk.old.iter().chain(hunk.new).any(|unit| unit.prefix.label.is_some())
         };
         let renumbering = hunks.iter().filter(renumbers).map(|hunk| hunk.side).collect();
         Self { dictionary, scale, renumbering, cache: BTreeMap::new() }
@@ -180,11 +181,11 @@ impl<'a> EditMerger<'a> {
         &self.cache[&key]
     }
 
-    /// Merges edits of one block by sentence. `None` if their marks or their sentences cannot be combined.
+    /// Merges edits of one block by sentence. `None` if their prefixes or their sentences cannot be combined.
     fn merge_block(&self, edits: &[Hunk<'a>]) -> Option<Vec<Unit<'a>>> {
         let old = &edits[0].old[0];
         let blocks = || edits.iter().flat_map(|edit| edit.new);
-        let mark = self.merge_mark(edits)?;
+        let prefix = self.merge_prefix(edits)?;
         let gap = Gap::choose(old.gap, blocks().map(|block| block.gap));
 
         let texts = Vec::from_iter(blocks().map(|block| &*block.text));
@@ -193,26 +194,26 @@ impl<'a> EditMerger<'a> {
 
         let to_block = |text: String| {
             let wording = self.dictionary.wording(&text);
-            Unit { gap, mark, text: text.into(), wording, id: old.id }
+            Unit { gap, prefix, text: text.into(), wording, id: old.id }
         };
         Some(variants.into_iter().map(to_block).collect())
     }
 
     /// The merged block's indentation, bullet and label: the changed ones, if an edit changes them. `None` if a change
     /// may alter a sentence's meaning, if wrapped lines would no longer align, or if two edits change them differently.
-    fn merge_mark(&self, edits: &[Hunk<'a>]) -> Option<Mark<'a>> {
-        let old = edits[0].old[0].mark;
+    fn merge_prefix(&self, edits: &[Hunk<'a>]) -> Option<LinePrefix<'a>> {
+        let old = edits[0].old[0].prefix;
         let blocks = || edits.iter().flat_map(|edit| edit.new);
-        let mut marks = blocks().map(|block| block.mark);
-        let merged = marks.find(|mark| *mark != old).unwrap_or(old);
+        let mut prefixes = blocks().map(|block| block.prefix);
+        let merged = prefixes.find(|prefix| *prefix != old).unwrap_or(old);
 
         for (edit, block) in edits.iter().zip(blocks()) {
             let changes_number =
-                block.mark.label != old.label && !self.renumbering.contains(&edit.side);
+                block.prefix.label != old.label && !self.renumbering.contains(&edit.side);
             let misaligns_wraps =
-                block.mark.text.len() != merged.text.len() && block.text.contains('\n');
-            let has_third_mark = block.mark != old && block.mark != merged;
-            if changes_number || misaligns_wraps || has_third_mark {
+                block.prefix.text.len() != merged.text.len() && block.text.contains('\n');
+            let has_third_prefix = block.prefix != old && block.prefix != merged;
+            if changes_number || misaligns_wraps || has_third_prefix {
                 return None;
             }
         }

@@ -120,7 +120,7 @@ impl<'a> Gaps<'a> {
         let inner = units.windows(2).map(|pair| self.between(&pair[0], &pair[1]).text);
         let mut text = String::new();
         for (gap, unit) in [self.leading].into_iter().chain(inner).zip(units) {
-            text.extend([gap, unit.mark.text, &unit.text]);
+            text.extend([gap, unit.prefix.text, &unit.text]);
             if text.len() > BYTES_MAX {
                 return None;
             }
@@ -180,5 +180,5 @@ impl<'a> Version<'a> {
 }
 
 fn key(unit: &Unit<'_>) -> Key {
-    Key { id: unit.id, is_plain: unit.mark.is_plain() }
+    Key { id: unit.id, is_plain: unit.prefix.is_plain() }
 }

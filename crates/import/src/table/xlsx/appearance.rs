@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::fonts::{Fonts, Run, Runs};
+use super::fonts::{FontSpan, FontSpans, Fonts};
 use super::xml::{self, Node, Tag};
 use crate::archive::Archive;
 use crate::error::Error;
@@ -26,7 +26,7 @@ struct Area {
 }
 
 /// A hyperlink. Its address is the target of its relationship, if it has one, followed by the text.
-struct Link {
+struct Hyperlink {
     area: Area,
     relationship: Option<String>,
     text: String,
@@ -37,14 +37,14 @@ pub(super) struct Appearance {
     /// The formulas without a saved value.
     pub(super) unsaved: BTreeSet<Position>,
     /// The cells whose own strings have runs, which are parts with their own fonts.
-    inline_runs: BTreeMap<Position, Vec<Run>>,
+    inline_runs: BTreeMap<Position, Vec<FontSpan>>,
     /// The cells whose shared strings have runs, with each string's index.
     shared_runs: BTreeMap<Position, usize>,
     hidden_rows: BTreeSet<usize>,
     /// The first and last column number of each range.
     hidden_columns: BTreeSet<(usize, usize)>,
     merged: Vec<Area>,
-    links: Vec<Link>,
+    links: Vec<Hyperlink>,
     /// The targets of the sheet's relationships, by ID.
     targets: BTreeMap<String, String>,
 }
@@ -58,7 +58,7 @@ struct Parser<'a> {
     cell: Position,
     /// Its type: `s` for a shared string, and `str` for a formula's text.
     kind: Option<String>,
-    runs: Runs,
+    runs: FontSpans,
     /// The position of the next cell, if that does not state one.
     next: Position,
 }
@@ -77,21 +77,21 @@ impl Appearance {
             needs_calculation,
             cell: (0, 0),
             kind: None,
-            runs: Runs::default(),
+            runs: FontSpans::default(),
             next: (0, 0),
         };
         let exists = xml::walk(archive, path, |node| parser.visit(node))?;
         if exists { Ok(parser.found) } else { Err(Error::damaged(format!("{path} is missing"))) }
     }
 
-    pub(super) fn runs<'a>(&'a self, cell: Position, fonts: &'a Fonts) -> Option<&'a [Run]> {
+    pub(super) fn runs<'a>(&'a self, cell: Position, fonts: &'a Fonts) -> Option<&'a [FontSpan]> {
         let inline = self.inline_runs.get(&cell).map(Vec::as_slice);
         inline.or_else(|| fonts.shared(*self.shared_runs.get(&cell)?))
     }
 
     /// Gives each filled cell the address of the link that covers it.
     pub(super) fn add_links(&self, sheet: &mut Sheet, used: &mut Budget) -> Result<(), Error> {
-        for Link { area, relationship, text } in &self.links {
+        for Hyperlink { area, relationship, text } in &self.links {
             let target = relationship
                 .as_ref()
                 .and_then(|id| self.targets.get(id))
@@ -188,7 +188,7 @@ impl Parser<'_> {
                 if let Some((area, id)) = Area::of(&tag).zip(tag.get("id")) {
                     let text =
                         tag.get("location").map(|name| format!("#{name}")).unwrap_or_default();
-                    self.found.links.push(Link { area, relationship: Some(id), text });
+                    self.found.links.push(Hyperlink { area, relationship: Some(id), text });
                 }
             }
             other => self.runs.visit(&other),
@@ -200,7 +200,7 @@ impl Parser<'_> {
         self.found.unsaved.insert(self.cell);
         if let Some(address) = link_in(formula) {
             let area = Area::between(self.cell, self.cell);
-            self.found.links.push(Link { area, relationship: None, text: address.into() });
+            self.found.links.push(Hyperlink { area, relationship: None, text: address.into() });
         }
     }
 

@@ -22,12 +22,12 @@ pub(super) struct Fonts {
     /// Whether each cell style is struck through.
     styles: Vec<bool>,
     /// The shared strings that have runs, by index.
-    shared: BTreeMap<usize, Vec<Run>>,
+    shared: BTreeMap<usize, Vec<FontSpan>>,
 }
 
 /// A part of a string that has one font.
 #[derive(Default)]
-pub(super) struct Run {
+pub(super) struct FontSpan {
     text: String,
     /// `None` if it has the cell's font.
     is_struck: Option<bool>,
@@ -36,9 +36,9 @@ pub(super) struct Run {
 
 /// Collects the runs of one string from its elements.
 #[derive(Default)]
-pub(super) struct Runs {
-    done: Vec<Run>,
-    open: Option<Run>,
+pub(super) struct FontSpans {
+    done: Vec<FontSpan>,
+    open: Option<FontSpan>,
 }
 
 impl Fonts {
@@ -64,7 +64,7 @@ impl Fonts {
         })?;
 
         let mut shared = BTreeMap::new();
-        let mut runs = Runs::default();
+        let mut runs = FontSpans::default();
         let mut index = 0;
         xml::walk(archive, "xl/sharedStrings.xml", |node| match node {
             Node::Close("si", _) => {
@@ -76,14 +76,14 @@ impl Fonts {
         Ok(Self { styles, shared })
     }
 
-    pub(super) fn shared(&self, index: usize) -> Option<&[Run]> {
+    pub(super) fn shared(&self, index: usize) -> Option<&[FontSpan]> {
         self.shared.get(&index).map(Vec::as_slice)
     }
 
     /// The live text of a cell that is not empty, and the kind of text that it lost. `None` if its font changes nothing.
     pub(super) fn apply(
         &self,
-        runs: Option<&[Run]>,
+        runs: Option<&[FontSpan]>,
         style: usize,
     ) -> Option<(String, Option<Markup>)> {
         let is_struck = self.styles.get(style) == Some(&true);
@@ -123,7 +123,7 @@ impl Fonts {
     }
 }
 
-impl Run {
+impl FontSpan {
     fn may_be_footnote_mark(&self) -> bool {
         let mark = self.text.trim();
         self.is_raised
@@ -138,10 +138,10 @@ fn is_power(before: &str, raised: &str) -> bool {
     ["2", "3"].contains(&raised) && UNITS.contains(&unit)
 }
 
-impl Runs {
+impl FontSpans {
     pub(super) fn visit(&mut self, node: &Node<'_>) {
         match (node, &mut self.open) {
-            (Node::Open("r", _), open) => *open = Some(Run::default()),
+            (Node::Open("r", _), open) => *open = Some(FontSpan::default()),
             (Node::Open("rPr", _), Some(run)) => run.is_struck = Some(false),
             (Node::Open("strike", tag), Some(run)) => run.is_struck = Some(is_on(tag)),
             (Node::Open("vertAlign", tag), Some(run)) => {
@@ -154,7 +154,7 @@ impl Runs {
     }
 
     /// Ends the string. `None` if it has no runs.
-    pub(super) fn take(&mut self) -> Option<Vec<Run>> {
+    pub(super) fn take(&mut self) -> Option<Vec<FontSpan>> {
         (!self.done.is_empty()).then(|| std::mem::take(&mut self.done))
     }
 }

@@ -62,10 +62,10 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
         return Ok(pretty(&facts));
     }
 
-    let marks = Marks::fetch(client)?;
+    let facts = NoteFacts::fetch(client)?;
     let width =
         terminal_size::terminal_size().map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0));
-    let mut out = days(items.iter().map(|item| &item.fields), first_day, &marks, width);
+    let mut out = days(items.iter().map(|item| &item.fields), first_day, &facts, width);
     if out.is_empty() {
         let _ = writeln!(out, "no events from {from} to {to}");
     }
@@ -77,12 +77,12 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
 }
 
 /// The facts for notes that are not in the events themselves, by UID.
-struct Marks {
+struct NoteFacts {
     conflicts: BTreeSet<String>,
     stages: BTreeMap<String, StageView>,
 }
 
-impl Marks {
+impl NoteFacts {
     fn fetch(client: &Client) -> anyhow::Result<Self> {
         #[derive(Deserialize)]
         struct Policies {
@@ -103,7 +103,7 @@ impl Marks {
 fn days<'a>(
     occurrences: impl Iterator<Item = &'a Occurrence>,
     first_day: Date,
-    marks: &Marks,
+    facts: &NoteFacts,
     width: usize,
 ) -> String {
     let mut by_day: BTreeMap<Date, Vec<&Occurrence>> = BTreeMap::new();
@@ -118,7 +118,7 @@ fn days<'a>(
         of_day.sort_by_key(|occurrence| !EventFields::of(&occurrence.event).is_all_day);
         let _ = writeln!(out, "{BOLD}{}{BOLD:#}", day.strftime("%A, %B %-d, %Y"));
         for occurrence in of_day {
-            out.push_str(&line(occurrence, day, marks, width));
+            out.push_str(&line(occurrence, day, facts, width));
         }
         out.push('\n');
     }
@@ -126,9 +126,9 @@ fn days<'a>(
 }
 
 /// The times, the title, the place if it fits, and the notes. A long title is shortened to `width`.
-fn line(occurrence: &Occurrence, day: Date, marks: &Marks, width: usize) -> String {
+fn line(occurrence: &Occurrence, day: Date, facts: &NoteFacts, width: usize) -> String {
     let event = EventFields::of(&occurrence.event);
-    let notes = notes(occurrence, &event, marks);
+    let notes = notes(occurrence, &event, facts);
     let notes_width: usize = notes.iter().map(|(note, _)| note.chars().count() + 2).sum();
 
     let beside_notes = width.saturating_sub(TITLE_COLUMN + notes_width);
@@ -154,8 +154,12 @@ fn line(occurrence: &Occurrence, day: Date, marks: &Marks, width: usize) -> Stri
     out
 }
 
-fn notes(occurrence: &Occurrence, event: &EventFields<'_>, marks: &Marks) -> Vec<(String, Style)> {
-    let stage = marks.stages.get(&occurrence.uid);
+fn notes(
+    occurrence: &Occurrence,
+    event: &EventFields<'_>,
+    facts: &NoteFacts,
+) -> Vec<(String, Style)> {
+    let stage = facts.stages.get(&occurrence.uid);
     let mut notes = Vec::new();
     match event.status {
         // The status only reflects the stage: a revoked policy is a canceled event.
@@ -172,7 +176,7 @@ fn notes(occurrence: &Occurrence, event: &EventFields<'_>, marks: &Marks) -> Vec
         let is_settled = view.stage.is_adopted() && !view.pending && !view.disputed;
         notes.push((view.to_string(), if is_settled { GREEN } else { YELLOW }));
     }
-    if marks.conflicts.contains(&occurrence.uid) {
+    if facts.conflicts.contains(&occurrence.uid) {
         notes.push(("conflict".into(), RED));
     }
     notes.extend(occurrence.collisions.iter().map(|found| (collision_note(found), YELLOW)));

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{office_zone, room_zone};
-use crate::args::{BookArgs, BookingCall, BookingsArgs, Local, Period, Zone};
+use crate::args::{BookArgs, BookingCall, BookingsArgs, EventTimes, Local, Zone};
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{
     BOLD, Cell, DIM, GREEN, RED, YELLOW, cell, clean, pretty, styled, table, warnings, word,
@@ -78,7 +78,7 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
     match (args.event, args.start) {
         (Some(uid), _) => body["uid"] = json!(uid),
         (None, Some(start)) => {
-            let period = Period::new(&start, args.end.as_ref(), zone.clone())?;
+            let period = EventTimes::new(&start, args.end.as_ref(), zone.clone())?;
             let duration = period.duration.unwrap_or_else(|| args.duration.iso());
             body["event"] = json!({ "@type": "Event", "title": args.title, "start": period.start,
                 "timeZone": period.zone.as_str(), "duration": duration });

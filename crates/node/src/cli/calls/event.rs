@@ -22,9 +22,9 @@ use jiff::civil::DateTime;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use self::unadopted::Mark;
+use self::unadopted::Caveat;
 use super::office_zone;
-use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
+use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, EventTimes, Local, Zone};
 use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
     Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, warning, written,
@@ -73,12 +73,12 @@ pub(crate) fn call(
             written(&response, json)
         }
         EventCall::Show { uid, as_of } => {
-            let needs_mark = as_of.is_none() && !json;
+            let needs_caveat = as_of.is_none() && !json;
             let query = as_of.map(|point| format!("?as_of={}", path_segment(point.as_str())));
             let path = path(&uid) + &query.unwrap_or_default();
             let (event, etag) = client()?.ask("GET", &path, None, None)?;
-            let mark = if needs_mark { unadopted::of_event(&client()?, &uid)? } else { None };
-            Ok(shown(&uid, &event, &etag, mark.as_ref(), json))
+            let caveat = if needs_caveat { unadopted::of_event(&client()?, &uid)? } else { None };
+            Ok(shown(&uid, &event, &etag, caveat.as_ref(), json))
         }
         EventCall::List { from, to } => list::list(&client()?, from, to, json),
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
@@ -159,8 +159,8 @@ fn cancel(
         return Ok(shown(uid, &canceled.body, &canceled.etag, None, true));
     }
 
-    let mark = unadopted::of_event(client, uid)?;
-    let mut text = shown(uid, &canceled.body, &canceled.etag, mark.as_ref(), false);
+    let caveat = unadopted::of_event(client, uid)?;
+    let mut text = shown(uid, &canceled.body, &canceled.etag, caveat.as_ref(), false);
     text.extend(canceled.effects.map(|effects| format!("Effects: {effects}\n")));
     Ok(text)
 }
@@ -175,13 +175,13 @@ fn all<T: DeserializeOwned>(
     client.all(&format!("/v1/events?limit={PAGE}{range}"), "events")
 }
 
-/// An event's card. `mark` says why the event, as a policy, does not apply.
-fn shown(uid: &str, event: &Value, etag: &str, mark: Option<&Mark>, json: bool) -> String {
+/// An event's card. `caveat` says why the event, as a policy, does not apply.
+fn shown(uid: &str, event: &Value, etag: &str, caveat: Option<&Caveat>, json: bool) -> String {
     if json {
         return pretty(&json!({ "uid": uid, "etag": etag, "event": event }));
     }
     let fields = EventFields::of(event);
-    let mut facts = vec![("when", cell(when(event))), ("status", status(fields.status, mark))];
+    let mut facts = vec![("when", cell(when(event))), ("status", status(fields.status, caveat))];
     if let Some(calendar) = fields.calendar {
         facts.push(("calendar", cell(calendar)));
     }
@@ -230,8 +230,8 @@ fn start_text(start: Option<&str>, is_all_day: bool) -> String {
     }
 }
 
-fn status(status: Option<&str>, mark: Option<&Mark>) -> Cell {
-    if let Some(Mark { words, .. }) = mark {
+fn status(status: Option<&str>, caveat: Option<&Caveat>) -> Cell {
+    if let Some(Caveat { words, .. }) = caveat {
         return match status {
             Some("cancelled") => styled(format!("cancelled ({words})"), YELLOW),
             _ => styled(words, YELLOW),
@@ -252,7 +252,7 @@ fn new_event(args: AddArgs) -> anyhow::Result<Value> {
     let mut duration = args.duration.map(|duration| duration.iso());
     let mut zone = args.time_zone;
     if let Some(start) = args.start {
-        let period = Period::new(&start, args.end.as_ref(), Zone::or_here(zone.as_ref()))?;
+        let period = EventTimes::new(&start, args.end.as_ref(), Zone::or_here(zone.as_ref()))?;
         event["start"] = json!(period.start);
         duration = period.duration.or(duration);
         if start.is_day() && args.end.as_ref().is_none_or(Local::is_day) {

@@ -21,7 +21,7 @@ use fasti_runtime::folder::{
 };
 use fasti_store::{Contents, Store, check, read_attachments};
 
-use self::plan::Plan;
+use self::plan::BackupContents;
 use crate::args::RestoreArgs;
 use crate::cli::calls::backup::{cells, facts};
 use crate::cli::client::Client;
@@ -93,7 +93,7 @@ fn describe(
     dir: &Path,
     args: &RestoreArgs,
     contents: &Contents,
-    plan: &Plan,
+    plan: &BackupContents,
     json: bool,
 ) -> String {
     if json {
@@ -161,7 +161,11 @@ fn warn_of_other_owner(dir: &Path) {
 }
 
 /// Lists the access that a restored store brings back, and warns of missing documents.
-fn plan_and_warn(backup: &Contents, store: &Arc<Store>, key: &[u8; 32]) -> anyhow::Result<Plan> {
+fn plan_and_warn(
+    backup: &Contents,
+    store: &Arc<Store>,
+    key: &[u8; 32],
+) -> anyhow::Result<BackupContents> {
     if let Some(problem) = document_problem(backup, store)? {
         anstream::eprintln!("warning: {problem}");
     }
@@ -173,7 +177,7 @@ fn plan_and_warn(backup: &Contents, store: &Arc<Store>, key: &[u8; 32]) -> anyho
             Vec::new()
         }
     };
-    Plan::of(store, offices)
+    BackupContents::of(store, offices)
 }
 
 fn document_problem(backup: &Contents, store: &Store) -> anyhow::Result<Option<String>> {
@@ -246,7 +250,12 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
 }
 
 /// Creates the node in the directory, completely or not at all.
-fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<Plan> {
+fn make(
+    dir: &Path,
+    backup: &File,
+    checked: &Contents,
+    key: &[u8; 32],
+) -> anyhow::Result<BackupContents> {
     let is_new = !dir.exists();
     folder::make(dir).context("cannot create the directory")?;
     let made = fill(dir, backup, checked, key);
@@ -258,7 +267,12 @@ fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow
 }
 
 /// Restores the backup into an existing directory. `checked` is the result of its verification, which every further reading must match.
-fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<Plan> {
+fn fill(
+    dir: &Path,
+    mut backup: &File,
+    checked: &Contents,
+    key: &[u8; 32],
+) -> anyhow::Result<BackupContents> {
     folder::keep_private(dir)?;
     let unfinished = dir.join(RESTORING);
     if unfinished.exists() {

@@ -16,7 +16,7 @@ const VALUE_CHARS_MAX: usize = 200;
 
 /// One duty in a notice.
 #[derive(Clone, PartialEq)]
-pub(super) struct Item {
+pub(super) struct NoticeDuty {
     /// Each key is mailed once. A sign-off has a new key for each reminder.
     pub(super) key: String,
     pub(super) kind: DutyKind,
@@ -25,7 +25,7 @@ pub(super) struct Item {
     pub(super) link: String,
 }
 
-impl Item {
+impl NoticeDuty {
     pub(super) fn of(duty: Duty, zone: &Zone) -> Self {
         let action = match duty.kind {
             DutyKind::SignOff if duty.days_left < Some(0) => "Sign-off overdue",
@@ -57,7 +57,7 @@ impl Item {
 }
 
 /// The subject and body of a notice. `web_url` is the node's address, if it serves the web UI.
-pub(super) fn message(items: &[&Item], web_url: Option<&str>) -> (String, String) {
+pub(super) fn message(items: &[&NoticeDuty], web_url: Option<&str>) -> (String, String) {
     let subject = match items {
         [only] => only.subject.clone(),
         _ => format!("{} items need your attention", items.len()),

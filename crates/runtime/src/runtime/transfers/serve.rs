@@ -19,13 +19,13 @@ use crate::logging;
 const QUEUE_MAX: usize = 2 * REQUESTS_MAX as usize;
 
 pub(super) struct Server {
-    source: Source,
+    source: ServedFiles,
     runtime: Handle,
     queues: BTreeMap<Key, mpsc::Sender<Range>>,
 }
 
 #[derive(Clone)]
-struct Source {
+struct ServedFiles {
     inventory: Arc<DocumentInventory>,
     storage: Arc<dyn Storage>,
     net: net::Handle,
@@ -38,7 +38,7 @@ impl Server {
         net: net::Handle,
     ) -> Self {
         Self {
-            source: Source { inventory, storage, net },
+            source: ServedFiles { inventory, storage, net },
             runtime: Handle::current(),
             queues: BTreeMap::new(),
         }
@@ -54,7 +54,7 @@ impl Server {
     }
 }
 
-impl Source {
+impl ServedFiles {
     async fn serve(self, peer: Key, mut requests: mpsc::Receiver<Range>) {
         while let Some(range) = requests.recv().await {
             let source = self.clone();

@@ -37,13 +37,13 @@ impl List<'_> {
         };
 
         let cached = stamp.and_then(|stamp| self.cached(uid, stamp));
-        let Item { listed, is_proposed } = cached.or_else(|| self.fresh(uid, stamp))?;
+        let CachedPolicy { listed, is_proposed } = cached.or_else(|| self.fresh(uid, stamp))?;
 
         // The statements alone do not show that a proposed change was discarded.
         (is_proposed || !self.range.proposed).then_some(listed)
     }
 
-    fn cached(&self, uid: &str, stamp: Stamp) -> Option<Item> {
+    fn cached(&self, uid: &str, stamp: Stamp) -> Option<CachedPolicy> {
         let CachedText { basis, text } = self.cache.get(uid)?;
         let Facts::Item { is_proposed, openings } = &basis.facts else { return None };
         if basis.stamp != stamp || !views::policies::suffice(self.scope, openings, self.actor) {
@@ -51,10 +51,10 @@ impl List<'_> {
         }
 
         let may = views::policies::actions(self.scope, uid, openings, self.actor);
-        Some(Item { listed: ListedPolicy { text, may }, is_proposed: *is_proposed })
+        Some(CachedPolicy { listed: ListedPolicy { text, may }, is_proposed: *is_proposed })
     }
 
-    fn fresh(&self, uid: &str, stamp: Option<Stamp>) -> Option<Item> {
+    fn fresh(&self, uid: &str, stamp: Option<Stamp>) -> Option<CachedPolicy> {
         let Scope { log, calendars, .. } = self.scope;
         let copy = calendars.event(log, uid)?;
         let record = views::policies::visible(log, calendars, self.actor, copy)?;
@@ -68,11 +68,11 @@ impl List<'_> {
             let basis = Basis { stamp, facts: Facts::Item { is_proposed, openings } };
             text = keep(self.scope, self.cache, uid, basis, text);
         }
-        Some(Item { listed: ListedPolicy { text, may }, is_proposed })
+        Some(CachedPolicy { listed: ListedPolicy { text, may }, is_proposed })
     }
 }
 
-struct Item {
+struct CachedPolicy {
     listed: ListedPolicy,
     is_proposed: bool,
 }

@@ -24,7 +24,7 @@ use fasti_replication::statement::{FOUR_EYES, is_replayed};
 use super::{PROOF_BYTES_MAX, ProofError, Sealed, Verified};
 use crate::model::evidence::{Question, digest};
 use crate::model::report_rules::ReportRules;
-use crate::query::report::{Bundle, legacy, report_of_all};
+use crate::query::report::{BundleInputs, legacy, report_of_all};
 use crate::state::rules::record::recent::RecentRecords;
 use crate::state::{CalendarState, derive};
 
@@ -232,7 +232,7 @@ impl Gathering {
             calendars.acknowledgments_mut().push(&notice);
             latest.reload(notice);
         }
-        let bundle = Bundle { rules, acknowledgments: &latest };
+        let bundle = BundleInputs { rules, acknowledgments: &latest };
         let dated =
             report_of_all(&log, &calendars, bundle, &question).map_err(ProofError::NoReport)?;
         // A failed read looks like missing data until the write buffers are taken.

@@ -1,6 +1,6 @@
 //! The parts of a card that relate a policy's conflicts to its approval.
 //!
-//! A *card* shows a conflict's choices to a user. The conflict's [`Subject`] is the part of the policy that it is about, and its
+//! A *card* shows a conflict's choices to a user. The conflict's [`ConflictTopic`] is the part of the policy that it is about, and its
 //! *sides* are the edits that clash. The first side is shown until the conflict is resolved.
 //!
 //! Under the four-eyes rule, the authors of a change cannot approve it. A card therefore says whether a choice would make the user
@@ -21,7 +21,7 @@ use crate::query::views::conflicts::id;
 use crate::query::views::terms;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::overruled::continued;
-use crate::state::rules::conflicts::subject::Subject;
+use crate::state::rules::conflicts::subject::ConflictTopic;
 use crate::state::rules::conflicts::{self, Conflict, choosing, labels, nested};
 use crate::state::rules::permissions::is_approving_user;
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -37,7 +37,7 @@ pub(super) fn conflict(cx: Context<'_>, conflict: &Conflict, card: &mut Conflict
         return;
     };
     let record = PolicyRecord::now(cx.log, cx.calendars, uid);
-    let subject = Subject::of(scope, conflict);
+    let subject = ConflictTopic::of(scope, conflict);
 
     // Choosing a side is normally an edit, and so makes an author. See `choosing::is_free` for the exception.
     let is_free =
@@ -92,7 +92,7 @@ pub(super) fn pending_change(cx: Context<'_>, uid: &str, card: &mut ConflictCard
 
     let mut subjects = Vec::new();
     for conflict in conflicts::of_event(log, calendars, uid).take(CONFLICTS_MAX) {
-        let Some(subject) = Subject::of(scope, &conflict) else { continue };
+        let Some(subject) = ConflictTopic::of(scope, &conflict) else { continue };
         card.conflicts
             .push(CardConflict { id: id(log, calendars, &conflict), label: labels::of(&conflict) });
         subjects.push(subject);
@@ -116,7 +116,7 @@ pub(super) fn pending_change(cx: Context<'_>, uid: &str, card: &mut ConflictCard
 }
 
 /// Whether the working copy hides an edit's value, because the edit is a losing side or is concurrent with the shown one.
-fn is_hidden(log: &Replica, subject: &Subject, edit: Index) -> bool {
+fn is_hidden(log: &Replica, subject: &ConflictTopic, edit: Index) -> bool {
     let Some(&shown) = subject.sides.first() else { return false };
     let is_other_side = edit != shown && subject.sides.contains(&edit);
     is_other_side || log.is_concurrent(edit, &[shown])

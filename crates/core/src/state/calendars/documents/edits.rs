@@ -32,7 +32,7 @@ use fasti_replication::statement::annotation::Cause;
 use super::ancestry::Ancestry;
 use super::edit_set::EditSet;
 use super::ranking::Rules;
-use super::reconcile::{Merged, Source, Variants};
+use super::reconcile::{AcceptedEdits, Merged, Variants};
 
 /// The limit on the concurrent writes to one field that are compared.
 const WRITES_MAX: usize = 16;
@@ -68,7 +68,7 @@ pub(crate) struct Edits<'a> {
 
 /// The result of applying a set of edits, before any rule chooses among concurrent values.
 #[derive(Default)]
-struct Replay {
+struct AppliedEdits {
     /// Each field's live values, with their edits.
     live: BTreeMap<String, Vec<(Index, Written)>>,
     last_edit: Option<Index>,
@@ -274,7 +274,7 @@ impl<'a> Edits<'a> {
     /// For a state that is read once, this is quicker than building a document.
     pub(super) fn merge(&self) -> Option<Merged> {
         let rules = self.rules;
-        let Replay { live, last_edit, has_concurrent_edits, clears_term, has_undecided } =
+        let AppliedEdits { live, last_edit, has_concurrent_edits, clears_term, has_undecided } =
             self.replay();
         let values = |path: &str| {
             let values = live.get(path).into_iter().flatten();
@@ -293,7 +293,7 @@ impl<'a> Edits<'a> {
             }
         }
         // `reconcile` combines concurrent values where it can, such as edits of two paragraphs. Those are then not contested.
-        let source = Source { rules, edits: &|| self.set.clone(), values: &values };
+        let source = AcceptedEdits { rules, edits: &|| self.set.clone(), values: &values };
         source.reconcile(&mut merged, &mut Variants::new());
 
         // List the fields that await a decision.
@@ -309,9 +309,9 @@ impl<'a> Edits<'a> {
     }
 
     /// Applies the edits, ancestors first.
-    fn replay(&self) -> Replay {
+    fn replay(&self) -> AppliedEdits {
         let graph = self.rules.graph;
-        let mut replay = Replay::default();
+        let mut replay = AppliedEdits::default();
         for at in self.set.live_or_empty() {
             let Some(edit) = self.set.read(at) else { continue };
             let node = graph.node(at);

@@ -62,7 +62,7 @@ pub(crate) struct RemovedGuest {
 }
 
 /// The accepted edits of one event, or some of them.
-pub(super) struct Source<'a, 'set> {
+pub(super) struct AcceptedEdits<'a, 'set> {
     pub(super) rules: Rules<'a>,
     /// Called only by the rules that need the history.
     pub(super) edits: &'a dyn Fn() -> EditSet<'set>,
@@ -70,7 +70,7 @@ pub(super) struct Source<'a, 'set> {
     pub(super) values: &'a dyn Fn(&str) -> Vec<Written>,
 }
 
-impl Source<'_, '_> {
+impl AcceptedEdits<'_, '_> {
     /// Applies all rules. `cache` has results that are valid until their field is edited.
     pub(super) fn reconcile(&self, merged: &mut Merged, cache: &mut Variants) {
         if self.rules.activations.is_empty() {

@@ -37,7 +37,7 @@ use fasti_replication::log::graph::Index;
 
 use super::edits::{Edits, Write, Writes};
 use super::reconcile::Merged;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 
 /// In place of a recurrence ID: the event as a whole.
 pub(super) const SERIES: &str = "";
@@ -105,18 +105,18 @@ impl<'a> ScheduleWrites<'a> {
         self.merged.flat()
     }
 
-    /// The [`Mark::Time`] and [`Mark::Dropped`] marks that these writes cause.
-    pub(crate) fn marks(&self) -> Vec<Mark> {
-        let mut marks = Vec::new();
+    /// The [`ConflictHint::Time`] and [`ConflictHint::Dropped`] hints that these writes cause.
+    pub(crate) fn hints(&self) -> Vec<ConflictHint> {
+        let mut hints = Vec::new();
         for id in self.recurrence_ids().into_iter().chain([SERIES]) {
             if !self.clash(id).writers.is_empty() {
-                marks.push(Mark::Time(id.to_owned()));
+                hints.push(ConflictHint::Time(id.to_owned()));
             }
             if id != SERIES && self.dropped(id).is_some() {
-                marks.push(Mark::Dropped(id.to_owned()));
+                hints.push(ConflictHint::Dropped(id.to_owned()));
             }
         }
-        marks
+        hints
     }
 
     /// The conflict about an occurrence's time, or the event's for an empty ID. It may have no writers.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use fasti_base::disk::{Disk, DiskError, Table, decoded};
 use fasti_base::person::Tag;
 
-use super::{MARKS, RowKind, SourceRow, key};
+use super::{MATCH_FIELDS, RowKind, SourceRow, key};
 use crate::model::{ImportSample, ImportSource, ImportSourcePage};
 
 const PAGE_ROWS: usize = 5000;
@@ -79,7 +79,7 @@ fn sample_rows(
 
 /// Eight hex digits each of the hashes of a row's key, title and start, such as `9f86d081 2c26b46b -`. A dash is an empty cell.
 fn describe(name: &str, row: &SourceRow) -> String {
-    let [title, start] = MARKS.map(|field| {
+    let [title, start] = MATCH_FIELDS.map(|field| {
         let cell = row.baseline.get(&Tag::of(field)).filter(|cell| **cell != Tag::of(""));
         cell.map_or_else(|| "-".into(), |cell| hex::encode(&cell.0[..4]))
     });

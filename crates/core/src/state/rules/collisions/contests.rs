@@ -10,7 +10,7 @@ use jiff::civil::Date;
 
 use super::occupancy::{self, Occupant};
 use super::rooms::{Need, NeededTime};
-use super::{Subject, related_meetings, unclaimed};
+use super::{CheckedEvent, related_meetings, unclaimed};
 use crate::model::Candidate;
 use crate::state::CalendarState;
 use crate::state::calendars::located::Basis;
@@ -34,7 +34,7 @@ pub(crate) fn taken_days(
 ) -> BTreeSet<Date> {
     let Some(uses) = unclaimed::of_event(log, calendars, uid) else { return BTreeSet::new() };
     let related = related_meetings(log, calendars, uid, event);
-    let subject = Subject { uid, event, offices: &[], related: &related };
+    let subject = CheckedEvent { uid, event, offices: &[], related: &related };
 
     let mut taken = Vec::new();
     let mut newest_rival = 0;
@@ -60,7 +60,7 @@ pub(super) fn of_need(
     need: &Need<'_>,
     log: &Replica,
     calendars: &CalendarState,
-    subject: &Subject<'_>,
+    subject: &CheckedEvent<'_>,
     occurrences: &[Candidate],
     now: i64,
 ) -> Vec<Contest> {

@@ -16,7 +16,7 @@ use fasti_replication::replica::Replica;
 use crate::model::{Candidate, MeetingTime, OfficeSchedule, OfficeSchedules};
 use crate::state::CalendarState;
 use crate::state::calendars::required::MeetingSeries;
-use crate::state::present::Audience;
+use crate::state::present::Outlet;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 
@@ -91,7 +91,7 @@ pub(super) fn has_meeting(terms: &Object) -> bool {
 /// The series that take place, in the version that calendars show.
 pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<AttendedSeries> {
     let timeline = record.shown_timeline();
-    let Some(content) = record.version(Audience::Agenda) else { return Vec::new() };
+    let Some(content) = record.version(Outlet::Agenda) else { return Vec::new() };
     if !has_meeting(content) && !record.lifecycle.shows_proposal() {
         return Vec::new();
     }

@@ -15,7 +15,7 @@ use fasti_policy::parts;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
-use super::Subject;
+use super::CheckedEvent;
 use super::room_names::{folded, is_room, location_names, named};
 use crate::model::{BookingState, Candidate};
 use crate::state::CalendarState;
@@ -54,7 +54,7 @@ pub(super) struct NeededTime {
 }
 
 /// The rooms that an event books or names.
-pub(super) fn needs<'a>(calendars: &'a CalendarState, subject: &Subject<'_>) -> Vec<Need<'a>> {
+pub(super) fn needs<'a>(calendars: &'a CalendarState, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
     let bookings = calendars.bookings();
     if bookings.registers().next().is_none() {
         return Vec::new();
@@ -122,9 +122,9 @@ impl Need<'_> {
         &self,
         log: &Replica,
         calendars: &CalendarState,
-        subject: &Subject<'_>,
+        subject: &CheckedEvent<'_>,
     ) -> Rank {
-        let Subject { uid, event, .. } = *subject;
+        let CheckedEvent { uid, event, .. } = *subject;
         let room = self.room;
         let first_booked_at = self.claims(uid).map(|claim| room.book(claim.book).time).min();
         let furthest = self.claims(uid).max_by_key(|claim| room.span(*claim));
@@ -177,8 +177,8 @@ impl Need<'_> {
 }
 
 /// The rooms that an event books, or is about to.
-fn booked<'a>(calendars: &'a CalendarState, subject: &Subject<'_>) -> Vec<Need<'a>> {
-    let Subject { uid, event, .. } = *subject;
+fn booked<'a>(calendars: &'a CalendarState, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
+    let CheckedEvent { uid, event, .. } = *subject;
     let bookings = calendars.bookings();
     let is_meeting = parts::is_meeting(uid);
     let invited = Invited::of(calendars, uid, event).ids();
@@ -212,7 +212,7 @@ fn booked<'a>(calendars: &'a CalendarState, subject: &Subject<'_>) -> Vec<Need<'
 }
 
 /// The room that a policy's meeting names, and those that its offices chose.
-fn rooms_of_meeting(calendars: &CalendarState, meeting: &Subject<'_>) -> Vec<ResourceId> {
+fn rooms_of_meeting(calendars: &CalendarState, meeting: &CheckedEvent<'_>) -> Vec<ResourceId> {
     let base = base_uid(meeting.uid);
     let mut ids = Vec::from_iter(parts::room(meeting.event.object()));
     for office in meeting.offices {

@@ -16,7 +16,7 @@ use jiff::Timestamp;
 
 use super::room_names::{folded, is_room};
 use super::rooms::{self, edited_at};
-use super::{ROOM_HORIZON, Subject, occurrences, offices_of};
+use super::{CheckedEvent, ROOM_HORIZON, occurrences, offices_of};
 use crate::state::CalendarState;
 use crate::state::calendars::located::{RoomUse, UsedTime};
 use crate::state::rules::bookings::{self, timestamp};
@@ -48,7 +48,7 @@ pub(crate) fn compute(
     }
 
     let offices = offices_of(log, calendars, uid);
-    let subject = Subject { uid, event, offices: &offices, related: &BTreeSet::new() };
+    let subject = CheckedEvent { uid, event, offices: &offices, related: &BTreeSet::new() };
     let mut uses = Vec::new();
     for mut need in rooms::needs(calendars, &subject) {
         need.ignore_unbooked_invitation(uid);

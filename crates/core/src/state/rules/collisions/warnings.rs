@@ -17,8 +17,8 @@ use jiff::Timestamp;
 use super::contests::{self, Contest};
 use super::rooms::Need;
 use super::{
-    Occurrences, ROOM_HORIZON, Subject, can_collide, meetings, occupancy, occurrences, office_of,
-    rooms,
+    CheckedEvent, Occurrences, ROOM_HORIZON, can_collide, meetings, occupancy, occurrences,
+    office_of, rooms,
 };
 use crate::model::CollisionKind;
 use crate::state::CalendarState;
@@ -247,7 +247,7 @@ fn of_version(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Found {
 
     for series in meeting_series {
         let meetings::AttendedSeries { uid, event, offices } = &series;
-        collect(finder, &Subject { uid, event, offices, related: &related }, &mut found);
+        collect(finder, &CheckedEvent { uid, event, offices, related: &related }, &mut found);
     }
     found
 }
@@ -257,14 +257,14 @@ fn of_event(finder: Finder<'_>, uid: &str, event: &Event) -> Found {
     let mut found = Found::new();
     collect(
         finder,
-        &Subject { uid, event, offices: &offices, related: &BTreeSet::new() },
+        &CheckedEvent { uid, event, offices: &offices, related: &BTreeSet::new() },
         &mut found,
     );
     found
 }
 
 /// Adds the collisions of an event's upcoming occurrences.
-fn collect(finder: Finder<'_>, subject: &Subject<'_>, found: &mut Found) {
+fn collect(finder: Finder<'_>, subject: &CheckedEvent<'_>, found: &mut Found) {
     let Finder { log, calendars, now } = finder;
     let needs = rooms::needs(calendars, subject);
     let length = if needs.is_empty() { HORIZON } else { ROOM_HORIZON };
@@ -291,7 +291,7 @@ fn collect(finder: Finder<'_>, subject: &Subject<'_>, found: &mut Found) {
 
 fn collect_for_room(
     Finder { log, calendars, now }: Finder<'_>,
-    subject: &Subject<'_>,
+    subject: &CheckedEvent<'_>,
     need: &Need<'_>,
     upcoming: &Occurrences,
     found: &mut Found,

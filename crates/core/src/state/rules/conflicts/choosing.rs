@@ -8,7 +8,7 @@ use fasti_replication::statement::annotation::Cause;
 use serde_json::Value;
 
 use super::outdated;
-use super::subject::Subject;
+use super::subject::ConflictTopic;
 use crate::model::Conflict;
 use crate::state::rules::adoption::{Scope, decisions_in};
 use crate::state::rules::policies;
@@ -23,7 +23,7 @@ pub(crate) fn can_be_recorded(scope: Scope<'_>) -> bool {
 ///
 /// After a decision or a discard, the sides' writers no longer count as authors. A writer could then choose their own
 /// losing value, and approve it alone.
-pub(crate) fn is_free(scope: Scope<'_>, conflict: &Conflict, subject: &Subject) -> bool {
+pub(crate) fn is_free(scope: Scope<'_>, conflict: &Conflict, subject: &ConflictTopic) -> bool {
     let uid = match conflict {
         // The amendment may still have passages of a withdrawn change, whose writer is no longer an author.
         Conflict::Field { uid, path }

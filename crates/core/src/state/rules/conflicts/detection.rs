@@ -1,12 +1,12 @@
-//! Updates an event's conflict marks after a change.
+//! Updates an event's conflict hints after a change.
 //!
-//! - A [`Mark`] is a stored note that an event has a conflict of some kind.
+//! - A [`ConflictHint`] is a stored note that an event has a conflict of some kind.
 //! - A *path* names one field, such as `title`. A field is *contested* if concurrent edits have left it with several values.
 //! - An *amendment* changes a policy's terms from a given day. Its fields are stored under paths of their own.
 //! - An *override* changes one occurrence of a series. It is an *orphan* if the series no longer has that occurrence.
 //!
-//! [`Detector`] has one method for each kind of mark. This runs after every change, and a search reads the event's history, so
-//! the methods first rule out a conflict by cheap tests, and otherwise replace the stored marks of their kind with those found.
+//! [`Detector`] has one method for each kind of hint. This runs after every change, and a search reads the event's history, so
+//! the methods first rule out a conflict by cheap tests, and otherwise replace the stored hints of their kind with those found.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ use fasti_replication::replica::Replica;
 use super::updates::{Update, replace};
 use super::{WHOLE_SERIES, cancellations, nested, outdated, splits};
 use crate::state::CalendarState;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::{Changed, edit_of, times, undecided};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
@@ -31,7 +31,7 @@ use crate::state::rules::history;
 /// The fields that a merge can derive from a policy's days.
 const DERIVED: [&str; 3] = [START, DURATION, RULES];
 
-/// The marks that a change to an event may set or clear, with their new values. `event` is the result of the change.
+/// The hints that a change to an event may set or clear, with their new values. `event` is the result of the change.
 pub(crate) fn detect(
     log: &Replica,
     calendars: &CalendarState,
@@ -39,10 +39,10 @@ pub(crate) fn detect(
     changed: &Changed,
     event: Option<&Event>,
 ) -> Vec<Update> {
-    let stored = calendars.conflicts().marks_of(uid).collect();
+    let stored = calendars.conflicts().hints_of(uid).collect();
     let detector = Detector { log, calendars, uid, changed, event, stored };
 
-    let mut updates = vec![(Mark::Canceled, detector.is_cancellation_contested())];
+    let mut updates = vec![(ConflictHint::Canceled, detector.is_cancellation_contested())];
     updates.extend(detector.schedules());
     updates.extend(detector.guests());
     updates.extend(detector.overwritten_values());
@@ -62,8 +62,8 @@ struct Detector<'a> {
     changed: &'a Changed,
     /// `None` if the event does not exist after the change.
     event: Option<&'a Event>,
-    /// The event's marks from before the change.
-    stored: Vec<Mark>,
+    /// The event's hints from before the change.
+    stored: Vec<ConflictHint>,
 }
 
 impl Detector<'_> {
@@ -84,7 +84,7 @@ impl Detector<'_> {
         if self.may_have_changed(|path| Status::FIELDS.contains(&path)) {
             return history::edits(log, calendars, uid).iter().any(contests);
         }
-        calendars.conflicts().has(uid, &Mark::Canceled) || changed.by.iter().any(contests)
+        calendars.conflicts().has(uid, &ConflictHint::Canceled) || changed.by.iter().any(contests)
     }
 
     /// Times that no office wrote, and occurrences that were dropped and edited concurrently.
@@ -95,16 +95,17 @@ impl Detector<'_> {
             return Vec::new();
         }
 
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Time(_) | Mark::Dropped(_)));
+        let old = self
+            .stored_hints(|hint| matches!(hint, ConflictHint::Time(_) | ConflictHint::Dropped(_)));
         let may_begin = || is_edited && self.may_have_rival_schedules();
         let mut new = Vec::new();
         if !old.is_empty() || may_begin() {
-            new = calendars.documents().schedule(log.graph(), uid).marks();
+            new = calendars.documents().schedule(log.graph(), uid).hints();
         }
 
         // A policy stores its days twice, as terms and as calendar fields. A difference between them is a conflict too.
         if event.is_some_and(|event| !event.is_canceled() && days::disagree(uid, event.object())) {
-            new.push(Mark::Time(WHOLE_SERIES.to_owned()));
+            new.push(ConflictHint::Time(WHOLE_SERIES.to_owned()));
         }
         replace(old, new)
     }
@@ -117,8 +118,7 @@ impl Detector<'_> {
         let graph = self.log.graph();
         let documents = self.calendars.documents();
 
-        let is_about_time =
-            |mark: &Mark| matches!(mark, Mark::Field(path) if times::is_relevant(path));
+        let is_about_time = |hint: &ConflictHint| matches!(hint, ConflictHint::Field(path) if times::is_relevant(path));
         let has_field_conflict = self.stored.iter().any(is_about_time);
         let has_derived_values = self.is_policy()
             && DERIVED.iter().any(|path| documents.values(graph, self.uid, path).len() > 1);
@@ -131,15 +131,15 @@ impl Detector<'_> {
             return Vec::new();
         }
 
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Guest(_)));
+        let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Guest(_)));
         let removed = self.calendars.documents().removed_guests(self.log.graph(), self.uid);
-        replace(old, removed.into_iter().map(|guest| Mark::Guest(guest.path)).collect())
+        replace(old, removed.into_iter().map(|guest| ConflictHint::Guest(guest.path)).collect())
     }
 
     /// Values that an edit replaced without deciding against them.
     fn overwritten_values(&self) -> Vec<Update> {
         let Self { log, calendars, uid, changed, .. } = *self;
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Overwritten(_)));
+        let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Overwritten(_)));
 
         // A concurrent edit can bring back a removed amendment with the conflicts within it, collide with a cleared term,
         // or make a text differ from its rival again.
@@ -158,23 +158,23 @@ impl Detector<'_> {
         paths.extend(edits.overwritten().into_keys());
         // A removed amendment has no conflicts.
         paths.retain(|path| !is_in_amendment(path) || visible.contains_key(path));
-        replace(old, paths.into_iter().map(Mark::Overwritten).collect())
+        replace(old, paths.into_iter().map(ConflictHint::Overwritten).collect())
     }
 
     /// Amendments that undo a change to the terms before them.
     fn outdated_amendments(&self) -> Vec<Update> {
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Outdated(_)));
+        let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Outdated(_)));
         let found = match self.event {
             Some(event) => outdated::in_content(self.scope(), self.uid, event.object()),
             None => Vec::new(),
         };
-        replace(old, found.iter().map(|found| Mark::Outdated(found.path())).collect())
+        replace(old, found.iter().map(|found| ConflictHint::Outdated(found.path())).collect())
     }
 
     /// Fields that one edit set to a plain value, and another to an object.
     fn nested_values(&self) -> Vec<Update> {
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Nested(_)));
-        replace(old, nested::marks(self.scope(), self.uid, self.changed, &self.stored))
+        let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Nested(_)));
+        replace(old, nested::hints(self.scope(), self.uid, self.changed, &self.stored))
     }
 
     /// A split of the series ("this and following") that is concurrent with an edit.
@@ -185,10 +185,10 @@ impl Detector<'_> {
             paths.iter().any(|path| time_fields::is_split_link(path))
         };
         let may_begin = changed.is_concurrent && is_split();
-        if !may_begin && !self.stored.contains(&Mark::Split) {
+        if !may_begin && !self.stored.contains(&ConflictHint::Split) {
             return None;
         }
-        Some((Mark::Split, splits::is_open(log, calendars, uid)))
+        Some((ConflictHint::Split, splits::is_open(log, calendars, uid)))
     }
 
     /// Fields whose concurrent values differ.
@@ -207,15 +207,15 @@ impl Detector<'_> {
                 continue;
             }
             let is_set = contested.contains(&path) && self.has_different_values(&path);
-            // An event without marks has none to clear.
+            // An event without hints has none to clear.
             if is_set || !self.stored.is_empty() {
-                updates.push((Mark::Field(path), is_set));
+                updates.push((ConflictHint::Field(path), is_set));
             }
         }
         updates
     }
 
-    /// The fields that can gain or lose a mark through the change.
+    /// The fields that can gain or lose a hint through the change.
     fn paths_to_check(&self, contested: &BTreeSet<String>) -> BTreeSet<String> {
         let changed = self.changed;
         let mut paths = BTreeSet::new();
@@ -231,8 +231,8 @@ impl Detector<'_> {
 
         // A field that the change did not write can still begin or cease to merge.
         paths.extend(contested.iter().filter(|path| depends_on_others(path)).cloned());
-        for mark in &self.stored {
-            let Mark::Field(path) = mark else { continue };
+        for hint in &self.stored {
+            let ConflictHint::Field(path) = hint else { continue };
             if changed.is_rebuilt || depends_on_others(path) {
                 paths.insert(path.clone());
             }
@@ -240,8 +240,8 @@ impl Detector<'_> {
         paths
     }
 
-    /// Marks the contested removals of amendments. Removing an amendment ends the conflicts within it, so this also clears the
-    /// marks of its fields, and takes those fields out of `paths`.
+    /// Sets hints for the contested removals of amendments. Removing an amendment ends the conflicts within it, so this also clears the
+    /// hints of its fields, and takes those fields out of `paths`.
     fn removed_amendments(&self, paths: &mut BTreeSet<String>) -> Vec<Update> {
         let fields = self.calendars.shared_fields(self.log.graph(), self.uid);
         let contested_days = policy::marks::contested(&fields);
@@ -250,10 +250,11 @@ impl Detector<'_> {
         let is_hidden = |path: &String| is_in_amendment(path) && !visible.contains_key(path);
         paths.retain(|path| !is_hidden(path));
 
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Field(path) if is_hidden(path)));
-        let new = contested_days
-            .into_iter()
-            .map(|day| Mark::Field(policy::amendments::path_in(day, policy::marks::REMOVED)));
+        let old =
+            self.stored_hints(|hint| matches!(hint, ConflictHint::Field(path) if is_hidden(path)));
+        let new = contested_days.into_iter().map(|day| {
+            ConflictHint::Field(policy::amendments::path_in(day, policy::marks::REMOVED))
+        });
         replace(old, new.collect())
     }
 
@@ -265,7 +266,7 @@ impl Detector<'_> {
     /// Overrides of occurrences that the series no longer has.
     fn orphans(&self) -> Vec<Update> {
         let Self { log, calendars, uid, changed, .. } = *self;
-        let old = self.stored_marks(|mark| matches!(mark, Mark::Orphan(_)));
+        let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Orphan(_)));
         let Some(event) = self.event else { return replace(old, Vec::new()) };
 
         let may_have_orphans = !old.is_empty()
@@ -280,7 +281,7 @@ impl Detector<'_> {
         // A response to an occurrence that no longer exists needs no decision.
         fields.retain(|path, _| !responses::is_response(path));
         let lost_ids = fasti_calendar::lost(&event::unflatten(&fields));
-        replace(old, lost_ids.into_iter().map(Mark::Orphan).collect())
+        replace(old, lost_ids.into_iter().map(ConflictHint::Orphan).collect())
     }
 
     /// Whether the change may have written one of the selected fields.
@@ -288,8 +289,8 @@ impl Detector<'_> {
         self.changed.is_rebuilt || self.changed.paths.iter().any(|path| selects(path))
     }
 
-    fn stored_marks(&self, selects: impl Fn(&Mark) -> bool) -> Vec<Mark> {
-        self.stored.iter().filter(|mark| selects(mark)).cloned().collect()
+    fn stored_hints(&self, selects: impl Fn(&ConflictHint) -> bool) -> Vec<ConflictHint> {
+        self.stored.iter().filter(|hint| selects(hint)).cloned().collect()
     }
 
     fn is_policy(&self) -> bool {

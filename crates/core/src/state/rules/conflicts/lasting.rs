@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use super::outdated::Outdated;
 use super::sides;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 
@@ -105,16 +105,17 @@ impl<'a> TextEdit<'a> {
         Some(Lasting { rival: None, is_narrowed: false, ..lasting })
     }
 
-    /// A quick test. The stored conflict marks lack the edits that the node has only just applied, so it also reads the document.
+    /// A quick test. The stored conflict hints lack the edits that the node has only just applied, so it also reads the document.
     fn may_have_rival(self) -> bool {
         let Self { scope, uid, path, .. } = self;
         let graph = scope.log.graph();
         let calendars = scope.calendars;
 
         let has_rival = |at| calendars.documents().rules(graph).authorship(at).has_rival;
-        let is_possible = calendars.conflicts().has(uid, &Mark::Overwritten(path.to_owned()))
-            || calendars.documents().contested(graph, uid).contains(path)
-            || sides::writers(scope, uid, path).into_iter().any(has_rival);
+        let is_possible =
+            calendars.conflicts().has(uid, &ConflictHint::Overwritten(path.to_owned()))
+                || calendars.documents().contested(graph, uid).contains(path)
+                || sides::writers(scope, uid, path).into_iter().any(has_rival);
         is_possible && marks::visible(calendars.shared_fields(graph, uid)).contains_key(path)
     }
 

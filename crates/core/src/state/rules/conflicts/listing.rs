@@ -1,8 +1,8 @@
 //! Lists the open conflicts, whole or in slices that are cheap enough to run between writes.
 //!
 //! The list has four sections, which a [`Position`] orders: conflicts within events, disputed policies, *displaced* bookings, which
-//! lost their time to another, and *forks*, where an office's log has two histories. A *mark* is a stored note that an event has
-//! a conflict. Marks are updated at the end of each *step* of the node, so they lack the current step's edits.
+//! lost their time to another, and *forks*, where an office's log has two histories. A *hint* is a stored note that an event has
+//! a conflict. Hints are updated at the end of each *step* of the node, so they lack the current step's edits.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use fasti_policy::{STATUS, paths};
 use fasti_replication::replica::Replica;
 
 use super::detection::detect;
-use super::{Conflict, Position, conflict_of, from_mark};
+use super::{Conflict, Position, conflict_of, from_hint};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::Changed;
 
@@ -58,7 +58,7 @@ pub(crate) fn of_event<'a>(
     calendars: &'a CalendarState,
     uid: &'a str,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    calendars.conflicts().marks_of(uid).filter_map(|mark| from_mark(log, calendars, uid, mark))
+    calendars.conflicts().hints_of(uid).filter_map(|hint| from_hint(log, calendars, uid, hint))
 }
 
 /// The listed conflicts between an event's edits, without those that the current step has ended.
@@ -78,14 +78,14 @@ pub(crate) fn unsettled(log: &Replica, calendars: &CalendarState, uid: &str) -> 
     // This change makes the detection assume that any field may be different.
     let changed = Changed { is_rebuilt: true, overwrites: true, ..Changed::default() };
 
-    let mut marks = Vec::from_iter(calendars.conflicts().marks_of(uid));
-    for (mark, is_set) in detect(log, calendars, uid, &changed, event.as_ref()) {
-        marks.retain(|other| *other != mark);
+    let mut hints = Vec::from_iter(calendars.conflicts().hints_of(uid));
+    for (hint, is_set) in detect(log, calendars, uid, &changed, event.as_ref()) {
+        hints.retain(|other| *other != hint);
         if is_set {
-            marks.push(mark);
+            hints.push(hint);
         }
     }
-    marks.into_iter().filter_map(|mark| conflict_of(log, calendars, uid, mark)).collect()
+    hints.into_iter().filter_map(|hint| conflict_of(log, calendars, uid, hint)).collect()
 }
 
 /// The payload fields of a policy that have an open conflict. A conflict about the schedule concerns both days.
@@ -151,8 +151,8 @@ fn open_from<'a>(
         Position::Resource(_) | Position::Forks => None,
     };
 
-    let marks = first_event.into_iter().flat_map(|uid| index.marks_from(uid));
-    let of_events = marks.filter_map(|(uid, mark)| from_mark(log, calendars, uid, mark));
+    let hints = first_event.into_iter().flat_map(|uid| index.hints_from(uid));
+    let of_events = hints.filter_map(|(uid, hint)| from_hint(log, calendars, uid, hint));
 
     let policies = first_policy.into_iter().flat_map(|uid| index.policies().range(uid..));
     let policies = policies.map(|(uid, _)| Conflict::Policy { uid: uid.clone() });

@@ -6,7 +6,7 @@
 //! - A *move* is any edit of the event's time, including a cancellation.
 //! - A booking *follows* a move if its office books the new time without asking a user.
 //! - A `register` has all bookings of one resource, and a *book* is one log entry in it. `office` is the office that booked.
-//! - A [`Mark`] is a stored note that an event has a conflict.
+//! - A [`ConflictHint`] is a stored note that an event has a conflict.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,7 @@ use serde_json::Value;
 
 use super::updates::{Update, replace};
 use crate::state::CalendarState;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
@@ -81,9 +81,9 @@ pub(crate) fn moved_field(
     (path, event.object().get(path).cloned().unwrap_or_default())
 }
 
-/// An event's [`Mark::Moved`] marks with their new values.
+/// An event's [`ConflictHint::Moved`] hints with their new values.
 ///
-/// The marks ignore the resource's owner, which can change without any entry about the event.
+/// The hints ignore the resource's owner, which can change without any entry about the event.
 pub(crate) fn detect(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Update> {
     let bookings = calendars.bookings();
     let mut new = Vec::new();
@@ -92,12 +92,15 @@ pub(crate) fn detect(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec
             register.live(uid, |_| true).map(|key| register.book(key.book).author).collect();
         for office in bookers {
             if !last_moves(log, calendars, register, uid, &office).is_empty() {
-                new.push(Mark::Moved { resource: register.id, office });
+                new.push(ConflictHint::Moved { resource: register.id, office });
             }
         }
     }
 
-    let old = calendars.conflicts().marks_of(uid).filter(|mark| matches!(mark, Mark::Moved { .. }));
+    let old = calendars
+        .conflicts()
+        .hints_of(uid)
+        .filter(|hint| matches!(hint, ConflictHint::Moved { .. }));
     replace(old.collect(), new)
 }
 

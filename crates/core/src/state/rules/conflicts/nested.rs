@@ -5,7 +5,7 @@
 //! - A *member* is a stored path below the field, such as `budget/amount`.
 //! - A [`Side`] is a pair of an edit and the value that it wrote, which is `None` for a removal.
 //! - An edit has an *overwrite mark* for a path if it replaced a value there that its author had not seen.
-//! - A [`Mark`] is a stored note that an event has a conflict, and a [`Scope`] selects the log entries that count.
+//! - A [`ConflictHint`] is a stored note that an event has a conflict, and a [`Scope`] selects the log entries that count.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use fasti_replication::log::graph::Index;
 use serde_json::{Value, json};
 
 use crate::state::CalendarState;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::edits::{Edits, Side};
 use crate::state::calendars::documents::{Changed, edit_of};
 use crate::state::rules::adoption::Scope;
@@ -35,7 +35,7 @@ pub(crate) struct Nested {
 
 /// Whether the conflict at a path is of this kind.
 pub(crate) fn is_listed(calendars: &CalendarState, uid: &str, path: &str) -> bool {
-    calendars.conflicts().has(uid, &Mark::Nested(path.to_owned()))
+    calendars.conflicts().has(uid, &ConflictHint::Nested(path.to_owned()))
 }
 
 /// The conflict at a path, if it is of this kind.
@@ -64,14 +64,19 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Nested> {
     found
 }
 
-/// The marks of these conflicts after a change. `stored` has the event's marks before it.
-pub(super) fn marks(scope: Scope<'_>, uid: &str, changed: &Changed, stored: &[Mark]) -> Vec<Mark> {
-    let was_open = stored.iter().any(|mark| matches!(mark, Mark::Nested(_)));
+/// The hints of these conflicts after a change. `stored` has the event's hints before it.
+pub(super) fn hints(
+    scope: Scope<'_>,
+    uid: &str,
+    changed: &Changed,
+    stored: &[ConflictHint],
+) -> Vec<ConflictHint> {
+    let was_open = stored.iter().any(|hint| matches!(hint, ConflictHint::Nested(_)));
     let may_begin = changed.is_concurrent && may_have_both_forms(scope, uid, stored);
     if !was_open && !may_begin && !changed.overwrites {
         return Vec::new();
     }
-    find(scope, uid).into_iter().map(|found| Mark::Nested(found.path)).collect()
+    find(scope, uid).into_iter().map(|found| ConflictHint::Nested(found.path)).collect()
 }
 
 /// The value at a path, with its members if it is an object. Null if there is none.
@@ -157,7 +162,7 @@ impl Nested {
 }
 
 /// A quick test that reads no history. A policy, or an event with a conflict, can also have overwritten values.
-fn may_have_both_forms(scope: Scope<'_>, uid: &str, stored: &[Mark]) -> bool {
+fn may_have_both_forms(scope: Scope<'_>, uid: &str, stored: &[ConflictHint]) -> bool {
     if candidate_id(uid).is_some() || !stored.is_empty() {
         return true;
     }

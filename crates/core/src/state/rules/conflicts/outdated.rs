@@ -8,7 +8,7 @@
 //! Of several outdated amendments of one field, only the earliest is listed. The later ones *wait*, because they must merge with
 //! its resolution.
 //!
-//! A *stay* is an amendment that suspends the policy. A [`Scope`] selects the log entries that count, and a [`Mark`] is a stored
+//! A *stay* is an amendment that suspends the policy. A [`Scope`] selects the log entries that count, and a [`ConflictHint`] is a stored
 //! note that an event has a conflict, which spares readers the search.
 //!
 //! This file describes such a conflict and its resolutions. `search` finds them in the history.
@@ -29,7 +29,7 @@ use serde_json::Value;
 use self::search::search;
 use super::is_covered;
 use crate::state::CalendarState;
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -238,8 +238,8 @@ pub(crate) fn all(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
 
 /// Whether the conflict at a path is of this kind.
 pub(crate) fn is_listed(calendars: &CalendarState, uid: &str, path: &str) -> bool {
-    let mark = Mark::Outdated(path.to_owned());
-    calendars.conflicts().has(uid, &mark) && !is_covered(calendars, uid, &mark)
+    let hint = ConflictHint::Outdated(path.to_owned());
+    calendars.conflicts().has(uid, &hint) && !is_covered(calendars, uid, &hint)
 }
 
 /// The conflict at a path, if it is of this kind.
@@ -250,7 +250,7 @@ pub(crate) fn listed(scope: Scope<'_>, uid: &str, path: &str) -> Option<Outdated
     find(scope, uid).into_iter().find(|found| found.path == path)
 }
 
-/// Like [`find`] for the working copy, but reads no history without a mark.
+/// Like [`find`] for the working copy, but reads no history without a hint.
 pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     if is_marked(scope, uid) { find(scope, uid) } else { Vec::new() }
 }
@@ -260,7 +260,7 @@ pub(crate) fn with_waiting(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     if is_marked(scope, uid) { all(scope, uid) } else { Vec::new() }
 }
 
-/// Like [`open`], for readers without marks. It reads no history unless an amendment has a value with parts.
+/// Like [`open`], for readers without hints. It reads no history unless an amendment has a value with parts.
 pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> Vec<Outdated> {
     let amends_checked_field = amendments::all(working_copy)
         .into_values()
@@ -294,7 +294,7 @@ pub(crate) fn paths(scope: Scope<'_>, uid: &str) -> Vec<String> {
 }
 
 fn is_marked(scope: Scope<'_>, uid: &str) -> bool {
-    scope.calendars.conflicts().marks_of(uid).any(|mark| matches!(mark, Mark::Outdated(_)))
+    scope.calendars.conflicts().hints_of(uid).any(|hint| matches!(hint, ConflictHint::Outdated(_)))
 }
 
 fn has_level_4(scope: Scope<'_>) -> bool {

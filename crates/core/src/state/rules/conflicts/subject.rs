@@ -17,7 +17,7 @@ use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::pending::Change;
 
 #[derive(Clone)]
-pub(crate) struct Subject {
+pub(crate) struct ConflictTopic {
     /// The key of a [part](fasti_policy::selection), or the day of a whole amendment.
     key: String,
     /// The stored path, if the conflict is about one member of an object, such as `limits/meals`.
@@ -26,7 +26,7 @@ pub(crate) struct Subject {
     pub(crate) sides: Vec<Index>,
 }
 
-impl Subject {
+impl ConflictTopic {
     /// `None` unless the conflict is about a field, an amendment, the dates or a cancellation.
     pub(crate) fn of(scope: Scope<'_>, conflict: &Conflict) -> Option<Self> {
         match conflict {

@@ -22,11 +22,11 @@ use crate::state::rules::adoption::{matching, proposals_in, rejections_in};
 use crate::state::rules::record::PolicyRecord;
 
 /// The start of a take-over's salt. The other 96 bits stay random.
-const MARK: &[u8] = b"over";
+const SALT_PREFIX: &[u8] = b"over";
 
 /// Turns a random salt into that of a take-over.
 pub(crate) fn mark(mut salt: [u8; 16]) -> [u8; 16] {
-    salt[..MARK.len()].copy_from_slice(MARK);
+    salt[..SALT_PREFIX.len()].copy_from_slice(SALT_PREFIX);
     salt
 }
 
@@ -77,7 +77,7 @@ pub(super) fn apply(record: &PolicyRecord<'_>, mut entries: BTreeSet<Index>) -> 
     entries
 }
 
-/// Whether a proposal has the mark, and was not retracted.
+/// Whether a proposal has the prefix, and was not retracted.
 fn is_take_over(record: &PolicyRecord<'_>, proposal: Index) -> bool {
     let scope = record.scope;
     let statements = &record.statements.accepted;
@@ -87,7 +87,7 @@ fn is_take_over(record: &PolicyRecord<'_>, proposal: Index) -> bool {
         .any(|at| scope.precedes(proposal, at) && statements[&at].acts_for(&statements[&proposal]));
 
     let Some(body) = scope.log.graph().body(proposal) else { return false };
-    !is_retracted && body.salt.starts_with(MARK) && is_reader(&body.person)
+    !is_retracted && body.salt.starts_with(SALT_PREFIX) && is_reader(&body.person)
 }
 
 /// Whether an author is a user or the command line. A program with a named token sends an ETag without reading the text.

@@ -34,7 +34,7 @@ use fasti_base::error::Object;
 use fasti_events::event;
 use fasti_replication::log::graph::Index;
 
-use self::edits::{Edits, Origin};
+use self::edits::{Beginning, Edits};
 use super::{Adoption, Lifecycle, Refusal, Revocation, Stage, Visibility};
 use crate::state::approvals::{Policy, StatementKind};
 use crate::state::calendars::dated::Notable;
@@ -54,9 +54,9 @@ pub(super) fn lifecycle(
 
     let stage = match (last_approval(scope.log, statements), origin) {
         (Some((_, content)), _) => entries.after_approval(content.object(scope.log.graph())),
-        (None, Origin::Publication) => entries.after_publication(),
-        (None, Origin::Proposal) => entries.before_adoption(Visibility::Shown),
-        (None, Origin::Draft) => entries.before_adoption(Visibility::Hidden),
+        (None, Beginning::Publication) => entries.after_publication(),
+        (None, Beginning::Proposal) => entries.before_adoption(Visibility::Shown),
+        (None, Beginning::Draft) => entries.before_adoption(Visibility::Hidden),
     };
     Lifecycle { stage, held_back }
 }

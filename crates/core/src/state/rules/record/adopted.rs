@@ -8,7 +8,7 @@ use fasti_events::status::Status;
 use fasti_replication::log::graph::Index;
 
 use super::PolicyRecord;
-use super::versions::{PolicyVersion, Source, last_published};
+use super::versions::{PolicyVersion, VersionSource, last_published};
 use crate::state::rules::adoption::last_approval;
 
 /// The last approved or published version, even if it is superseded or revoked. It gives no access to the working copy.
@@ -47,7 +47,7 @@ impl<'r, 'a> Adopted<'r, 'a> {
     }
 
     /// Its approval, or else its last edits. This is one of its [version's](Self::version) sources, found without any merge.
-    pub(crate) fn newest_source(self) -> Source {
+    pub(crate) fn newest_source(self) -> VersionSource {
         self.approval().map_or_else(|| last_published(self.record), |approval| vec![approval])
     }
 

@@ -26,7 +26,7 @@ use fasti_replication::log::graph::{Graph, Index};
 use self::candidates::{Candidate, is_one_version};
 pub(crate) use self::entries::VersionEntries;
 use self::selection::{History, Selection};
-pub(crate) use self::sources::Source;
+pub(crate) use self::sources::VersionSource;
 use self::sources::precedes;
 use super::PolicyRecord;
 use super::sign_offs::Signed;
@@ -54,7 +54,7 @@ pub(crate) struct PolicyVersion {
     pub(crate) content: Object,
     pub(crate) is_approved: bool,
     /// An office that has any of these has the version. Never empty; oldest first.
-    pub(crate) sources: Vec<Source>,
+    pub(crate) sources: Vec<VersionSource>,
     /// The sign-offs that were not retracted, including those that no longer count because their office was removed.
     pub(crate) sign_offs: Vec<Index>,
     /// `sign_offs`, and also the retracted ones.
@@ -130,7 +130,7 @@ impl PolicyVersions {
 }
 
 /// The last edits that took effect without an approval, in a record of all entries.
-pub(super) fn last_published(record: &PolicyRecord<'_>) -> Source {
+pub(super) fn last_published(record: &PolicyRecord<'_>) -> VersionSource {
     let Scope { log, calendars, .. } = record.scope;
     if record.reviewed().is_none() {
         return calendars.documents().latest(log.graph(), &record.uid);
@@ -172,7 +172,11 @@ fn version_of(record: &PolicyRecord<'_>, run: &[Candidate], all: &[Candidate]) -
 ///
 /// Denver signs off a published text, which is then approved. Boston's concurrent edit arrives late and sorts between the two, so
 /// they are no longer one run. Denver's sign-off must still count for the approval.
-fn repeated_sources<'a>(graph: &Graph, all: &'a [Candidate], run: &[Candidate]) -> Vec<&'a Source> {
+fn repeated_sources<'a>(
+    graph: &Graph,
+    all: &'a [Candidate],
+    run: &[Candidate],
+) -> Vec<&'a VersionSource> {
     let mut repeated = Vec::new();
     for equal in all.iter().filter(|other| other.content == run[0].content) {
         let mut approvals = run.iter().filter(|candidate| candidate.is_approval);

@@ -35,11 +35,11 @@ use fasti_replication::statement::annotation::{Annotation, Cause, FieldNote, Fie
 use jiff::civil::Date;
 use serde_json::Value;
 
-use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, Outdated};
 use crate::state::rules::history;
-use crate::write::interpret::{Change, Edit, Effect, Interpretation};
+use crate::write::interpret::{Change, Edit, EditImpact, Interpretation};
 use crate::write::transaction::Transaction;
 
 /// Commits an edit, and then one that carries it into later amendments, if it withdraws a change or settles a clash with a
@@ -47,7 +47,7 @@ use crate::write::transaction::Transaction;
 pub(crate) fn commit(
     tx: &mut Transaction<'_>,
     edit: Edit,
-) -> Result<(EntryHash, Effect), CommandError> {
+) -> Result<(EntryHash, EditImpact), CommandError> {
     let uid = edit.uid().to_owned();
     let conflicts = outdated::with_waiting(Scope::now(tx.log(), tx.calendars()), &uid);
     let (entry, mut effect) = tx.commit(edit)?;
@@ -80,7 +80,7 @@ fn write(
     uid: &str,
     edits: FieldEdits,
     notes: FieldNotes,
-) -> Result<Option<Effect>, CommandError> {
+) -> Result<Option<EditImpact>, CommandError> {
     if edits.is_empty() {
         return Ok(None);
     }
@@ -149,7 +149,7 @@ impl Carried {
     fn after(
         tx: &Transaction<'_>,
         uid: &str,
-        effect: &Effect,
+        effect: &EditImpact,
         conflicts: &[Outdated],
     ) -> Option<Self> {
         let before = effect.before.as_ref()?.object();
@@ -262,7 +262,7 @@ impl Withdrawal<'_, '_> {
 
         // If the amendment's removal is in conflict, this edit must not decide whether it stays. The mark keeps that conflict open.
         let removal = path_in(day, marks::REMOVED);
-        if self.has_mark(Mark::Field(removal.clone())) {
+        if self.has_hint(ConflictHint::Field(removal.clone())) {
             carried.edits.insert(overwrite::mark(&removal), None);
         }
     }
@@ -286,7 +286,7 @@ impl Withdrawal<'_, '_> {
 
         // The edit ends the field's open conflicts, so it must either settle them or keep one of their values as its rival.
         let has_conflict =
-            self.outdated.contains(&path) || self.has_mark(Mark::Outdated(path.clone()));
+            self.outdated.contains(&path) || self.has_hint(ConflictHint::Outdated(path.clone()));
         let base = if has_conflict { &known } else { inherited_before };
         let merge = |leaf: &Leaf| {
             let level = log.levels().active();
@@ -326,8 +326,8 @@ impl Withdrawal<'_, '_> {
         Some(carry::preceding(&carry::periods(&known, name), day))
     }
 
-    fn has_mark(&self, mark: Mark) -> bool {
-        self.tx.calendars().conflicts().has(self.uid, &mark)
+    fn has_hint(&self, hint: ConflictHint) -> bool {
+        self.tx.calendars().conflicts().has(self.uid, &hint)
     }
 }
 

@@ -28,7 +28,7 @@ use crate::state::calendars::recent::Half;
 use crate::state::rules::policies;
 use crate::write::handlers::events;
 use crate::write::handlers::rooms::claims;
-use crate::write::interpret::{Change, Target, booked_room};
+use crate::write::interpret::{Change, EditTarget, booked_room};
 use crate::write::transaction::Transaction;
 
 /// How many recently imported series are tried as the other half. One poll can bring several splits.
@@ -200,7 +200,7 @@ fn remove_booked_room(
 ) -> Result<(), CommandError> {
     let saved = tx.event(next)?.event.into_object();
     let mut own = saved.clone();
-    let source = booked_room::Source::App(tx.time());
+    let source = booked_room::InputKind::App(tx.time());
     booked_room::remove(tx.log(), tx.calendars(), first, &mut own, source);
     if own != saved {
         let edits = event::replace(&event::flatten(&saved)?, &event::flatten(&own)?);
@@ -266,7 +266,7 @@ fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), Command
         return Ok(());
     }
     for (uid, other, relation) in [(next, first, "first"), (first, next, "next")] {
-        let target = Target::load(tx.log(), tx.calendars(), uid);
+        let target = EditTarget::load(tx.log(), tx.calendars(), uid);
         let related =
             json!({ "@type": "Relation", "relation": BTreeMap::from([(relation, true)]) });
         let patch = Object::from_iter([("relatedTo".into(), json!({ other: related }))]);

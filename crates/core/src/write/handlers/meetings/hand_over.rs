@@ -25,7 +25,7 @@ use crate::model::{HandOver, HandOverOutcome, HandedEvent, PrivateHandOver};
 use crate::query::views;
 use crate::state::rules::{meetings, staff};
 use crate::write::handlers::events;
-use crate::write::interpret::{Change, Target};
+use crate::write::interpret::{Change, EditTarget};
 use crate::write::transaction::Transaction;
 
 /// How an event depends on the departing user.
@@ -139,7 +139,7 @@ fn transfer(
     owns: bool,
 ) -> Result<(), CommandError> {
     if let Some(organizer) = organizer {
-        let target = Target::load(tx.log(), tx.calendars(), &request.uid);
+        let target = EditTarget::load(tx.log(), tx.calendars(), &request.uid);
         let mut successor = vec![request.address.clone()];
         successor.extend_from_slice(tx.calendars().directory().addresses_of(&request.address));
         let edits = replace_organizer(target.fields(), organizer, &successor)?;

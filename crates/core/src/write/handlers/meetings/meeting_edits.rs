@@ -25,14 +25,14 @@ use fasti_policy::meeting_edit::{Dropped, MeetingEdit, MeetingSeries};
 use fasti_policy::parts;
 use jiff::civil::DateTime;
 
-pub(crate) use self::copies::Claim;
+pub(crate) use self::copies::PolicyReference;
 pub(crate) use self::joining::absorb;
 pub(crate) use self::outcome::Outcome;
 use self::outcome::ResultingSeries;
 use crate::model::EventView;
 use crate::model::command::Save;
 use crate::state::calendars::working_copy::{WorkingCopy, ignored_times};
-use crate::state::present::{Audience, present};
+use crate::state::present::{Outlet, present};
 use crate::state::rules::effective;
 use crate::write::handlers::events;
 use crate::write::interpret::Change;
@@ -83,7 +83,7 @@ pub(crate) fn upload(
     }
 
     // It is an ordinary event, which must not pass for a policy's meeting.
-    let Some(claim) = Claim::of(tx, uid, event) else {
+    let Some(claim) = PolicyReference::of(tx, uid, event) else {
         return events::upload(tx, request, merges_responses);
     };
     claim.detach(tx, &mut request.event);
@@ -149,7 +149,7 @@ pub(crate) fn split(
 
     let approval = effective::of(tx.log(), tx.calendars(), &tx.event(&outcome.policy)?).approval;
     let view = |series: Option<WorkingCopy>| {
-        let shown = series.and_then(|copy| present(copy.into_versions(), Audience::Office));
+        let shown = series.and_then(|copy| present(copy.into_versions(), Outlet::Office));
         let view = shown.ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?.into_view();
         Ok::<_, CommandError>(EventView { approval, ..view })
     };

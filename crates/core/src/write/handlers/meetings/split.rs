@@ -24,14 +24,14 @@ use crate::model::EventView;
 use crate::model::command::Split;
 use crate::query::views;
 use crate::state::calendars::working_copy::remove_derived;
-use crate::state::present::{Audience, Content, Versions, present};
+use crate::state::present::{Content, Outlet, Versions, present};
 use crate::state::retention::Kept;
 use crate::state::rules::conflicts::{self, Conflict, labels};
 use crate::state::rules::permissions::ClaimChange;
 use crate::state::rules::{holds, meetings, permissions, privacy, staff};
 use crate::write::handlers::events;
 use crate::write::handlers::rooms::claims;
-use crate::write::interpret::{Change, Interpretation, Target, check_uid};
+use crate::write::interpret::{Change, EditTarget, Interpretation, check_uid};
 use crate::write::transaction::Transaction;
 
 /// Room for the UID and for the fields that writing an event adds.
@@ -43,7 +43,7 @@ pub(crate) fn split(
     request: Split,
 ) -> Result<[EventView; 2], CommandError> {
     let Split { uid, recurrence_id, new_uid, mut patch, condition, dry_run } = request;
-    let target = Target::load(tx.log(), tx.calendars(), &uid);
+    let target = EditTarget::load(tx.log(), tx.calendars(), &uid);
     staff::check_target(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let original = target.existing(&condition)?.event.object().clone();
@@ -132,7 +132,7 @@ fn replace(
     condition: &Condition,
 ) -> Result<(), CommandError> {
     remove_derived(&mut event);
-    let target = Target::load(tx.log(), tx.calendars(), uid);
+    let target = EditTarget::load(tx.log(), tx.calendars(), uid);
     let edits = event::replace(target.fields(), &event::flatten(&event)?);
     match tx.interpret(uid, Change::Fields(edits), condition)? {
         Interpretation::Edit(edit) => tx.commit(*edit).map(drop),
@@ -160,12 +160,12 @@ fn pass_bookings(
 /// An event that has not been written, as this office would see it.
 fn preview(uid: String, event: Object) -> Result<EventView, CommandError> {
     let versions = Versions::new(&uid, String::new(), None, Content::Parsed(event));
-    Ok(present(versions, Audience::Office).ok_or(CommandError::UnknownEvent(uid))?.into_view())
+    Ok(present(versions, Outlet::Office).ok_or(CommandError::UnknownEvent(uid))?.into_view())
 }
 
 fn check_splittable(
     tx: &Transaction<'_>,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     new_uid: &str,
 ) -> Result<(), CommandError> {
     check_uid(new_uid)?;
@@ -232,7 +232,7 @@ fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, C
     let edits: FieldEdits = event::replace(&Flat::new(), fields);
     let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
     tx.log().capacity().check_bytes(size)?;
-    let event = Target::load(tx.log(), tx.calendars(), uid).after(&edits)?;
+    let event = EditTarget::load(tx.log(), tx.calendars(), uid).after(&edits)?;
     staff::check_result(tx.log(), tx.calendars(), tx.actor(), None, &event)?;
     Ok(event)
 }

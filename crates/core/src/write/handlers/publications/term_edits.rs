@@ -19,7 +19,7 @@ use fasti_policy::write_back::{Base, Salt};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, paths};
 use fasti_replication::replica::Replica;
 
-use super::write_back::{self, Origin};
+use super::write_back::{self, StartingRecord};
 use super::{seen_values, sender};
 use crate::model::{DraftEdit, EditTerms};
 use crate::query::views::terms::stated;
@@ -174,8 +174,13 @@ fn update(
     base.seen.extend(seen_values::merges(tx, &uid, &base.seen));
 
     tx.set_incremental(request.is_incremental);
-    let origin =
-        Origin { salt: SALT, delivered: &base, latest: &base, values: &edited.base, sender };
+    let origin = StartingRecord {
+        salt: SALT,
+        delivered: &base,
+        latest: &base,
+        values: &edited.base,
+        sender,
+    };
     let write_back::Applied { mut written, outcomes, merges, .. } =
         write_back::apply(tx, &publication, origin)?;
     if written.pending {

@@ -35,7 +35,7 @@ const OVERWROTE: &str = "this edit replaced a change that was made after its bas
 const CORRECTED: &str = "this edit changed a pending value that the same system had sent";
 
 /// The record that an edit started from.
-pub(super) struct Origin<'a> {
+pub(super) struct StartingRecord<'a> {
     pub(super) salt: Salt,
     pub(super) delivered: &'a Base,
     pub(super) latest: &'a Base,
@@ -96,8 +96,13 @@ pub(crate) fn write_back(
     delivered.seen = own.values();
     latest.seen = own.values();
 
-    let origin =
-        Origin { salt, delivered: &delivered, latest: &latest, values: &Flat::new(), sender };
+    let origin = StartingRecord {
+        salt,
+        delivered: &delivered,
+        latest: &latest,
+        values: &Flat::new(),
+        sender,
+    };
     let Applied { mut written, outcomes, latest: new_record, .. } = apply(tx, request, origin)?;
     if own.is_changed(tx, &request.uid()) {
         written.warnings.push(CORRECTED.into());
@@ -118,7 +123,7 @@ pub(crate) fn write_back(
 pub(super) fn apply(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
-    Origin { salt, delivered, latest, values, mut sender }: Origin<'_>,
+    StartingRecord { salt, delivered, latest, values, mut sender }: StartingRecord<'_>,
 ) -> Result<Applied, CommandError> {
     let uid = request.uid();
     let first_new_entry = tx.log().graph().len();

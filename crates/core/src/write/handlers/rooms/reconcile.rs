@@ -5,7 +5,7 @@
 //! - One [`Book`] entry makes claims, releases earlier ones, or does both. A [`Flag`] on it says why.
 //! - A `register` has all bookings of one resource.
 //!
-//! [`reconcile()`] makes a [`Plan`] for each event, pairs new claims with released ones, and writes the entries.
+//! [`reconcile()`] makes a [`ClaimDifference`] for each event, pairs new claims with released ones, and writes the entries.
 //!
 //! The pairing keeps time from the waiting list, even if it passes to another event of the same call. For example, a meeting moves
 //! from 9:00–10:00 to 9:30–10:30. Its old claim is *exchanged* for the new one in a single entry, so that no waiting booking gets
@@ -51,8 +51,8 @@ pub(crate) fn reconcile(
     tx.refresh_bookings();
     let office = tx.log().origin().first_key();
     let register = bookings::register(tx.calendars(), &resource)?;
-    let plan = |wanted| Plan::new(register, &office, wanted, refused);
-    let mut plans: Vec<Plan<'_>> = wanted.into_iter().map(plan).collect();
+    let plan = |wanted| ClaimDifference::new(register, &office, wanted, refused);
+    let mut plans: Vec<ClaimDifference<'_>> = wanted.into_iter().map(plan).collect();
 
     let can_exchange = tx.log().levels().active() >= EXCHANGE_LEVEL;
     let exchanged =
@@ -97,7 +97,7 @@ pub(crate) fn times<'a>(
 }
 
 /// The difference between one event's claims and its wanted times.
-struct Plan<'a> {
+struct ClaimDifference<'a> {
     uid: &'a str,
     missing: Vec<Missing>,
     releases: BTreeSet<Key>,
@@ -110,7 +110,7 @@ struct Missing {
     claim: Option<Key>,
 }
 
-impl<'a> Plan<'a> {
+impl<'a> ClaimDifference<'a> {
     fn new(
         register: ResourceBookings<'_>,
         office: &OfficeId,
@@ -212,7 +212,7 @@ impl<'a> Plan<'a> {
 fn exchange(
     register: ResourceBookings<'_>,
     office: &OfficeId,
-    plans: &mut [Plan<'_>],
+    plans: &mut [ClaimDifference<'_>],
 ) -> BTreeSet<Key> {
     let mut released = Released::by(register, *office, plans);
 
@@ -240,7 +240,7 @@ struct Released<'a> {
 }
 
 impl<'a> Released<'a> {
-    fn by(register: ResourceBookings<'a>, office: OfficeId, plans: &[Plan<'_>]) -> Self {
+    fn by(register: ResourceBookings<'a>, office: OfficeId, plans: &[ClaimDifference<'_>]) -> Self {
         let all: BTreeSet<Key> = plans.iter().flat_map(|plan| &plan.releases).copied().collect();
         // A claim without a state awaits its grant from the resource's owner.
         let may_hold = |key: &Key| matches!(register.state(*key), None | Some(State::Held));

@@ -4,7 +4,7 @@
 //! title, and reports that the time was *kept* because of Bo's edit. An event that Ana created is canceled, unless others have
 //! edited it since.
 //!
-//! A [`Plan`] has up to three writes: an edit, a statement that takes back the user's proposal or approval, and a new proposal
+//! An [`EventUndo`] has up to three writes: an edit, a statement that takes back the user's proposal or approval, and a new proposal
 //! of work that the user had ended. A preview reports the plan without writing it.
 
 use std::collections::BTreeSet;
@@ -25,11 +25,11 @@ use crate::state::calendars::documents::{edit_of, keeps_conflict};
 use crate::state::rules::history;
 use crate::write::handlers::events::write;
 use crate::write::handlers::policies::approvals::propose;
-use crate::write::interpret::{Change, Target};
+use crate::write::interpret::{Change, EditTarget};
 use crate::write::transaction::Transaction;
 
 /// What undoing the selection does to one event.
-struct Plan {
+struct EventUndo {
     title: String,
     /// Empty if there is a `problem`.
     edits: FieldEdits,
@@ -68,7 +68,7 @@ pub(super) fn undo_event(
 }
 
 /// `None` if the event does not exist.
-fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Option<Plan> {
+fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Option<EventUndo> {
     let log = tx.log();
     let calendars = tx.calendars();
     let is_selected = |at: Index| selection.contains(log, at);
@@ -77,7 +77,7 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
     let (selected, mut later): (Vec<Index>, Vec<Index>) =
         history::edits(log, calendars, uid).into_iter().partition(|at| is_selected(*at));
     later.retain(|at| !log.graph().is_ancestor(*at, &selected));
-    let target = Target::load(log, calendars, uid);
+    let target = EditTarget::load(log, calendars, uid);
     let event = &target.current()?.event;
 
     // Plan the edit.
@@ -109,12 +109,18 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
 
     let kept = kept_fields(log, &selected, &later, &edits, existed);
     let title = event.title().to_owned();
-    Some(Plan { title, edits, cancels_event, reversal, reopening, kept, problem })
+    Some(EventUndo { title, edits, cancels_event, reversal, reopening, kept, problem })
 }
 
 /// Writes nothing for a preview. A failure is reported for this event, and does not end the batch.
-fn carry_out(tx: &mut Transaction<'_>, uid: String, plan: Plan, is_preview: bool) -> UndoOutcome {
-    let Plan { title, mut edits, cancels_event, reversal, reopening, kept, mut problem } = plan;
+fn carry_out(
+    tx: &mut Transaction<'_>,
+    uid: String,
+    plan: EventUndo,
+    is_preview: bool,
+) -> UndoOutcome {
+    let EventUndo { title, mut edits, cancels_event, reversal, reopening, kept, mut problem } =
+        plan;
     let Reopening { needs_review, needs_proposal } = reopening;
 
     // Write the edit.

@@ -11,7 +11,7 @@ use fasti_policy::days::{self, Authority};
 use crate::model::command::Restore;
 use crate::state::rules::{history, staff};
 use crate::write::handlers::events::write;
-use crate::write::interpret::{Change, Target};
+use crate::write::interpret::{Change, EditTarget};
 use crate::write::transaction::Transaction;
 
 /// Restores the fields that the request names or, if it names none, the whole event.
@@ -23,7 +23,7 @@ pub(crate) fn restore(
     let log = tx.log();
     let calendars = tx.calendars();
     staff::check_target(log, calendars, tx.actor(), uid)?;
-    let target = Target::load(log, calendars, uid);
+    let target = EditTarget::load(log, calendars, uid);
     target.existing(condition)?;
     if calendars.private().contains(uid) {
         return Err(CommandError::NotAllowed(format!(
@@ -47,7 +47,7 @@ pub(crate) fn restore(
 
 /// Keeps a policy's days and its calendar schedule the same when only some of their fields return to earlier values.
 pub(super) fn align_days(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
     authority: Authority,
 ) -> Result<(), CommandError> {

@@ -17,14 +17,14 @@ use serde_json::Value;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{nested, outdated, sides};
-use crate::write::interpret::target::Target;
+use crate::write::interpret::target::EditTarget;
 use crate::write::interpret::{review, terms};
 
 /// Returns the edits that resolve the conflict at `path` with `value`.
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
@@ -81,7 +81,7 @@ fn between_amendment_and_removal(
 fn in_amendment(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
@@ -114,7 +114,7 @@ fn in_amendment(
 fn in_field(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {

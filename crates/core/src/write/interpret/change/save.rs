@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::record::PolicyRecord;
-use crate::write::interpret::target::{Target, check_condition, check_uid};
+use crate::write::interpret::target::{EditTarget, check_condition, check_uid};
 use crate::write::interpret::{review, seen, terms};
 
 /// A save's edits of the working copy.
@@ -38,7 +38,7 @@ enum Base {
 pub(super) fn replace(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     event: Object,
     effective: Option<WorkingCopy>,
     condition: &Condition,
@@ -59,7 +59,7 @@ pub(super) fn replace(
 pub(super) fn patch(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     mut patch: Object,
     effective: Option<WorkingCopy>,
     condition: &Condition,
@@ -85,7 +85,7 @@ pub(super) fn patch(
 pub(super) fn upload(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     event: &Object,
     place: &Place,
     condition: &Condition,
@@ -117,7 +117,7 @@ pub(super) fn upload(
 fn complete(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: FieldEdits,
     base: Base,
 ) -> Result<Saved, CommandError> {
@@ -146,7 +146,7 @@ fn complete(
 fn merge_with_pending(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Option<Flat>, CommandError> {
     let record = PolicyRecord::now(log, calendars, target.uid());
@@ -170,7 +170,7 @@ fn merge_with_pending(
 fn effective_with_description(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     event: &Object,
 ) -> Option<WorkingCopy> {
     let text = event.get("description")?;
@@ -184,7 +184,7 @@ fn effective_with_description(
 /// Returns the edits of the working copy for a save of the effective version. `save` turns that version's fields into the saved
 /// ones.
 fn rebase_from_effective(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     effective: &WorkingCopy,
     save: impl FnOnce(&Flat) -> Result<Flat, CommandError>,
 ) -> Result<FieldEdits, CommandError> {
@@ -199,7 +199,7 @@ fn rebase_from_effective(
 
 /// The edits for the members in which an upload differs from `listed`, as iCalendar showed that version to the app.
 fn changed_content(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     listed: &WorkingCopy,
     upload: &Object,
     base: Base,
@@ -213,7 +213,7 @@ fn changed_content(
 }
 
 /// The edits that replace all fields with an upload's. An event that was removed from its calendar starts over.
-fn whole_content(target: &Target<'_>, upload: &Object) -> Result<FieldEdits, CommandError> {
+fn whole_content(target: &EditTarget<'_>, upload: &Object) -> Result<FieldEdits, CommandError> {
     let mut event = content(upload);
     remove_derived(&mut event);
     event.entry("@type").or_insert(json!("Event"));
@@ -239,7 +239,7 @@ fn address_patch(
 /// The edits for the parts of an address that differ from `listed`. An unchanged address thus does not undo a pending move or
 /// deletion.
 fn address_edits(
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     listed: Option<&WorkingCopy>,
     address: &Object,
     base: Base,

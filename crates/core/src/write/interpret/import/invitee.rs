@@ -27,7 +27,7 @@ use super::responses::{Responses, participant_of};
 use crate::model::{CopyOwner, ImportEdit};
 use crate::state::CalendarState;
 use crate::state::rules::history;
-use crate::write::interpret::target::Target;
+use crate::write::interpret::target::EditTarget;
 
 /// Members that each attendee sets for themselves.
 const PERSONAL: [&str; 5] = ["alerts", "color", "freeBusyStatus", "useDefaultAlerts", ical::KEPT];
@@ -49,7 +49,7 @@ pub(super) fn external_meeting(mut copy: Object, address: &str) -> Option<Object
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     current: &Object,
     import: &ImportEdit,
     address: &str,
@@ -85,7 +85,7 @@ pub(super) fn edits(
 fn shared_edits(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     current: &Object,
     import: &ImportEdit,
     address: &str,

@@ -29,7 +29,7 @@ use crate::model::{CopyOwner, ImportEdit, Observation};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::history;
-use crate::write::interpret::target::Target;
+use crate::write::interpret::target::EditTarget;
 
 /// Whether this is the organizer's copy of a meeting that Fasti has so far imported from other calendars. It then
 /// replaces their fields instead of being merged with them.
@@ -56,7 +56,7 @@ pub(super) fn replaces_other_copies(
 pub(in crate::write::interpret) fn settles_conflicts(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     import: &ImportEdit,
     observed: &Observation,
 ) -> bool {
@@ -73,7 +73,7 @@ pub(in crate::write::interpret) fn settles_conflicts(
 /// the organizer deleted it, which cancels the meeting.
 pub(super) fn replace_external(
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     current: &Object,
     copy: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
@@ -107,7 +107,7 @@ pub(super) fn replace_external(
 /// The edits that give the meeting the content of the organizer's copy. They remove no remaining invitee's response.
 fn edits_to_match(
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     current: &Object,
     copy: &Object,
 ) -> Result<FieldEdits, CommandError> {

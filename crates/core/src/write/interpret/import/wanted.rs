@@ -20,7 +20,7 @@ use crate::model::ImportEdit;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
-use crate::write::interpret::target::Target;
+use crate::write::interpret::target::EditTarget;
 
 /// What the system changed. Without a common version, that is everything that differs. A deletion cancels the event.
 pub(super) fn difference(current: &Event, import: &ImportEdit) -> Result<FieldEdits, CommandError> {
@@ -59,7 +59,7 @@ pub(super) fn drop_resource_responses(shown: &Object, wanted: &mut FieldEdits) {
 pub(super) fn drop_late_write(
     log: &Replica,
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     heads: &[EntryHash],
     wanted: &mut FieldEdits,
 ) -> bool {
@@ -88,7 +88,7 @@ pub(super) fn drop_late_write(
 /// cannot hold two concurrent values. Fails if this office has the details and the copy has another title or description.
 pub(super) fn keep_private_details(
     calendars: &CalendarState,
-    target: &Target<'_>,
+    target: &EditTarget<'_>,
     wanted: &mut FieldEdits,
 ) -> Result<(), CommandError> {
     wanted.retain(|path, leaf| leaf.is_some() && path != Privacy::FIELD);

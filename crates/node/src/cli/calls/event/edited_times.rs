@@ -8,7 +8,7 @@ use fasti_core::command::Object;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use crate::args::{Duration, Local, Period, Zone};
+use crate::args::{Duration, EventTimes, Local, Zone};
 use crate::cli::response::EventFields;
 
 /// Rewrites `start`, `due`, `end` and `duration` as JSCalendar has them. `fetch` returns the event.
@@ -118,7 +118,7 @@ impl Edit<'_> {
         }
         let start = if self.is_all_day { start.day().into() } else { start };
 
-        let duration = Period::new(&start, Some(end), self.zone)?.duration;
+        let duration = EventTimes::new(&start, Some(end), self.zone)?.duration;
         self.patch.shift_remove("end");
         self.patch.insert("duration".into(), json!(duration));
         Ok(())

@@ -78,14 +78,14 @@ pub(super) fn list(
     }
 
     let has_reviewed = rows.iter().any(|row| row.listed.fields.is_reviewed());
-    let marks = if has_reviewed { unadopted::all(client)? } else { BTreeMap::new() };
+    let caveats = if has_reviewed { unadopted::all(client)? } else { BTreeMap::new() };
     let cells = rows.iter().map(|row| {
         let ListedEvent { uid, event, .. } = &row.listed.fields;
         let event = EventFields::of(event);
         [
             cell(start_text(row.start().as_deref(), event.is_all_day)),
             cell(event.title.unwrap_or_default()),
-            status(event.status, marks.get(uid)),
+            status(event.status, caveats.get(uid)),
             cell(uid),
         ]
     });

@@ -17,27 +17,27 @@ const NAMED_MAX: usize = 10;
 const PAGE: usize = 200;
 
 /// Why a policy's working copy does not apply.
-pub(super) struct Mark {
+pub(super) struct Caveat {
     policy: String,
     /// Such as `draft, not adopted`.
     pub(super) words: String,
 }
 
-/// The marks of all policies, by UID. Only an event with an `approval` member can have one.
-pub(super) fn all(client: &Client) -> anyhow::Result<BTreeMap<String, Mark>> {
+/// The caveats of all policies, by UID. Only an event with an `approval` member can have one.
+pub(super) fn all(client: &Client) -> anyhow::Result<BTreeMap<String, Caveat>> {
     let policies: Vec<DatedPolicy> =
         client.all(&format!("/v1/policies?limit={PAGE}"), "policies")?;
-    let with_uid = |dated: &DatedPolicy| Some((dated.policy.uid.clone(), mark(dated)?));
+    let with_uid = |dated: &DatedPolicy| Some((dated.policy.uid.clone(), caveat(dated)?));
     Ok(policies.iter().filter_map(with_uid).collect())
 }
 
-/// The mark of one event.
-pub(super) fn of_event(client: &Client, uid: &str) -> anyhow::Result<Option<Mark>> {
+/// The caveat of one event.
+pub(super) fn of_event(client: &Client, uid: &str) -> anyhow::Result<Option<Caveat>> {
     match client.get(&format!("/v1/policies/{}", path_segment(uid))) {
         Ok(response) => {
             let dated: DatedPolicy = read(&response)?;
             // The route prefers a policy whose ID equals this UID.
-            Ok(if dated.policy.uid == uid { mark(&dated) } else { None })
+            Ok(if dated.policy.uid == uid { caveat(&dated) } else { None })
         }
         // Some events cannot be read as policies, such as a policy's meeting.
         Err(error) if error.is::<Refused>() => Ok(None),
@@ -46,24 +46,24 @@ pub(super) fn of_event(client: &Client, uid: &str) -> anyhow::Result<Option<Mark
 }
 
 /// The warning for an export with these policies. `None` if there are none.
-pub(super) fn export_warning(marks: &[Mark]) -> Option<String> {
-    if marks.is_empty() {
+pub(super) fn export_warning(caveats: &[Caveat]) -> Option<String> {
+    if caveats.is_empty() {
         return None;
     }
-    let name = |mark: &Mark| format!("{} ({})", mark.policy, mark.words);
-    let mut names = Vec::from_iter(marks.iter().take(NAMED_MAX).map(name));
-    if marks.len() > NAMED_MAX {
-        names.push(format!("and {} more", marks.len() - NAMED_MAX));
+    let name = |caveat: &Caveat| format!("{} ({})", caveat.policy, caveat.words);
+    let mut names = Vec::from_iter(caveats.iter().take(NAMED_MAX).map(name));
+    if caveats.len() > NAMED_MAX {
+        names.push(format!("and {} more", caveats.len() - NAMED_MAX));
     }
     Some(format!(
         "the export has {} whose terms are not adopted or no longer apply, without a mark: {}; add --effective for the \
          versions that calendars show",
-        counted(marks.len() as u64, "policy", "policies"),
+        counted(caveats.len() as u64, "policy", "policies"),
         names.join(", ")
     ))
 }
 
-fn mark(dated: &DatedPolicy) -> Option<Mark> {
+fn caveat(dated: &DatedPolicy) -> Option<Caveat> {
     let view = dated.stage_view();
     let standing = dated.terms.as_ref().map(|terms| terms.standing);
     let words = match view.stage {
@@ -75,5 +75,5 @@ fn mark(dated: &DatedPolicy) -> Option<Mark> {
         _ if standing == Some(Standing::Superseded) => Standing::Superseded.to_string(),
         _ => return None,
     };
-    Some(Mark { policy: dated.policy.policy.clone(), words })
+    Some(Caveat { policy: dated.policy.policy.clone(), words })
 }

@@ -1,6 +1,6 @@
 //! The access that a restore brings back, which may have been revoked since the backup.
 //!
-//! `fasti restore` prints this [`Plan`], and records it in the audit log, so that the operator can revoke such access again. Each kind
+//! `fasti restore` prints this [`BackupContents`], and records it in the audit log, so that the operator can revoke such access again. Each kind
 //! is one line, such as `users  2: ana (editor), ben (reader, disabled)`.
 
 use std::collections::BTreeMap;
@@ -44,9 +44,9 @@ impl Item {
 }
 
 /// The offices, users, tokens, feeds and subscriptions in a backup.
-pub(super) struct Plan([Group; 5]);
+pub(super) struct BackupContents([Group; 5]);
 
-impl Plan {
+impl BackupContents {
     pub(super) fn of(store: &Store, offices: Vec<(String, OfficeId)>) -> anyhow::Result<Self> {
         let subscriptions = outbox::subscriptions(store)?
             .into_iter()

@@ -22,13 +22,13 @@ use crate::state::rules::history;
 /// The result of a policy's edits alone. The default is a policy whose edits were all published.
 #[derive(Default)]
 pub(super) struct Edits {
-    pub(super) origin: Origin,
+    pub(super) origin: Beginning,
     pub(super) held_back: BTreeSet<Index>,
 }
 
 /// How the policy began.
 #[derive(Clone, Copy, Default)]
-pub(super) enum Origin {
+pub(super) enum Beginning {
     /// At least one edit took effect at once.
     #[default]
     Publication,
@@ -71,11 +71,11 @@ pub(super) fn classify(scope: Scope<'_>, uid: &str, notable: &BTreeMap<Index, No
 
     let is_all_held_back = published.is_empty() && !held_back.is_empty();
     let origin = if !is_all_held_back {
-        Origin::Publication
+        Beginning::Publication
     } else if notable.values().any(|edit| *edit == Notable::Draft) {
-        Origin::Draft
+        Beginning::Draft
     } else {
-        Origin::Proposal
+        Beginning::Proposal
     };
     Edits { origin, held_back }
 }

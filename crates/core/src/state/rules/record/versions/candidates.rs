@@ -8,7 +8,7 @@ use std::cell::OnceCell;
 use fasti_policy::comparable;
 use fasti_replication::log::graph::Index;
 
-use super::sources::Source;
+use super::sources::VersionSource;
 use crate::state::approvals::{self, StatementKind};
 use crate::state::rules::adoption::{Scope, matching};
 use crate::state::rules::record::PolicyRecord;
@@ -16,7 +16,7 @@ use crate::state::rules::record::PolicyRecord;
 /// One state of a policy.
 pub(super) struct Candidate {
     /// The approval, or the last edits.
-    pub(super) source: Source,
+    pub(super) source: VersionSource,
     pub(super) content: Content,
     pub(super) is_approval: bool,
 }
@@ -77,7 +77,7 @@ pub(super) fn is_one_version(
 }
 
 /// The number of revocations and supersessions among a source's ancestors.
-fn endings_before(record: &PolicyRecord<'_>, source: &Source) -> usize {
+fn endings_before(record: &PolicyRecord<'_>, source: &VersionSource) -> usize {
     let endings = matching(&record.statements, |kind| {
         matches!(kind, StatementKind::Revoked | StatementKind::Superseded(_))
     });

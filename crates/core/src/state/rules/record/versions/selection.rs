@@ -28,7 +28,7 @@ use fasti_replication::log::graph::{Graph, Index};
 use super::Listing;
 use super::candidates::{Candidate, Content, approved_content, is_one_version};
 use super::sources::{
-    Source, causal_rank, heads, last_edits, last_sources, oldest_first, precedes,
+    VersionSource, causal_rank, heads, last_edits, last_sources, oldest_first, precedes,
 };
 use crate::state::approvals;
 use crate::state::calendars::documents::edit_of;
@@ -48,7 +48,7 @@ pub(super) struct History<'r, 'a> {
     /// The published edits, or all edits of a policy that was never adopted. Sorted.
     edits: Vec<Index>,
     /// The last approval, or else the last edits.
-    pub(super) newest: Source,
+    pub(super) newest: VersionSource,
 }
 
 /// The states to list.
@@ -101,7 +101,7 @@ impl<'r, 'a> History<'r, 'a> {
     }
 
     /// Every approval, the recent edits, and older edits with a sign-off. Oldest first.
-    fn sources(&self, version_edits: &[Index]) -> Vec<Source> {
+    fn sources(&self, version_edits: &[Index]) -> Vec<VersionSource> {
         let graph = self.record.scope.log.graph();
         let approvals = approvals_in(&self.record.statements);
 
@@ -117,7 +117,7 @@ impl<'r, 'a> History<'r, 'a> {
     }
 
     /// The most recent unapproved sources with a sign-off.
-    fn signed_sources(&self) -> Vec<Source> {
+    fn signed_sources(&self) -> Vec<VersionSource> {
         let mut signed_sources = BTreeSet::new();
         for signed in self.record.all_sign_offs() {
             let names_edits = signed.source.iter().all(|at| self.edits.binary_search(at).is_ok());
@@ -157,19 +157,19 @@ impl<'r, 'a> History<'r, 'a> {
     }
 
     /// Whether the newest source comes last, and is known to differ from the one before it.
-    fn ends_with_new_version(&self, sources: &[Source]) -> bool {
+    fn ends_with_new_version(&self, sources: &[VersionSource]) -> bool {
         let [.., previous, last] = sources else { return false };
         *last == self.newest && is_new_version(self.record, previous, last)
     }
 
-    fn all(&self, sources: Vec<Source>) -> Vec<Candidate> {
+    fn all(&self, sources: Vec<VersionSource>) -> Vec<Candidate> {
         sources.into_iter().map(|source| self.candidate(source)).collect()
     }
 
     /// The [latest run](Self::latest_run), if an approval of other content separates it from all other sources.
     ///
     /// No sign-off for an older source can then count for this run, so the older sources need not be read.
-    fn isolated_run(&self, sources: &[Source]) -> Option<Vec<Candidate>> {
+    fn isolated_run(&self, sources: &[VersionSource]) -> Option<Vec<Candidate>> {
         let graph = self.record.scope.log.graph();
         let run = self.latest_run(sources);
         let run_end = &run.last()?.source;
@@ -188,7 +188,7 @@ impl<'r, 'a> History<'r, 'a> {
     }
 
     /// The newest candidate and its equal neighbors, oldest first. A concurrent approval can sort after it.
-    fn latest_run(&self, sources: &[Source]) -> Vec<Candidate> {
+    fn latest_run(&self, sources: &[VersionSource]) -> Vec<Candidate> {
         let Some(position) = sources.iter().position(|source| *source == self.newest) else {
             return Vec::new();
         };
@@ -227,7 +227,7 @@ impl<'r, 'a> History<'r, 'a> {
     }
 
     /// Reads a source's content: that of its approval, or else the merge of its edits and their ancestors.
-    fn candidate(&self, source: Source) -> Candidate {
+    fn candidate(&self, source: VersionSource) -> Candidate {
         let scope = self.record.scope;
         if let Some(content) = approved_content(self.record, source[0]) {
             return Candidate { source, content, is_approval: true };
@@ -244,7 +244,11 @@ impl<'r, 'a> History<'r, 'a> {
 }
 
 /// Whether a source is known to differ from the previous one, without merging either.
-fn is_new_version(record: &PolicyRecord<'_>, previous: &Source, last: &Source) -> bool {
+fn is_new_version(
+    record: &PolicyRecord<'_>,
+    previous: &VersionSource,
+    last: &VersionSource,
+) -> bool {
     let [previous] = previous[..] else { return false };
     let [last] = last[..] else { return false };
     if !record.scope.precedes(previous, last) {
@@ -270,7 +274,7 @@ fn writes_amendment(graph: &Graph, edit: Index) -> bool {
 /// A repeat displaces no version. It is a source only because a system's confirmation can name it.
 fn insert_repeats(
     graph: &Graph,
-    sources: &mut Vec<Source>,
+    sources: &mut Vec<VersionSource>,
     version_edits: &[Index],
     repeats: &[Index],
 ) {

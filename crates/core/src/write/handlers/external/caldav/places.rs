@@ -10,7 +10,7 @@ use fasti_policy::POLICIES;
 use serde_json::Value;
 
 use crate::model::EventView;
-use crate::state::present::{Audience, present};
+use crate::state::present::{Outlet, present};
 use crate::state::rules::{effective, meetings};
 use crate::write::transaction::Transaction;
 
@@ -72,5 +72,5 @@ fn find_for(tx: &Transaction<'_>, place: &Place, actor: &Actor) -> Option<EventV
 
     let user = meetings::user_input(tx.log(), tx.calendars(), actor, &working_copy.uid);
     let versions = effective::versions(tx.log(), tx.calendars(), working_copy).with_user(user);
-    Some(present(versions, Audience::CalendarApp)?.into_view())
+    Some(present(versions, Outlet::CalendarApp)?.into_view())
 }

@@ -53,7 +53,7 @@ struct Candidate {
 }
 
 /// One source's row about a stored item.
-struct Record {
+struct RememberedRow {
     source: Tag,
     /// The fingerprint of the row's key.
     key: String,
@@ -154,7 +154,7 @@ fn find(
     };
 
     let imported_alike =
-        tx.calendars().imports().marked([search.title, search.start], NAMESAKES_MAX);
+        tx.calendars().imports().matching([search.title, search.start], NAMESAKES_MAX);
     let simultaneous = tx.calendars().projection().starting_with(&search.event, SIMULTANEOUS_MAX);
     let uids = BTreeSet::from_iter(imported_alike.into_iter().chain(simultaneous));
     let candidates = uids.into_iter().filter_map(|uid| search.candidate(tx, uid, &likeness));
@@ -215,8 +215,8 @@ impl Search<'_> {
         &self,
         tx: &Transaction<'_>,
         uid: &str,
-        rows: &[Record],
-        own_row: Option<&Record>,
+        rows: &[RememberedRow],
+        own_row: Option<&RememberedRow>,
     ) -> bool {
         // This is also true for an item that was never imported.
         let has_only_other_titles =
@@ -227,7 +227,7 @@ impl Search<'_> {
 
         // Another row of the file may be this item: by its UID, by a recorded key, or as this row's twin.
         let is_other_row =
-            |record: &Record| self.is_in_file(&record.key) && !self.is_twin(&record.row);
+            |record: &RememberedRow| self.is_in_file(&record.key) && !self.is_twin(&record.row);
         let has_other_row = self.is_in_file(&fingerprint(&[uid]))
             || rows.iter().any(is_other_row)
             || own_row.is_some_and(|record| self.is_twin(&record.row));
@@ -249,14 +249,14 @@ impl Search<'_> {
     }
 }
 
-fn records_of(tx: &Transaction<'_>, uid: &str) -> Vec<Record> {
+fn records_of(tx: &Transaction<'_>, uid: &str) -> Vec<RememberedRow> {
     let rows = tx.calendars().imports().rows_about(uid);
-    rows.into_iter().map(|(source, key, row)| Record { source, key, row }).collect()
+    rows.into_iter().map(|(source, key, row)| RememberedRow { source, key, row }).collect()
 }
 
 /// The hash of the cell that each row last imported for this field, if it had one.
 fn imported<'a>(
-    rows: &'a [Record],
+    rows: &'a [RememberedRow],
     field: &str,
 ) -> impl Iterator<Item = Option<&'a Tag>> + use<'a> {
     let field = Tag::of(field);

@@ -43,7 +43,7 @@ pub(super) fn import(
     let Destination { uid, known_as, inherited_privacy } = destination;
 
     // Give the file's event its stored UID. Its own UID is the row's key.
-    let archive = booked_room::Source::Archive;
+    let archive = booked_room::InputKind::Archive;
     booked_room::remove(tx.log(), tx.calendars(), &uid, &mut incoming.event, archive);
     let uid_in_file = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
     let key = uid_in_file.as_str().unwrap_or_default();
@@ -127,7 +127,7 @@ pub(super) fn import(
         tx.set_owner(&uid, owner);
     }
     if is_list_row {
-        let baseline = SourceRow::marks_of(&incoming.event);
+        let baseline = SourceRow::match_hashes(&incoming.event);
         let row = SourceRow { uid, is_foreign, baseline, ..SourceRow::default() };
         source.record(tx, key, row);
     }

@@ -24,7 +24,7 @@ use crate::write::transaction::Transaction;
 const HORIZON: SignedDuration = SignedDuration::from_hours(1_000_000);
 
 /// The kind of item that a missing row is about.
-enum Subject {
+enum ItemKind {
     Policy { id: Value },
     Event { next: NextOccurrence },
 }
@@ -57,17 +57,17 @@ pub(super) fn import(
 
     let policy_id = policy::published(&event).and_then(|mut terms| terms.shift_remove("policy_id"));
     let subject = match policy_id {
-        Some(id) => Subject::Policy { id },
+        Some(id) => ItemKind::Policy { id },
         None => match next_occurrence(tx, &event) {
             // Rolling lists drop the meetings that have taken place.
             NextOccurrence::AllOver => return Ok(SourceOutcome::Unchanged),
-            next => Subject::Event { next },
+            next => ItemKind::Event { next },
         },
     };
 
     let mut label = match &subject {
-        Subject::Policy { id } => id.as_str().unwrap_or_default().to_owned(),
-        Subject::Event { .. } => event_label(&event),
+        ItemKind::Policy { id } => id.as_str().unwrap_or_default().to_owned(),
+        ItemKind::Event { .. } => event_label(&event),
     };
     if let Some(day) = &row.amendment {
         if !policy::published_amendments(&event).contains_key(day) {
@@ -79,12 +79,12 @@ pub(super) fn import(
     let warnings = &mut notes.warnings;
     let is_written = match subject {
         _ if !cancel => false,
-        Subject::Policy { id } => {
+        ItemKind::Policy { id } => {
             let standing_before = lifecycle::standing(tx, &row.uid);
             notes.policy = Some(AffectedPolicy { uid: row.uid.clone(), standing_before });
             store::cancel_policy(tx, source, &row, id, warnings)?
         }
-        Subject::Event { next } => cancel_event(tx, source, &row, event, next, warnings)?,
+        ItemKind::Event { next } => cancel_event(tx, source, &row, event, next, warnings)?,
     };
     if !is_written {
         return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });

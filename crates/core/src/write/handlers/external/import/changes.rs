@@ -17,7 +17,7 @@ use fasti_policy::readable;
 use serde_json::Value;
 
 use super::home;
-use super::table::{Home, Kind, Role, Verdict, verdict};
+use super::table::{Home, ImportAction, Kind, Role, verdict};
 use crate::model::{CopyOwner, ImportEdit};
 use crate::state::rules::effective;
 use crate::write::interpret::is_only_rewritten;
@@ -76,7 +76,7 @@ pub(super) fn permitted(
     role: Role,
 ) -> Result<Permitted, CommandError> {
     let refusal = |kind| match verdict(home, role, kind) {
-        Verdict::Restore(reason) => Some(reason),
+        ImportAction::Restore(reason) => Some(reason),
         _ => None,
     };
     let keeps_details = refusal(Kind::Details).is_none();

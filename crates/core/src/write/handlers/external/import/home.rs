@@ -1,7 +1,7 @@
 //! Finds where the event of a synced item belongs.
 //!
 //! An *item* is an entry in an external calendar that this office syncs. It is either the *original*, which a user created there, or
-//! a *copy* that Fasti wrote, with a mark that names the writing office. The event's [`Home`] decides what a change to the item
+//! a *copy* that Fasti wrote, with a watermark that names the writing office. The event's [`Home`] decides what a change to the item
 //! may do: see [`super::table`]. An [`ImportEdit`] has the item's change, and an [`Observation`] has the facts about its calendar.
 //!
 //! The import that creates an event records its home. For an event that came from Fasti, from another office or from an
@@ -276,7 +276,7 @@ fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
     tx.log().levels().at(tx.log().graph(), &[at])
 }
 
-/// The office that a mark names by the start of its ID.
+/// The office that a watermark names by the start of its ID.
 pub(super) fn writer(tx: &Transaction<'_>, prefix: Option<&str>) -> Option<OfficeId> {
     let prefix = prefix?;
     tx.log().roster().offices().find(|office| office.to_string().starts_with(prefix)).copied()
@@ -288,7 +288,7 @@ pub(super) fn other_writer(tx: &Transaction<'_>, prefix: Option<&str>) -> Option
     writer(tx, prefix).filter(|office| log.roster().has_member(office) && !log.is_own_key(office))
 }
 
-/// Whether a newly found item has this office's own mark. The office then wrote it and lost its record of that, as after a
+/// Whether a newly found item has this office's own watermark. The office then wrote it and lost its record of that, as after a
 /// restore from a backup.
 pub(crate) fn is_forgotten_copy(tx: &Transaction<'_>, observed: &Observation) -> bool {
     writer(tx, observed.writer.as_deref()).is_some_and(|office| tx.log().is_own_key(&office))

@@ -17,7 +17,7 @@ use fasti_policy::parts;
 use super::changes::{self, Permitted};
 use super::context::{Context, Imported};
 use super::home::{self, Finding};
-use super::table::{Home, Kind, Role, Verdict, verdict};
+use super::table::{Home, ImportAction, Kind, Role, verdict};
 use super::{organizer, store};
 use crate::model::{CopyOutcome, ImportEdit};
 use crate::state::calendars::copies::{self, RecordedHome};
@@ -60,7 +60,8 @@ pub(crate) fn import(
     }
 
     // An ordinary event may say that a policy requires it, as a duplicate of a policy's meeting does. That claim is not imported.
-    let policy_claim = edit.event.as_ref().and_then(|item| meeting_edits::Claim::of(tx, uid, item));
+    let policy_claim =
+        edit.event.as_ref().and_then(|item| meeting_edits::PolicyReference::of(tx, uid, item));
     let without_claim = policy_claim.as_ref().map(|claim| claim.detached(tx, edit));
 
     // Write the permitted changes. A policy's meetings and dates (its *parts*) are derived from its terms, and never written.
@@ -115,7 +116,7 @@ pub(crate) fn ignore(
     if is_removed && let Some(room) = room {
         tx.refresh_bookings();
         claims::release(tx, &edit.uid, &[room])?;
-    } else if let Verdict::Restore(reason) = verdict(Home::Private, role, Kind::Details)
+    } else if let ImportAction::Restore(reason) = verdict(Home::Private, role, Kind::Details)
         && changes::is_visible(tx, edit)
     {
         restore(tx, &edit.uid, reason, role);
@@ -145,7 +146,7 @@ fn without_local_changes(
     role: Role,
 ) -> ImportEdit {
     let mut edit = edit.clone();
-    if verdict(home, role, Kind::Personal) == Verdict::KeepLocal {
+    if verdict(home, role, Kind::Personal) == ImportAction::KeepLocal {
         changes::keep_local(tx, &mut edit);
     }
     if matches!(home, Home::Policy | Home::ApprovedPolicy) {
@@ -156,7 +157,7 @@ fn without_local_changes(
 
 /// Whether the edit is a deletion that an operator must first confirm.
 fn awaits_operator(tx: &Transaction<'_>, edit: &ImportEdit, home: Home, cx: Context<'_>) -> bool {
-    if verdict(home, cx.role, Kind::Deletion) != Verdict::Hold || cx.observed.is_confirmed {
+    if verdict(home, cx.role, Kind::Deletion) != ImportAction::Hold || cx.observed.is_confirmed {
         return false;
     }
     let was_live =

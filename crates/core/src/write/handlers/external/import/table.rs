@@ -61,7 +61,7 @@ pub(super) enum Kind {
 
 /// What happens to a change.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum ImportAction {
     /// It becomes this office's edit, which awaits approval if the network requires that.
     Apply,
     /// It becomes a pending change.
@@ -74,16 +74,16 @@ pub(super) enum Verdict {
     Hold,
 }
 
-impl Verdict {
+impl ImportAction {
     pub(super) fn is_written(self) -> bool {
         matches!(self, Self::Apply | Self::Propose)
     }
 }
 
-pub(super) fn verdict(home: Home, role: Role, kind: Kind) -> Verdict {
+pub(super) fn verdict(home: Home, role: Role, kind: Kind) -> ImportAction {
     use Home::*;
+    use ImportAction::*;
     use Kind::*;
-    use Verdict::*;
     match (home, role, kind) {
         (_, Role::Calendar | Role::Room, Personal) => KeepLocal,
         (Private, ..) => {

@@ -19,14 +19,14 @@ use crate::write::interpret::meeting::as_in_calendars;
 use crate::write::transaction::Transaction;
 
 /// An event's claim to be required by a known policy.
-pub(crate) struct Claim {
+pub(crate) struct PolicyReference {
     /// The policy's ID.
     id: String,
     /// The events that the policy requires. A copy can outlast them.
     originals: Vec<WorkingCopy>,
 }
 
-impl Claim {
+impl PolicyReference {
     /// `None` unless saving this version would add the claim to an ordinary event.
     pub(crate) fn of(tx: &Transaction<'_>, uid: &str, event: &Object) -> Option<Self> {
         let mut ids = pasted::claimed_ids(event);

@@ -17,7 +17,7 @@ use fasti_policy::pasted;
 use jiff::civil::Date;
 
 use super::halves::{self, NewEvent, Removal};
-use super::{Claim, Outcome, load};
+use super::{Outcome, PolicyReference, load};
 use crate::state::calendars::open_edits::Action;
 use crate::state::rules::staff;
 use crate::write::interpret::meeting::{as_in_calendars, without_additions};
@@ -65,7 +65,7 @@ pub(crate) fn absorb(
     }
 
     let event = without_additions(event);
-    let claim = Claim::of(tx, uid, &event);
+    let claim = PolicyReference::of(tx, uid, &event);
     let mut new = NewEvent { uid: uid.to_owned(), event, is_copy: false, is_stored: false };
 
     // Try it as the second half of each recent removal: first as a continuation, then as a pasted meeting.

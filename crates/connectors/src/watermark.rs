@@ -1,9 +1,9 @@
-//! The mark on the items that Fasti writes to remote calendars. It lets an office without a record of the write tell a copy
+//! The watermark on the items that Fasti writes to remote calendars. It lets an office without a record of the write tell a copy
 //! from an original, and a shortened or hidden field from an edited one.
 //!
-//! An *item* is an event as a remote calendar stores it. It is a *copy* if Fasti created it. The mark also carries a *seal*,
-//! which identifies the values of Fasti's last write. Microsoft 365 and Google store the mark in extended properties. In
-//! iCalendar it takes several lines, whose value is [`CopyMark::copy`]:
+//! An *item* is an event as a remote calendar stores it. It is a *copy* if Fasti created it. The watermark also carries a *seal*,
+//! which identifies the values of Fasti's last write. Microsoft 365 and Google store the watermark in extended properties. In
+//! iCalendar it takes several lines, whose value is [`Watermark::copy`]:
 //!
 //! ```text
 //! X-FASTI-COPY;X-S=00<a piece of the seal>:<copy>
@@ -31,7 +31,7 @@ const PARTIAL_FIELDS: &str = "X-PART=";
 const LEGACY_SEAL: &str = "X-SEAL=";
 /// For the same reason, the seal is cut into pieces. Each is a two-digit number followed by the piece's text.
 const SEAL_PIECE: &str = "X-S=";
-/// The seal in one piece, on the last line, which repeats the rest of the mark too. Thunderbird saves only one line for
+/// The seal in one piece, on the last line, which repeats the rest of the watermark too. Thunderbird saves only one line for
 /// each property name.
 const WHOLE_SEAL: &str = "X-WHOLE=";
 /// From this level on, every office runs release 0.5 or later, which can remove a folded line.
@@ -40,7 +40,7 @@ pub(crate) const FOLDING_LEVEL: Level = Level(4);
 const LINE_BYTES_MAX: usize = 74;
 /// The property's value on an item that is not a copy.
 const ORIGINAL: &str = "original";
-/// The lengths of the hashes in the mark's two parts. The iCalendar line stays short enough that servers do not fold it.
+/// The lengths of the hashes in the watermark's two parts. The iCalendar line stays short enough that servers do not fold it.
 const DIGITS: usize = 16;
 const PARTIAL_DIGITS: usize = 6;
 const ROOM_DIGITS: usize = 5;
@@ -55,9 +55,9 @@ const LETTERS: [(CopyField, char); 5] = [
 
 /// Fasti's own properties in an item.
 ///
-/// `copy` and `partial` begin with a hash of the UID, because a user's duplicate inherits the mark but is an original.
+/// `copy` and `partial` begin with a hash of the UID, because a user's duplicate inherits the watermark but is an original.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct CopyMark {
+pub(crate) struct Watermark {
     /// `EVENT-OFFICE` on Fasti's copy: the start of the UID's hash, and of the writing office's ID.
     pub(crate) copy: Option<String>,
     /// `EVENT-FIELDS-DIGESTS`: a [`Partial`]. Once an item has it, it stays, even without fields.
@@ -103,7 +103,7 @@ impl Partial {
     }
 }
 
-impl CopyMark {
+impl Watermark {
     /// `writer` is present if the item is Fasti's copy.
     pub(crate) fn new(uid: &str, writer: Option<OfficeId>, partial: Option<&Partial>) -> Self {
         let copy = writer.map(|office| {
@@ -124,7 +124,7 @@ impl CopyMark {
         (event == hash(uid, DIGITS) && office.len() == DIGITS).then_some(office)
     }
 
-    /// `None` for another UID, or if the mark does not say.
+    /// `None` for another UID, or if the watermark does not say.
     pub(crate) fn partial(&self, uid: &str) -> Option<Partial> {
         let rest = self.partial.as_ref()?.strip_prefix(&hash(uid, PARTIAL_DIGITS))?;
         let (letters, digests) = rest.strip_prefix('-')?.split_once('-')?;
@@ -138,7 +138,7 @@ impl CopyMark {
         Some(Partial { fields, digest, room: digits.take(ROOM_DIGITS).collect() })
     }
 
-    /// The mark that results from writing this one over an item's `old` mark. `None` if the old one needs no change.
+    /// The watermark that results from writing this one over an item's `old` watermark. `None` if the old one needs no change.
     pub(crate) fn over(&self, old: &Self, uid: &str, changes_content: bool) -> Option<Self> {
         let partial = match &self.partial {
             Some(partial) => Some(partial.clone()),
@@ -148,7 +148,7 @@ impl CopyMark {
             }
             None => old.partial.clone(),
         };
-        // The mark names the office that last changed the partial fields.
+        // The watermark names the office that last changed the partial fields.
         let copy = match &self.copy {
             Some(copy) if partial != old.partial => Some(copy.clone()),
             _ => old.copy.clone(),
@@ -163,10 +163,10 @@ impl CopyMark {
         (new != *old).then_some(new)
     }
 
-    /// Separates an iCalendar text from its mark, which must never become part of the event.
+    /// Separates an iCalendar text from its watermark, which must never become part of the event.
     pub(crate) fn split(text: &str) -> (String, Self) {
         let mut rest = String::with_capacity(text.len());
-        let mut mark = Self::default();
+        let mut watermark = Self::default();
         let mut pieces = BTreeMap::new();
         let mut whole_seal = None;
         let mut lines = text.split_inclusive('\n').peekable();
@@ -187,34 +187,34 @@ impl CopyMark {
                 let found = parameters.split(';').find_map(|one| one.strip_prefix(name));
                 found.map(|text| text.trim_matches('"').to_owned())
             };
-            mark.copy = Some(value.trim().to_owned()).filter(|value| value != ORIGINAL);
+            watermark.copy = Some(value.trim().to_owned()).filter(|value| value != ORIGINAL);
             if let Some(piece) = parameter(SEAL_PIECE) {
                 let numbered = piece.split_at_checked(2);
                 pieces.extend(numbered.map(|(number, text)| (number.to_owned(), text.to_owned())));
             }
             // An app may have gathered the parameters of all lines in one.
             whole_seal = parameter(WHOLE_SEAL).or(whole_seal);
-            mark.legacy_seal = parameter(LEGACY_SEAL).or(mark.legacy_seal);
-            mark.partial = parameter(PARTIAL_FIELDS).or(mark.partial);
+            watermark.legacy_seal = parameter(LEGACY_SEAL).or(watermark.legacy_seal);
+            watermark.partial = parameter(PARTIAL_FIELDS).or(watermark.partial);
         }
 
         // An app can drop pieces, and a server can cut a long parameter. The longer form is the intact one.
         let joined_seal = (!pieces.is_empty()).then(|| pieces.into_values().collect());
-        mark.seal = whole_seal.into_iter().chain(joined_seal).max_by_key(String::len);
-        (rest, mark)
+        watermark.seal = whole_seal.into_iter().chain(joined_seal).max_by_key(String::len);
+        (rest, watermark)
     }
 
-    /// Adds the mark to each component of an iCalendar text, and the seal to the first.
+    /// Adds the watermark to each component of an iCalendar text, and the seal to the first.
     /// `may_fold` says whether the network has reached [`FOLDING_LEVEL`].
     pub(crate) fn add_to(&self, text: &str, may_fold: bool) -> String {
         let value = self.copy.as_deref().unwrap_or(ORIGINAL);
-        let mut mark = match &self.partial {
+        let mut watermark = match &self.partial {
             Some(partial) => format!("{PROPERTY};{PARTIAL_FIELDS}{partial}:{value}\r\n"),
             None if self.copy.is_some() => format!("{PROPERTY}:{value}\r\n"),
             None => String::new(),
         };
         let legacy = self.legacy_seal.iter();
-        mark.extend(legacy.map(|seal| format!("{PROPERTY};{LEGACY_SEAL}{seal}:{value}\r\n")));
+        watermark.extend(legacy.map(|seal| format!("{PROPERTY};{LEGACY_SEAL}{seal}:{value}\r\n")));
         let mut seal = Some(self.seal_lines(value));
         let mut summary = if may_fold { self.summary_line(value) } else { None };
 
@@ -224,14 +224,14 @@ impl CopyMark {
             if matches!(line.trim_end(), "BEGIN:VEVENT" | "BEGIN:VTODO" | "BEGIN:VJOURNAL") {
                 // Release 0.5 takes the partial fields from the last line that has no seal of its own format.
                 marked.extend(seal.take());
-                marked.push_str(&mark);
+                marked.push_str(&watermark);
                 marked.extend(summary.take());
             }
         }
         marked
     }
 
-    /// The whole mark in one folded line. Releases 0.5 and 0.6 read it as a repetition of the line before it.
+    /// The whole watermark in one folded line. Releases 0.5 and 0.6 read it as a repetition of the line before it.
     fn summary_line(&self, value: &str) -> Option<String> {
         let seal = self.seal.as_ref()?;
         let mut line = PROPERTY.to_owned();
@@ -268,26 +268,26 @@ mod tests {
 
     const EVENT: &str = "BEGIN:VEVENT\r\nUID:a\r\nEND:VEVENT\r\n";
 
-    fn mark() -> CopyMark {
+    fn watermark() -> Watermark {
         let partial = Partial::default().with_room(Some("Hall"));
-        CopyMark {
+        Watermark {
             seal: Some("0123456789".repeat(30)),
             legacy_seal: Some("a".repeat(20)),
-            ..CopyMark::new("a", Some(OfficeId([7; 32])), Some(&partial))
+            ..Watermark::new("a", Some(OfficeId([7; 32])), Some(&partial))
         }
     }
 
     #[test]
-    fn the_last_line_has_the_whole_mark() {
-        let marked = mark().add_to(EVENT, true);
+    fn the_last_line_has_the_whole_watermark() {
+        let marked = watermark().add_to(EVENT, true);
         let saved = format!("BEGIN:VEVENT\r\n{}", &marked[marked.rfind(PROPERTY).unwrap()..]);
-        assert_eq!(CopyMark::split(&saved), (EVENT.to_owned(), mark()));
+        assert_eq!(Watermark::split(&saved), (EVENT.to_owned(), watermark()));
     }
 
     #[test]
     fn release_0_4_gets_no_line_that_a_server_would_fold() {
-        let marked = mark().add_to(EVENT, false);
+        let marked = watermark().add_to(EVENT, false);
         assert!(marked.lines().all(|line| line.len() <= 75 && !line.starts_with(' ')), "{marked}");
-        assert_eq!(CopyMark::split(&marked).1, mark());
+        assert_eq!(Watermark::split(&marked).1, watermark());
     }
 }

@@ -7,19 +7,19 @@ use crate::error::ReadError;
 pub(crate) const CHECKSUM: usize = 4;
 
 /// A row as the file has it: its value ends in its checksum.
-pub(crate) struct SealedRow {
+pub(crate) struct ChecksummedRow {
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
 }
 
 /// Appends the checksum to a row.
-pub(crate) fn seal(key: &[u8], row: &[u8]) -> Vec<u8> {
+pub(crate) fn add_checksum(key: &[u8], row: &[u8]) -> Vec<u8> {
     [row, &checksum(key, row)].concat()
 }
 
-/// The row as it was before [`seal`].
-pub(crate) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Result<&'a [u8], ReadError> {
-    match sealed.split_last_chunk::<CHECKSUM>() {
+/// The row as it was before [`add_checksum`].
+pub(crate) fn strip_checksum<'a>(key: &[u8], checksummed: &'a [u8]) -> Result<&'a [u8], ReadError> {
+    match checksummed.split_last_chunk::<CHECKSUM>() {
         Some((row, sum)) if *sum == checksum(key, row) => Ok(row),
         _ => Err(ReadError::Damaged { what: "a row has a wrong checksum".into() }),
     }

@@ -2,18 +2,18 @@
 //!
 //! A *text document* is one user's Automerge document of the policies, into which they type directly. A policy's editable
 //! fields are its *terms*. The node normally resets each of them to the *adopted* value: the published or approved one, which
-//! the document that all readers share has. The *overlay* makes two exceptions:
+//! the document that all readers share has. [`OwnValues`] makes two exceptions:
 //!
 //! - A field that the user has just edited is *paused*: it keeps their value for a while. If they delete a title to retype
 //!   it, the node refuses the empty title, but does not put the old one back under their caret.
 //! - A field whose edit awaits approval is *pending*: it shows their value until the decision. If they change a limit from 50
 //!   to 60, they see 60 while other users see 50.
 //!
-//! The overlay knows which fields are exceptions, and reads their values from the user's document. It is used in three steps:
+//! [`OwnValues`] knows which fields are exceptions, and reads their values from the user's document. It is used in three steps:
 //!
-//! 1. [`Overlay::note`] learns the result of an edit.
-//! 2. [`Overlay::apply`] puts the user's values into a policy that the node is about to write to their document.
-//! 3. [`Overlay::resume`] ends pauses, after which the caller writes those policies again.
+//! 1. [`OwnValues::note`] learns the result of an edit.
+//! 2. [`OwnValues::apply`] puts the user's values into a policy that the node is about to write to their document.
+//! 3. [`OwnValues::resume`] ends pauses, after which the caller writes those policies again.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::outcomes::OutcomeKind;
-use super::pending::{Pending, UserValue, WorkingCopy};
+use super::pending::{PendingFields, UserValue, WorkingCopy};
 use super::versions::{Edit, Unwritten};
 use crate::error::Error;
 use crate::paths::{DAYS, FROM, REVIEW, TERMS, TITLE};
@@ -33,21 +33,21 @@ const UNFINISHED_FIELD_PAUSE: Duration = Duration::from_secs(60);
 /// The pause of all fields of a refused new policy. When it ends, the policy disappears from the user's document.
 const UNFINISHED_POLICY_PAUSE: Duration = Duration::from_secs(3600);
 
-/// The first byte of a stored chunk with one policy's [`Pending`] in JSON. No Automerge chunk starts with it.
+/// The first byte of a stored chunk with one policy's [`PendingFields`] in JSON. No Automerge chunk starts with it.
 pub(crate) const PENDING_TAG: u8 = b'P';
 
 /// One user's paused and pending fields, by policy ID. A restart keeps the pending fields, and ends all pauses.
 #[derive(Default)]
-pub(crate) struct Overlay {
+pub(crate) struct OwnValues {
     /// When each field's pause ends, by the field's name.
     pauses: BTreeMap<String, BTreeMap<String, Instant>>,
     /// Has only policies with a pending field. Change an entry through [`Self::pending_mut`], so that the change is stored.
-    pending: BTreeMap<String, Pending>,
+    pending: BTreeMap<String, PendingFields>,
     /// The stored state of each entry of `pending` that may have changed since [`Self::take_unstored`].
-    last_stored: BTreeMap<String, Pending>,
+    last_stored: BTreeMap<String, PendingFields>,
 }
 
-impl Overlay {
+impl OwnValues {
     /// Pauses the fields of an edit, and marks those that await approval as pending. `outcomes` is by field name.
     pub(crate) fn note(
         &mut self,
@@ -201,7 +201,7 @@ impl Overlay {
     }
 
     /// A policy's pending fields, for changing them. Remembers their stored state for [`Self::take_unstored`].
-    fn pending_mut(&mut self, policy: &str) -> &mut Pending {
+    fn pending_mut(&mut self, policy: &str) -> &mut PendingFields {
         let pending = self.pending.entry(policy.to_owned()).or_default();
         self.last_stored.entry(policy.to_owned()).or_insert_with(|| pending.clone());
         pending

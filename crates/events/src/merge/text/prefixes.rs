@@ -1,16 +1,16 @@
-//! Reads a line's *mark*: the indentation, symbol and label at its start. In `  - (a) Meals`, these are two spaces, the
+//! Reads a line's *prefix*: the indentation, symbol and label at its start. In `  - (a) Meals`, these are two spaces, the
 //! bullet `-` and the label `(a)`.
 //!
-//! The text merge uses marks to tell how paragraphs and items nest. `docs/reference/text-merge.md` has their grammar.
+//! The text merge uses prefixes to tell how paragraphs and items nest. `docs/reference/text-merge.md` has their grammar.
 
 const BLANKS: [char; 2] = [' ', '\t'];
 const BULLETS: [char; 4] = ['-', '*', '+', '•'];
 const HEADING_LEVEL_MAX: usize = 6;
 
-/// The start of a block, which says where the block belongs. A sentence has an empty mark.
+/// The start of a block, which says where the block belongs. A sentence has an empty prefix.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Mark<'a> {
-    /// The whole mark, with its whitespace.
+pub(super) struct LinePrefix<'a> {
+    /// The whole prefix, with its whitespace.
     pub(super) text: &'a str,
     /// The number of leading spaces and tabs.
     pub(super) indent: usize,
@@ -27,8 +27,8 @@ pub(super) enum Symbol {
     TableRow,
 }
 
-impl<'a> Mark<'a> {
-    /// The mark and the rest of a line that has no trailing whitespace.
+impl<'a> LinePrefix<'a> {
+    /// The prefix and the rest of a line that has no trailing whitespace.
     pub(super) fn parse(line: &'a str) -> (Self, &'a str) {
         let rest = line.trim_start_matches(BLANKS);
         let indent = line.len() - rest.len();

@@ -1,4 +1,4 @@
-//! Finds the events that may need a delivery in a step, and *marks* them: compares each with every subscription's copy.
+//! Finds the events that may need a delivery in a step, and compares each with every subscription's copy.
 //!
 //! An event is marked when it changes, or when its *finality* does. That is *tentative* until all offices hold the event and its
 //! bookings are decided, and then *settled*, or *displaced* if it lost a room. The
@@ -26,7 +26,7 @@ use crate::model::systems::Subscription;
 use crate::state::rules::history;
 
 impl Outbox {
-    /// Marks the events that a step changed. `first_new` is the step's first entry.
+    /// Checks the events that a step changed. `first_new` is the step's first entry.
     ///
     /// `redisplayed` has the events that changed only in how this release shows them. Only calendars are sent those.
     pub(super) fn take_changes<'a>(
@@ -53,7 +53,7 @@ impl Outbox {
 
         for uid in &uids {
             if redisplayed.contains(uid) {
-                self.mark_redisplayed(cx, &finality, uid);
+                self.check_redisplayed(cx, &finality, uid);
                 continue;
             }
 
@@ -62,13 +62,13 @@ impl Outbox {
                 None => finality.of(log, calendars, uid),
             };
             let current = cache.read(uid, state);
-            self.mark(&current, now, |_| true);
+            self.check_copies(&current, now, |_| true);
             cache.keep(current);
         }
     }
 
-    /// Marks an event for calendars only. It keeps its finality, because other subscriptions still have to hear when it settles.
-    fn mark_redisplayed(&mut self, cx: StepContext<'_>, finality: &Finality, uid: &str) {
+    /// Checks an event for calendars only. It keeps its finality, because other subscriptions still have to hear when it settles.
+    fn check_redisplayed(&mut self, cx: StepContext<'_>, finality: &Finality, uid: &str) {
         let StepContext { log, calendars, now, .. } = cx;
         // A booking is unwatched, even if it is displaced, until a subscription wants it.
         let is_unwatched_booking = !self.watch.contains(uid) && finality.is_booked(uid);
@@ -78,22 +78,27 @@ impl Outbox {
             self.watch.finality(uid)
         };
         let current = Current::of(log, calendars, uid, state);
-        self.mark(&current, now, |subscription| subscription.target.is_calendar());
+        self.check_copies(&current, now, |subscription| subscription.target.is_calendar());
     }
 
-    /// Marks the watched events whose finality has changed, if their check is due.
+    /// Checks the watched events whose finality has changed, if their check is due.
     pub(super) fn check_watched<'a>(&mut self, cx: StepContext<'a>, cache: &mut StepCache<'a>) {
         for (uid, state) in self.watch.check(&mut self.pages, cx) {
             if state != self.watch.finality(&uid) {
                 let current = cache.read(&uid, state);
-                self.mark(&current, cx.now, |_| true);
+                self.check_copies(&current, cx.now, |_| true);
                 cache.keep(current);
             }
         }
     }
 
     /// Compares an event with the rows of the subscriptions that `applies_to` selects.
-    fn mark(&mut self, current: &Current<'_>, now: Now, applies_to: fn(&Subscription) -> bool) {
+    fn check_copies(
+        &mut self,
+        current: &Current<'_>,
+        now: Now,
+        applies_to: fn(&Subscription) -> bool,
+    ) {
         let version = self.next_version(now);
         let mut is_wanted = false;
         for id in self.ids(|queue| applies_to(&queue.subscription)) {
@@ -104,12 +109,12 @@ impl Outbox {
         if current.has_versions() {
             // The office may be able to sign a receipt even if no system needs a delivery.
             self.confirmations_to_check.insert(current.uid.clone());
-            self.mark_parts(current, now);
+            self.check_parts(current, now);
         }
     }
 
     /// Compares the meetings and deadlines of a policy that no change names.
-    fn mark_parts(&mut self, policy: &Current<'_>, now: Now) {
+    fn check_parts(&mut self, policy: &Current<'_>, now: Now) {
         self.queue_missing_parts(policy, now);
         if history::was_erased(policy.log, policy.calendars, &policy.uid) {
             self.compare_removed_parts(policy, now);
