@@ -234,8 +234,7 @@ fn the_runtime_logs_through_its_own_macros() {
 #[test]
 fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
     let mut importers = Vec::new();
-    for entry in std::fs::read_dir("..").unwrap() {
-        let name = entry.unwrap().file_name().into_string().unwrap();
+    for name in crate_names() {
         for (segments, module) in &Crate::open(&name).0 {
             if module.paths.iter().any(|path| path.join("::").starts_with("automerge::legacy")) {
                 importers.push(format!("{name}/{}", segments.join("/")));
@@ -330,4 +329,11 @@ fn the_lower_crates_depend_only_on_what_their_design_allows() {
         let found = Vec::from_iter(names.iter().filter_map(|name| name.strip_prefix("fasti-")));
         assert_eq!((&found[..], names.contains(&"automerge")), (ours, uses_automerge), "{name}");
     }
+}
+
+/// The names of the folders in `crates`.
+fn crate_names() -> impl Iterator<Item = String> {
+    let entries = std::fs::read_dir("..").unwrap().map(Result::unwrap);
+    let folders = entries.filter(|entry| entry.path().is_dir());
+    folders.map(|folder| folder.file_name().into_string().unwrap())
 }

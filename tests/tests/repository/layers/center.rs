@@ -51,15 +51,11 @@ fn users_of_add_ons(crate_name: &str, modules: &Crate) -> Vec<String> {
     users
 }
 
-fn crate_names() -> impl Iterator<Item = String> {
-    let entries = std::fs::read_dir("..").unwrap();
-    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap())
-}
-
 #[test]
 fn only_the_gates_use_an_add_on() {
-    let mut users: Vec<String> =
-        crate_names().flat_map(|name| users_of_add_ons(&name, &Crate::open(&name))).collect();
+    let mut users: Vec<String> = super::crate_names()
+        .flat_map(|name| users_of_add_ons(&name, &Crate::open(&name)))
+        .collect();
     users.sort();
     assert_eq!(users, GATES, "the center must build without the add-ons");
 }
@@ -82,7 +78,7 @@ fn finds_a_new_import_of_an_add_on() {
 
 #[test]
 fn the_center_has_add_on_crates_only_as_optional_dependencies() {
-    for name in crate_names().filter(|name| name != "web" && !is_add_on(name)) {
+    for name in super::crate_names().filter(|name| name != "web" && !is_add_on(name)) {
         let manifest = std::fs::read_to_string(format!("../{name}/Cargo.toml")).unwrap();
         for line in manifest.lines() {
             let dependency =

@@ -8,8 +8,7 @@ use super::imports::{Crate, Module};
 #[test]
 fn sibling_modules_have_no_import_cycles() {
     let mut cycles = Vec::new();
-    for entry in std::fs::read_dir("..").unwrap() {
-        let name = entry.unwrap().file_name().into_string().unwrap();
+    for name in super::crate_names() {
         let modules = Crate::open(&name);
         cycles.extend(modules.cycles().iter().map(|cycle| format!("{name}: {cycle}")));
     }

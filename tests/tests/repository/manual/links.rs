@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 #[test]
 fn links_anchors_and_paths_exist() {
     let root = super::repository();
-    let mut pages =
-        ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].map(|name| root.join(name)).to_vec();
+    let mut pages = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "crates/GLOSSARY.md"]
+        .map(|name| root.join(name))
+        .to_vec();
     pages.extend(markdown_files(&root.join("docs")));
     assert!(pages.contains(&root.join("docs/reference/cli.md")));
     let mut report = Vec::new();
