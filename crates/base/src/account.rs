@@ -1,6 +1,6 @@
 //! A user's identity, which outlives their names and addresses.
 //!
-//! Entries carry an *author name*. An office never gives one to a second user, so a namesake of `dana` writes as `dana (2)`.
+//! Entries carry an author name, which an office never gives to a second user. So a second `dana` writes as `dana (2)`.
 
 use std::collections::BTreeSet;
 use std::fmt;

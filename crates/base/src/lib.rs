@@ -1,8 +1,8 @@
 //! The types that Fasti's crates share: IDs, time, errors, users, size limits and the storage interface.
 //!
-//! Fasti is a calendar that *offices* replicate through signed, append-only logs of *entries*. Its core is a
-//! deterministic state machine that runs in *steps*. A step receives the time as a [`time::Now`], reads and writes rows
-//! through [`disk::Pages`], and returns its writes for the caller to commit in one transaction.
+//! Fasti is a calendar that offices replicate through signed, append-only logs of entries. Its core is a deterministic
+//! state machine that runs in steps. A step receives the time as a [`time::Now`], reads and writes rows through
+//! [`disk::Pages`], and returns its writes for the caller to commit in one transaction.
 //!
 //! Invariants:
 //!

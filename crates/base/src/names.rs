@@ -1,7 +1,7 @@
 //! Finds whole names and mail addresses in text, given either the names or their salted hashes.
 //!
-//! A text is split into *tokens*: words and mail addresses. A name matches a run of whole tokens, so `Dana` is not found
-//! in `Danae`. Names are compared in a normalized form, which ignores case and the way that accents are encoded.
+//! A text is split into tokens: words and mail addresses. A name matches a sequence of whole tokens, so `Dana` is not found in
+//! `Danae`. Names are compared in a normalized form, which ignores case and the way that accents are encoded.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! The identity, the time and the state of a claim.
 //!
-//! A *claim* asks for one time slot of a resource, such as a room. A booking has one for each occurrence of its event.
-//! The *fold* goes through the claims in the order that the resource's owner decided, and allocates each.
+//! A booking has one claim for each occurrence of its event. The fold goes through the claims in the order that the
+//! resource's owner decided, and allocates each.
 
 use fasti_replication::bodies::resource::Slot;
 use schemars::JsonSchema;

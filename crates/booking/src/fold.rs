@@ -1,8 +1,8 @@
 //! Computes a resource's state as a pure function of its entries, regardless of their order of arrival.
 //!
-//! A *statement* is what one entry says about the resource. The owner's statements are *operations*. Another office's
-//! booking is a *request*, which takes effect when an operation grants it. Each statement is first *noted*, for the
-//! effects that do not depend on order, and the operations are then *applied*.
+//! The statements of the resource's owner are *operations*. Another office's booking takes effect when an operation
+//! grants it. Each statement is first *noted*, for the effects that do not depend on order, and the operations are then
+//! *applied*.
 //!
 //! Operations are totally ordered by depth in the graph, then by hash. This preserves the order of an owner's log. It
 //! makes a difference only if an office signed two histories, or two offices owned the resource concurrently.

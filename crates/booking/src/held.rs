@@ -1,7 +1,7 @@
 //! Allocates a resource's capacity to claims, one operation at a time, and keeps the waiting list.
 //!
-//! A *claim* asks for one time slot, and occupies it together with the resource's *buffers* before and after. The *fold*
-//! calls this module in the order that the resource's owner decided, so every node gets the same allocation.
+//! A claim occupies its slot together with the resource's *buffers* before and after. The fold calls this module in the order
+//! that the resource's owner decided, so every node gets the same allocation.
 
 use std::collections::BTreeMap;
 

@@ -3,11 +3,11 @@
 //! Fasti's offices replicate signed log entries, which form a causal graph. Each resource has one *owner*, an office
 //! whose log orders its bookings:
 //!
-//! 1. A `Book` entry makes *claims* on time slots for an event, releases earlier claims, or does both.
-//! 2. The owner's entries are *operations*. Another office's `Book` is a *request*, which is tentative until the owner
-//!    writes a `Grant` for it. [`Bookings::next_grant`] lists the requests to grant.
-//! 3. Operations apply in order of depth in the graph, then hash. This computation is the *fold*.
-//! 4. A claim is *held* if the resource has capacity for all of its time. Otherwise it waits for a release.
+//! 1. A `Book` entry makes claims on time slots for an event, releases earlier claims, or does both.
+//! 2. The owner's entries take effect directly, as operations. Another office's `Book` is a *request*, which is
+//!    tentative until the owner writes a `Grant` for it. [`Bookings::next_grant`] lists the requests to grant.
+//! 3. The fold applies the operations in order of depth in the graph, then hash.
+//! 4. A claim is held if the resource has capacity for all of its time. Otherwise it waits for a release.
 //!
 //! Invariants:
 //!

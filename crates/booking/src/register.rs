@@ -1,11 +1,11 @@
 //! Queries about one resource. Each reads only the rows that its answer depends on.
 //!
-//! A booking is identified by its entry's index, `book`, and has a *claim* ([`Key`]) for each occurrence of its event.
-//! Unless the resource's owner wrote it, it is a *request* until the owner grants it. A claim is then *held*, or
-//! *displaced* by others. A later entry can *release* it, which is also called giving it up.
+//! A booking is identified by its entry's index, `book`, and has a claim ([`Key`]) for each occurrence of its event. Unless the
+//! resource's owner wrote it, it remains a request until the owner grants it. Each claim is then held or displaced. A later entry
+//! can *release* a claim, which is also called giving it up.
 //!
-//! A *displaced* claim usually waits, and gets its time if the holder releases it. A claim's *occurrence* is the recurrence
-//! ID that it was made for.
+//! A displaced claim usually waits, and gets its time if the holder releases it. A claim's `occurrence` is the recurrence ID that
+//! it was made for.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

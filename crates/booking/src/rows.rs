@@ -1,6 +1,4 @@
-//! The stored form of bookings, with a cache for one *step*: the core's handling of one input, which commits as a whole.
-//!
-//! A booking has a *claim* for each time slot. A claim is *held* if it got its time, and otherwise waits or is displaced.
+//! The stored form of bookings and their claims, with a cache for one step.
 //!
 //! The rows are in [`Table::Statements`], which each booking writes to anyway. Fasti 0.1 ignores keys there that are not four
 //! bytes long. Each key below begins with four zero bytes, so that a scan of recent statements never meets it. A resource is

@@ -1,8 +1,8 @@
 //! A model checker for small histories, in which a few offices write a few entries about two resources.
 //!
 //! A *story* lists each office's entries. A *world* also fixes each entry's ancestors, which can be any causally closed
-//! subset of the earlier entries. A node can hold any causally closed *part* of a world. `violation` checks the
-//! invariants in every part, and the mutation tests check that it detects likely bugs.
+//! subset of the earlier entries. A node can hold any causally closed subset of a world. `violation` checks the
+//! invariants in every such subset, and the mutation tests check that it detects likely bugs.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,11 +1,11 @@
 //! The stored form of each entry's statement about a resource.
 //!
-//! A booking has a *claim* for each of its time slots. Another office's booking is a *request* until the resource's owner
-//! grants it. The owner's entries are *operations*, which the *fold* applies in order to allocate the claims.
+//! Another office's booking waits until the resource's owner grants it. The fold applies the owner's entries, the operations, in
+//! order to allocate the claims.
 //!
-//! A [`Booked`] row holds both what its entry says and what the fold made of it. A [`Key`] names one claim: its booking's
-//! entry, and its position there. A claim is *given up* as soon as a release of it is known, but keeps its time until an
-//! operation applies that release.
+//! A [`Booked`] row holds both what its entry says and what the fold made of it. A [`Key`] names one claim: its booking's entry,
+//! and its position there. A claim is given up as soon as a release of it is known, but keeps its time until an operation applies
+//! that release.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_replication::bodies::resource::{Description, Slot};

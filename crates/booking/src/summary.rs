@@ -1,8 +1,8 @@
 //! The part of a resource that stays in memory, and the updates to its rows.
 //!
-//! Each entry about the resource is stored as a *statement*. The *fold* applies the accepted ones in the owner's order, to
-//! decide which bookings get their time. If a statement arrives out of order, or an entry's acceptance changes, the fold
-//! is *stale* and must be repeated. An office is identified by its *origin*: its first key, before any rotation.
+//! Each entry's statement about the resource is stored. The fold applies the accepted ones in the owner's order, to decide which
+//! bookings get their time. If a statement arrives out of order, or an entry's acceptance changes, the fold is out of date and
+//! must be repeated. An office is identified by its first key, before any rotation.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

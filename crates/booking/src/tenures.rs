@@ -1,11 +1,10 @@
 //! A resource's ownership: a sequence of tenures that begins with its definition.
 //!
-//! A tenure ends with the entry that begins the next one. The former owner's entries remain operations only if they are
-//! ancestors of that entry, which means that its author knew them. An *operation* is an entry that takes effect directly,
-//! without a grant.
+//! A tenure ends with the entry that begins the next one. The former owner's entries still take effect without a grant only if
+//! they are ancestors of that entry, which means that its author knew them.
 //!
-//! For example, an admin moves a room from Denver to Boston while Denver is offline. The bookings that Denver grants in
-//! the meantime *lapse*, and wait for Boston's grant.
+//! For example, an admin moves a room from Denver to Boston while Denver is offline. The bookings that Denver grants in the
+//! meantime become requests again, and wait for Boston's grant.
 
 use std::collections::BTreeMap;
 

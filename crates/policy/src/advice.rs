@@ -1,9 +1,5 @@
 //! Warnings about an edit of a policy that may do less than its author expects.
 //!
-//! The *working copy* is the policy's latest version, including changes that await approval. An *amendment* changes terms
-//! from a given day, and so begins a *period*. A *stay* is an amendment that suspends the policy. A *publication* is a
-//! request that changes some of its fields.
-//!
 //! [`Dated::of`] divides a publication by date. Its `amendments` has the fields for each day, or `None` to remove that day's
 //! amendment, and its `stay` is a stay that names no day. A publication that it refuses gets no warnings here.
 //!

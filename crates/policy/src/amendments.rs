@@ -1,7 +1,6 @@
 //! Amendments: the terms on a day, and the period that each edit belongs to.
 //!
-//! A policy's *terms* are its fields, which a publisher sends as a *payload*. An *amendment* changes some of them from a
-//! given day, and so begins a *period*. A *correction* has no day: it changes the period that supplies a field today.
+//! A correction changes the period that supplies a field today.
 //!
 //! `fasti:policy/amendments` maps a day to a JSON Merge Patch (RFC 7396) for the payload. Its fields merge one by one.
 

@@ -1,9 +1,8 @@
 //! Carries a change to a policy's field into its later amendments.
 //!
-//! An *amendment* changes fields from a given day, and so begins a *period*. It stores each value whole. If an amendment
-//! rewrites one paragraph of a text, and a user later fixes a typo in another paragraph of the original, the amendment's
-//! copy needs the fix too. That is a three-way merge: `before` and `after` are the earlier period's values, and `own` is
-//! the amendment's.
+//! An amendment stores each value whole. If an amendment rewrites one paragraph of a text, and a user later fixes a typo in
+//! another paragraph of the original, the amendment's copy needs the fix too. That is a three-way merge: `before` and `after` are
+//! the earlier period's values, and `own` is the amendment's.
 //!
 //! From feature level 4, [`fasti_events::merge`] does the merge. [`apply`] has the rules of level 3.
 

@@ -1,7 +1,7 @@
 //! Compares a policy's values with spreadsheet cells.
 //!
-//! An exported row carries a hash (a *tag*) of each value. On import, a cell whose tag is unchanged was not edited, so an
-//! old spreadsheet does not undo newer changes.
+//! An exported row carries a hash of each value. On import, a cell whose hash is unchanged was not edited, so an old spreadsheet
+//! does not undo newer changes.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,8 +1,6 @@
 //! Divides a publication into a correction and amendments.
 //!
-//! A *publication* is a request that changes some of a policy's fields. An *amendment* changes them from a given day, and
-//! a *correction* has no day. A publication can list amendments in `fasti:amendments`, or date its own fields with
-//! `fasti:from`. A *stay* suspends the policy.
+//! A publication can list amendments in `fasti:amendments`, or date its own fields with `fasti:from`.
 
 use std::collections::BTreeMap;
 

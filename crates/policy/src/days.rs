@@ -3,9 +3,9 @@
 //! Reports and deliveries read the days in `fasti:policy`. Calendars read `start`, `duration` and
 //! the recurrence rules. A write to either form includes the matching change to the other.
 //!
-//! These forms are the *terms* and the *schedule*. A policy from March 1 to 31 has an all-day event of 31 days. If a user drags
-//! the event's end to April 15, [`complete_edit`] sets that last day in the terms. Concurrent edits can still leave the forms
-//! different, which [`disagree`] detects and [`repair`] corrects.
+//! These forms are the policy's terms and its schedule. A policy from March 1 to 31 has an all-day event of 31 days. If a user
+//! drags the event's end to April 15, [`complete_edit`] sets that last day in the terms. Concurrent edits can still leave the
+//! forms different, which [`disagree`] detects and [`repair`] corrects.
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_calendar::Rule;

@@ -1,7 +1,6 @@
 //! A policy's terms as text for people: the labels of fields, and their values.
 //!
-//! A *term* is a field that Fasti interprets, and [`super::fields`] has their table. An *audience* lists the offices that a
-//! policy applies to, and a *stay* lists those at which it is suspended.
+//! [`super::fields`] has the table of the terms that Fasti interprets.
 
 use std::borrow::Cow;
 

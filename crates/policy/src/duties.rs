@@ -1,8 +1,7 @@
 //! Sign-off requests, and their state at an office.
 //!
-//! A due date in a policy's terms *requests* that each office *sign off*: record that it has implemented them. An amendment,
-//! which begins a new *period* of the policy, can make another request. An office's *duty* is one request as it applies to
-//! that office. It gets more time if it was added later, or if a *stay* suspended the policy there.
+//! A due date in a policy's terms requests a sign-off from each office. An amendment can make another request. Each request is a
+//! separate duty at each office. An office gets more time if it was added later, or if a stay suspended the policy there.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,7 +1,6 @@
 //! The effects of a change to a policy: each term, standing and duty in which two states differ.
 //!
-//! A *term* is a field of the policy. Its *standing* tells whether it binds an office on a day. A *duty* is a request that
-//! an office sign off the terms. A [`Comparison`] lists the effects, and warns of those that the request did not ask for.
+//! A [`Comparison`] lists the effects, and warns of those that the request did not ask for.
 
 mod offices;
 pub mod succession;

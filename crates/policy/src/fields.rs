@@ -1,8 +1,7 @@
-//! The table of a policy's *terms*: the fields that Fasti interprets. Any other field is the publisher's own.
+//! The table of the policy terms that Fasti interprets. Any other field is the publisher's own.
 //!
-//! A publisher sends fields in a *payload*, and the policy's event stores them in its member `fasti:policy`. An
-//! *amendment* changes fields from a given day. Parsing, validation, warnings, the schema, spreadsheet headers and display
-//! all read this table.
+//! The policy's event stores the fields of a payload in its member `fasti:policy`. Parsing, validation, warnings, the schema,
+//! spreadsheet headers and display all read this table.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;

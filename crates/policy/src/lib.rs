@@ -1,15 +1,14 @@
 //! The pure rules for policies: publications, terms by day, standing and sign-off duties.
 //!
-//! Fasti replicates a calendar of policies between *offices*. A policy is the event `policy-<ID>`, and its *terms* are
-//! fields such as a title, an audience or a spending limit. A *publication* ([`PolicyEvent`]) changes it field by
-//! field, so concurrent changes to different fields merge. An *amendment* changes terms from a given day on, which
-//! divides the policy into *periods*. A *stay* is an amendment that suspends it. Its [`Standing`] tells whether it
-//! binds an office on a day. An external system that receives a policy can return it with changes, as a *write-back*.
+//! Fasti replicates a calendar of policies between offices. A policy is the event `policy-<ID>`. A publication
+//! ([`PolicyEvent`]) changes it field by field, so concurrent changes to different fields merge. Amendments divide the
+//! policy into periods. Its [`Standing`] tells whether it binds an office on a day. An external system that receives a
+//! policy can return it with changes, as a write-back.
 //!
 //! Invariants:
 //!
 //! - No rule reads the log, a clock or storage. The caller passes the day, the office and the policy's version: its
-//!   *working copy*, which includes changes that await approval, or an adopted one.
+//!   working copy or an adopted one.
 //! - The terms on a day are the original terms, patched by each amendment that has begun, in the order of their days.
 //!   The first day, the last day and the deadlines are never dated.
 //! - [`fields::TERMS`] lists the terms that Fasti interprets. Other fields are the publisher's own, and are passed on.

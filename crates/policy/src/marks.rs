@@ -1,7 +1,6 @@
-//! Stored fields that describe edits of a policy, and are no part of its content.
+//! A policy's marks: stored fields that describe its edits, and are no part of its content.
 //!
-//! The *visible* fields are the stored ones without these *marks*. An *amendment* is a group of fields that apply from a
-//! given day, under `fasti:policy/amendments/DAY/`.
+//! The *visible* fields are the stored ones without these marks. An amendment's fields are under `fasti:policy/amendments/DAY/`.
 //!
 //! Removing an amendment deletes only its mark [`EDITED`], which every edit of it writes. A concurrent edit therefore keeps
 //! the whole amendment, and the remaining mark [`REMOVED`] shows the conflict.

@@ -3,9 +3,8 @@
 //! The meeting is the only item of a list. Lists merge as a whole, so concurrent edits never combine
 //! one office's time with another's zone.
 //!
-//! An *amendment* can replace the meeting from a given day, which begins a *period*. A meeting's *anchor* is the day from
-//! which its rule counts. For example, a meeting every other week keeps its anchor, and so its weeks, if an amendment
-//! changes only its room. A meeting's *regular day* is the one that the rule gives it, even if it was moved.
+//! An amendment can replace the meeting. A meeting's *anchor* is the day from which its rule counts. For example, a meeting every
+//! other week keeps its anchor, and so its weeks, if an amendment changes only its room.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

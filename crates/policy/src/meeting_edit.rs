@@ -1,18 +1,18 @@
 //! Reads an edit of a policy's meeting in a calendar as a change to the policy's terms.
 //!
-//! A policy can require a recurring meeting, which calendars show as a derived *series*. A calendar app saves the whole
-//! series, so this module compares the event `before` and `after` the edit:
+//! A policy can require a recurring meeting, which calendars show as a derived series. A calendar app saves the whole series, so
+//! this module compares the event `before` and `after` the edit:
 //!
 //! | The edit | Becomes |
 //! |---|---|
-//! | Moves one occurrence | A *move*, stored under the meeting's *regular day*: the day that the rule gives it |
-//! | Changes the time or rule | An *amendment*, which sets a new meeting from a given day |
+//! | Moves one occurrence | A move, stored under the meeting's regular day |
+//! | Changes the time or rule | An amendment, which sets a new meeting from a given day |
 //! | Does anything else | A reason why it was [`Dropped`] |
 //!
-//! Series are compared by their upcoming occurrences (*slots*), so the way in which an app words a rule does not matter.
+//! Series are compared by their upcoming occurrences, so the way in which an app words a rule does not matter.
 //!
 //! The policy has two versions here. Calendars have the `shown` one, and an edit changes the `working` one, which also has the
-//! changes that are *pending*: they await approval. An *exception* is a single occurrence that differs from its series.
+//! changes that await approval. `Exceptions` has the occurrences that differ from their series.
 
 mod amendment;
 mod saved;

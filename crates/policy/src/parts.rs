@@ -1,11 +1,11 @@
-//! A policy's *parts*: the events that show its meetings, deadlines, amendments, stays and sign-off requests in calendars.
+//! A policy's parts: the events that it generates to show its meetings, deadlines, amendments, stays and sign-off requests in
+//! calendars.
 //!
 //! Parts are not in the log. Each node derives them from the version of the policy that calendars show, so they cannot
 //! disagree with it.
 //!
-//! They differ by office, because the policy's *standing* does: whether it is in force there on a day. A *period* is a run
-//! of days with the same terms and standing, and a *marker* is an all-day event on which a period begins. A meeting's
-//! *regular day* is the one that its rule gives it, even if it was moved.
+//! They differ by office, because the policy's standing does. A *marker* is an all-day event on which a period of the timeline
+//! begins.
 
 use std::collections::BTreeMap;
 

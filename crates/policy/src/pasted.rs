@@ -1,7 +1,7 @@
 //! Recognizes the copies that calendar apps make of a policy's meeting or deadline.
 //!
-//! Apps give a pasted event a new UID, and many drop unknown properties. The description survives, with its *claim*: the
-//! line "Required by policy ID."
+//! Apps give a pasted event a new UID, and many drop unknown properties. The description survives, with its line "Required by
+//! policy ID."
 
 use fasti_base::error::Object;
 use fasti_calendar::Kind;

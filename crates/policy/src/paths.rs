@@ -1,7 +1,6 @@
 //! A payload as flat paths, such as `limits/meals`. An amendment is more paths, such as `fasti:amendments/2027-01-01/limits/meals`.
 //!
-//! A *payload* has a policy's fields under the names that publishers use. An *amendment* changes fields from a given day.
-//! A *stored* path names a field of the policy's event instead, such as `fasti:policy/payload/limits/meals`.
+//! A stored path names a field of the policy's event instead, such as `fasti:policy/payload/limits/meals`.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_events::event::{self, Flat};

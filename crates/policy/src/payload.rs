@@ -1,7 +1,7 @@
-//! The *payload*, in which a publisher sends a policy's fields: extracting its terms, and rebuilding it from the event.
+//! Extracts the terms from a publisher's payload, and rebuilds the payload from the event.
 //!
-//! *Terms* are the fields that Fasti interprets, and are stored in the event's member `fasti:policy`. The publisher's own
-//! fields are stored in `fasti:policy/payload`.
+//! The terms that Fasti interprets are stored in the event's member `fasti:policy`. The publisher's own fields are stored in
+//! `fasti:policy/payload`.
 
 use fasti_base::error::Object;
 use fasti_events::policy_terms::Policy;

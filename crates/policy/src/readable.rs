@@ -1,7 +1,7 @@
 //! The labels, notes, text and links that make a policy readable in calendar apps.
 //!
-//! Apps send these additions back with their edits, so each one can also be removed again.
-//! `shown` is the version with the additions, and the *working copy* is the stored one, with changes that await approval.
+//! Apps send these additions back with their edits, so each one can also be removed again. `shown` is the version with the
+//! additions, and the stored working copy has none.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::formatted;

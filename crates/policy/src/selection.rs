@@ -1,4 +1,4 @@
-//! The *parts* of a policy that an approver can accept or reject separately, and the version that has only some of its
+//! The parts of a policy that an approver can accept or reject separately, and the version that has only some of its
 //! changes. Each stored field belongs to at most one part, which a key names.
 //!
 //! | Part | Key |

@@ -1,10 +1,10 @@
 //! The time at which a sender made a publication, and the changes that it makes too late to apply.
 //!
-//! A *publication* is a request that changes some of a policy's fields. It can arrive late, for example after a retry.
-//! If it states its `time`, it is compared field by field, by paths such as `limits/meals`:
+//! A publication can arrive late, for example after a retry. If it states its `time`, it is compared field by field, by
+//! paths such as `limits/meals`:
 //!
-//! - A field is *superseded* if the same source has already set it with a later time.
-//! - A field is *outdated*, or *overtaken*, if any other change to it is newer.
+//! - A field counts as superseded if the same source has already set it with a later time.
+//! - A field is *overtaken* (`is_outdated`) if any other change to it is newer.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

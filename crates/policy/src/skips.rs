@@ -1,7 +1,7 @@
 //! Skips single meetings of a policy, and keeps the rest of the series.
 //!
-//! The skipped days are listed in the meeting's `except`. An amendment can replace the meeting from a given day, which
-//! begins a *period*. A meeting's *regular day* is the one that its rule gives it, even if it was moved.
+//! The skipped days are listed in the meeting's `except`. An amendment can replace the meeting, so each period can have
+//! a list of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
 //! Limits the event that shows a policy in calendars to the days on which it is in force at an office.
 //!
-//! These can be fewer than its own terms state, for example if a successor replaces it. A *period* is a run of days with
-//! one *standing*, such as in force or superseded.
+//! These can be fewer than its own terms state, for example if a successor replaces it.
 
 use fasti_base::error::Object;
 use fasti_events::overrides::OVERRIDES;

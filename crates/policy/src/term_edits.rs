@@ -1,7 +1,7 @@
 //! Turns an edit of a policy's fields into a write-back, so that it merges with concurrent changes like one.
 //!
-//! A *write-back* is a *record* of fields together with the *base* that it was edited from. Only the fields that differ
-//! from the base are written. Here, the editor supplies both as payloads: the values before the edit, and those after it.
+//! Only the fields that differ from a write-back's base are written. Here, the editor supplies both the base and the record as
+//! payloads: the values before the edit, and those after it.
 
 use std::collections::BTreeMap;
 

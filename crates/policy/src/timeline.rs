@@ -1,8 +1,7 @@
 //! A policy's standing at an office on a day. All outputs derive standings from this module.
 //!
-//! The *standing* tells whether the policy binds the office. It depends on the policy's *term* (its first to its last day),
-//! its *audience* (the offices that it applies to), its *stays* (the offices at which it is suspended), its cancellations,
-//! and its *successors* (the policies that replace it). Amendments can change the audience and the stays from a given day.
+//! The standing depends on the policy's first and last day, its audience, its stays, its cancellations and its successors.
+//! Amendments can change the audience and the stays from a given day.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -1,20 +1,20 @@
 //! Write-backs: the three-way merge of a system's changes to a delivered record with the concurrent changes in Fasti.
 //!
-//! Fasti *delivers* a policy to an external *system* as a *record* of fields. The system may edit the record and return it
-//! whole, naming the delivery as its *base*. Only the fields that differ from the base are written, so an old record does
-//! not undo newer changes. A field that has also changed in Fasti is a *collision*.
+//! Fasti *delivers* a policy to an external system as a record of fields. The system may edit the record and return it whole,
+//! naming the delivery as its base. Only the fields that differ from the base are written, so an old record does not undo newer
+//! changes. The merge also finds the fields that both the system and Fasti changed.
 //!
 //! | Name | Meaning |
 //! |---|---|
 //! | `delivered` | The record as it was delivered |
 //! | `held` | The same with the system's earlier write-backs of that delivery |
-//! | `working_copy` | The policy's latest version in Fasti, including changes that await approval |
-//! | `from` | The record's `fasti:from`. With it, the changes become an *amendment*, which applies from that day. |
+//! | `working_copy` | The policy's working copy in Fasti |
+//! | `from` | The record's `fasti:from`. With it, the changes become an amendment, which applies from that day. |
 //! | `path`, `target` | A field's path in the record, and the path that it writes, which may be in that amendment |
 //!
 //! Suppose that Fasti delivers a limit of 50 and the title "Travel", and a user then renames the policy. The system returns 60 and
-//! "Travel". Only the limit is written. If the system later returns 50 for the same delivery, that is an *undo* of its own change,
-//! unless the record is *stale*: older than another that the system has edited.
+//! "Travel". Only the limit is written. If the system later returns 50 for the same delivery, that undoes its own change, unless
+//! the record is older than another that the system has edited.
 //!
 //! [`merge`] lists the steps. `docs/reference/write-backs.md` has the rules, with examples.
 

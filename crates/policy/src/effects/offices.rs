@@ -1,7 +1,6 @@
 //! Compares the standings and duties of two states of a policy at each office, and groups the offices with equal changes.
 //!
-//! A *standing* tells whether the policy binds an office on a day. A *duty* is a request that an office sign off the terms.
-//! An office's *answers* are the facts that decide its duties, such as its sign-offs. A side of a [`Pair`] is `None` if the policy
+//! An office's `Answers` are the facts that decide its duties, such as its sign-offs. A side of a [`Pair`] is `None` if the policy
 //! does not exist in that state.
 //!
 //! A policy usually treats most offices alike. So the offices are first put into groups, and only one of each group is compared.

@@ -1,8 +1,8 @@
 //! Warnings about an act that leaves neither a policy nor its successor in force, or both, and about what ends with
 //! a predecessor.
 //!
-//! A *successor* is a policy that was approved in the place of a *predecessor*. Once it has begun, it displaces the
-//! predecessor even if it is canceled or revoked. Only another approval of the predecessor ends that, and for all days.
+//! Once a successor has begun, it displaces its predecessor even if it is canceled or revoked. Only another approval of
+//! the predecessor ends that, and for all days.
 
 use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use jiff::civil::Date;

@@ -1,11 +1,9 @@
 //! Warnings about the effects of a change to a policy that do not follow from the request.
 //!
-//! A request *names* the days and values that it explicitly changes. Other effects may surprise its author: for example,
-//! a new audience without a day also changes who was bound last year.
+//! A request names the days and values that it explicitly changes. Other effects may surprise its author: for example, a new
+//! audience without a day also changes who was bound last year.
 //!
-//! A *standing* tells whether the policy binds an office on a day, and a *duty* is a request that an office sign off. An
-//! *amendment* changes terms from a given day, and a *stay* is one that suspends the policy. A set of `offices` has their
-//! positions in the list of members.
+//! A set of `offices` has their positions in the list of members.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
-//! Compares the *terms* (fields) of two versions of a policy, day by day.
+//! Compares the terms of two versions of a policy, day by day.
 //!
-//! A field has an original value, and *amendments* change it from given days on. A [`Change`] is a run of days on which the
+//! A field has an original value, and amendments change it from given days on. A [`Change`] is a span of days on which the
 //! versions give it different values. If a limit of 50 gets an amendment to 60 from March, and already had one to 70 from June,
 //! the change is from 50 to 60 for March through May.
 

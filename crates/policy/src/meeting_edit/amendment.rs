@@ -1,8 +1,8 @@
 //! Searches for the amendment that gives a policy's meeting the occurrences of a series that a user has edited.
 //!
-//! An *amendment* sets a new meeting from a given day. A user drags a weekly series from Mondays at 9:00 to Tuesdays at 10:00. The
-//! new time alone gives the wrong days, so the search also takes the edited rule. It tests each candidate by its upcoming
-//! occurrences, or *slots*. A meeting's *anchor* is the day from which its rule counts.
+//! For example, a user drags a weekly series from Mondays at 9:00 to Tuesdays at 10:00. The new time alone gives the wrong days,
+//! so the search also takes the edited rule. It tests each candidate by its upcoming occurrences. A meeting's `anchor` is the day
+//! from which its rule counts.
 
 use std::collections::BTreeMap;
 

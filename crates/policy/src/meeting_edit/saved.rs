@@ -1,7 +1,6 @@
 //! Reads a recurring event as a calendar app has saved it, without the differences that apps introduce on their own.
 //!
-//! An *exception* (in JSCalendar, an *override*) changes or deletes one occurrence. Its *regular day* is the one that the rule
-//! gives that occurrence. An event's *details* are everything but its schedule, such as its title and location.
+//! The code calls an override an exception. An event's *details* are everything but its schedule, such as its title and location.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,8 +1,8 @@
-//! The *base* of a write-back: the record that an external system is known to hold.
+//! The base of a write-back: the record that an external system is known to hold.
 //!
 //! Fasti delivers a policy as a record of fields, and the system may return it with changes. Comparing it with the base
 //! shows which fields the system edited. The base has only salted digests, by paths such as `limits/meals`. An
-//! *amendment* changes fields from a given day, and has paths such as `fasti:amendments/2027-01-01/limits/meals`.
+//! amendment has paths such as `fasti:amendments/2027-01-01/limits/meals`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
 //! Detects edits to the read-only copies of a policy that a delivery has beside its payload.
 //!
-//! An external system may return a delivery with changes, as a *write-back*. Only changes to the payload are written, so
-//! a change to the copy in `event` or `amendments` gets a warning.
+//! Only a write-back's changes to the payload are written, so a change to the copy in `event` or `amendments` gets a warning.
 
 use fasti_base::error::Object;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,7 @@
 //! Warnings about the parts of a write-back that change nothing, although their sender may mean them as a change.
 //!
-//! In a *write-back*, an external system returns a delivered policy as a *record* of fields. Only fields that differ from
-//! the record that it holds are written. For example, leaving out a key does not remove it. A *dated* record has
-//! `fasti:from`, and writes its changes as an *amendment* that applies from that day.
+//! Only fields that differ from the record that the external system holds are written. For example, leaving out a key does not
+//! remove it. A record with `fasti:from` writes its changes as an amendment from that day.
 
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat};

@@ -1,16 +1,16 @@
 //! The steps that compare a write-back's changes with the policy in Fasti. [`super::merge`] runs them in order on one [`PlannedWrite`].
 //!
-//! In a *write-back*, an external system returns a delivered policy as an edited *record* of fields. A change in it is:
+//! A change in a write-back is:
 //!
 //! | Term | If |
 //! |---|---|
-//! | A *collision* | Fasti has changed the same field since the delivery. In a text or list, only the same passage or item *clashes*. |
+//! | A collision | Fasti has changed the same field since the delivery. In a text or list, only the same passage or item clashes. |
 //! | An *undo* | It returns to the delivered value, after an earlier write-back changed that. |
-//! | *Superseded* | The same source has already set the field with a later time. |
-//! | *Outdated* | Any other change to the field is newer than the sender's time. |
+//! | Superseded | The same source has already set the field with a later time. |
+//! | Outdated | Any other change to the field is newer than the sender's time. |
 //!
 //! A field has a `path` in the record, and writes a `target`. With `fasti:from` set to March 1, the path `limit` has the target
-//! `fasti:amendments/2027-03-01/limit`. A *directive*, such as `fasti:from`, says how to write the others and is no change itself.
+//! `fasti:amendments/2027-03-01/limit`. A directive, such as `fasti:from`, is no change itself.
 
 use fasti_base::error::Object;
 use fasti_calendar::three_way::{self, Outcome};

@@ -1,8 +1,7 @@
 //! The amendments that supplied a write-back's changed fields.
 //!
-//! In a *write-back*, an external system returns a delivered policy with changes. The delivery showed the terms of one
-//! day, so a field may have come from an *amendment*, which applies from a given day. A change to such a field corrects
-//! that amendment, and not the original terms.
+//! The delivery showed the terms of one day, so a field may have come from an amendment. A change to such a field
+//! corrects that amendment, and not the original terms.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! Finds the values in a write-back that undo the system's own earlier write-backs.
 //!
-//! In a *write-back*, an external system returns a delivered policy with changes. Suppose that it raises a delivered limit
-//! from 50 to 60, and later returns the same delivery with 50. That may be an undo, or an old copy of its record.
-//! `delivered` is the record as it was delivered, and `held` is the same with the system's earlier write-backs.
+//! Suppose that an external system raises a delivered limit from 50 to 60, and later returns the same delivery with 50. That may
+//! be an undo, or an old copy of its record. `delivered` is the record as it was delivered, and `held` is the same with the
+//! system's earlier write-backs.
 
 use std::collections::BTreeSet;
 

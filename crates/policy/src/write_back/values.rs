@@ -1,11 +1,8 @@
-//! Merges one text or list of a write-back by its *parts*: its passages or items.
+//! Merges one text or list of a write-back by its passages or items.
 //!
-//! In a *write-back*, an external system returns a delivered policy with changes. If it changes one sentence of a text
-//! while a user in Fasti changes another, both changes stay. `held` describes the record that the system edited. It has
-//! only digests, so the value that both sides started from is looked up in the policy's [`History`].
-//!
-//! The *working copy* is the policy's latest version, including changes that await approval. An *amendment* changes
-//! fields from a given day, and so begins a *period*.
+//! If an external system changes one sentence of a text while a user in Fasti changes another, both changes stay.
+//! `held` describes the record that the system edited. It has only digests, so the value that both sides started from
+//! is looked up in the policy's [`History`].
 
 use std::collections::BTreeSet;
 
