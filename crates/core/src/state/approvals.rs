@@ -1,15 +1,14 @@
-//! The *statements* that offices have made about policies: proposals, approvals, rejections, revocations and retractions.
+//! The statements that offices have made about policies: proposals, approvals, rejections, revocations and retractions.
 //!
-//! Each is a log entry, which an [`Index`] names, and is kept in memory as a [`PolicyStatement`]. An approver *revokes* a policy,
-//! and an author *retracts* a proposal.
+//! Each is kept in memory as a [`PolicyStatement`].
 //!
-//! Validation gives an entry a *verdict*, which can change. So a [`Policy`] keeps every statement in `all`, and derives its
-//! decisions from the *accepted* ones, which are in `accepted`.
+//! An entry's verdict can change. So a [`Policy`] keeps every statement in `all`, and derives its decisions from the accepted
+//! ones, which are in `accepted`.
 //!
-//! An approval can *supersede* other policies. If Boston approves HR-2 in place of HR-1, then HR-1 is the *predecessor* and HR-2
-//! the *successor*. The one entry is stored twice: as `Approved` with HR-2, and as `Superseded` with HR-1.
+//! An approval can supersede other policies. If Boston approves HR-2 in place of HR-1, the one entry is stored twice: as
+//! `Approved` with HR-2, and as `Superseded` with HR-1.
 //!
-//! The *four-eyes rule* keeps a change's authors from approving it. Admins can turn it off.
+//! Admins can turn the four-eyes rule off.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;

@@ -1,7 +1,7 @@
 //! [`CalendarState`]: everything that a node derives from its log, and the local data that belongs with it.
 //!
-//! The state is a set of *components*, each with its own module and its own rows on disk. This file opens them, gives access to
-//! them, and collects their writes. The node works in batches called *steps*:
+//! The state is a set of components, each with its own module and its own rows on disk. This file opens them, gives access to
+//! them, and collects their writes. They are updated in each step of the node:
 //!
 //! 1. During a step, the log reports its new entries, and `updates` routes each to the components that it concerns.
 //! 2. Commands read events through `current_event`. Rules that read several components are functions in `state::rules`.

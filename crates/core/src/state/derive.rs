@@ -1,12 +1,10 @@
 //! The work that keeps the calendar state in line with the log, apart from applying single entries.
 //!
-//! A *step* is one batch of the node's work. During a step, new entries only mark what they affect. At its end, the node calls
-//! [`finish_step`], which brings two things up to date:
+//! During a step, new entries only mark what they affect. At its end, the node calls [`finish_step`], which brings two things up
+//! to date:
 //!
-//! - The *change feed* is a numbered list of *changes*, which streams and calendar apps follow. Each names a log entry and the
-//!   events that changed because of it.
-//! - The *projection* has the events as readers get them: each one's *working copy*, with all edits, and its *effective version*,
-//!   which calendars show.
+//! - The change feed, in which each change names a log entry and the events that changed because of it.
+//! - The projection, which has each event's working copy and effective version.
 //!
 //! Most edits are merged into their events when they arrive. After a large bundle, a removal or an erasure, the events wait in the
 //! *merge queue* instead, and [`merge_queued`] merges a few in each step.

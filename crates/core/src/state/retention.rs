@@ -1,9 +1,9 @@
 //! The retention periods and legal holds that admins have set, and their requests to remove data.
 //!
-//! A *retention period* erases a calendar's events some months after they end. Without one, they are kept forever. A *legal hold*
-//! blocks any erasure. A [`Keep`] statement in the log sets both for one calendar or event, which [`Kept`] names.
+//! Without a retention period, a calendar's events are kept forever. A [`Keep`] statement in the log sets both the period and the
+//! hold for one calendar or event, which [`Kept`] names.
 //!
-//! This module only records the statements. The *sweep* in `handlers::erasure::sweep` finds the events that have expired.
+//! This module only records the statements. The sweep in `handlers::erasure::sweep` finds the events that have expired.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! The network's time zone, and whether policy edits require approval.
 //!
-//! An admin changes a setting with a log entry, which an [`Index`] names. It replaces the settings among its ancestors, so several
-//! are *live* only if admins changed one concurrently. Entries are recorded with any *verdict*, and only accepted ones count.
+//! An admin changes a setting with a log entry. It replaces the settings among its ancestors, so several are live only if admins
+//! changed one concurrently. Entries are recorded with any verdict, and only accepted ones count.
 //!
 //! An `includes` argument selects the entries of a past state. Pass `&|_| true` for the current one.
 

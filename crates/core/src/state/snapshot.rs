@@ -1,9 +1,9 @@
 //! The part of a policy's record that [`fasti_policy::effects`] compares.
 //!
-//! A command takes a snapshot before and after its write, and tells the user the *effects*: what now differs, on which days and at
-//! which offices. Only *adopted* terms, which were published or approved, bind an office. So a write that awaits approval reports
-//! the effects that its approval would have. [`Named`] has the days and values that the request names, and a *surprise* is a warning about
-//! an effect beyond those.
+//! A command takes a snapshot before and after its write, and tells the user the policy effects: what now differs, on which days
+//! and at which offices. Only adopted terms bind an office. So a write that awaits approval reports the effects that its approval
+//! would have. [`Named`] has the days and values that the request names, and a *surprise* is a warning about an effect beyond
+//! those.
 //!
 //! For example, a user raises a policy's meal limit from June 1. If that needs no approval, the two snapshots' `adopted` facts are
 //! compared. Otherwise those are equal, and the `pending` facts are compared. Each warning then starts with "if approved".

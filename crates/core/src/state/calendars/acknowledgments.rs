@@ -1,11 +1,11 @@
 //! Acknowledgments that are kept as evidence from offices that cannot write receipts.
 //!
-//! An *acknowledgment* is an office's signed gossip notice of its *heads*, the latest log entries that it holds. It *covers* those
-//! and their ancestors. A *receipt* says the same in a log entry, which lasts, but an office's next notice replaces its last. So
-//! the node keeps the first one that covers each policy version, and reports cite it to show when the office had that version.
+//! An acknowledgment covers the heads that it lists, and their ancestors. A receipt says the same in a log entry, which lasts, but
+//! an office's next acknowledgment replaces its last. So the node keeps the first one that covers each policy version, and reports
+//! cite it to show when the office had that version.
 //!
-//! Each kept acknowledgment of an office covers all policy versions that its predecessor covers, so a binary search finds
-//! the first one for a version.
+//! Each kept acknowledgment of an office covers all policy versions that the previous one covers, so a binary search finds the
+//! first one for a version.
 //!
 //! ```text
 //! "receipts/acks/" | office                   the number of kept acknowledgments

@@ -1,7 +1,7 @@
 //! This node's change feed: a numbered sequence of changes, which streams and CalDAV sync tokens follow.
 //!
-//! A *change* names the events that one log entry affected. It is *pending* until the end of the step, when it gets the next
-//! number and is stored. The numbers are local, so another node may give the same entry a different one.
+//! Each change names the events that one log entry affected. It is queued until the end of the step, when it gets the next number
+//! and is stored. The numbers are local, so another node may give the same entry a different one.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! This node's progress in destroying erased and expired data.
 //!
-//! An *erasure* is a log entry that asks every node to destroy some events. It is *blocked* while a legal hold covers one of
-//! them. If an office erased an event without knowing of its hold, the event is *reinstated*: written to the log again.
+//! An erasure is *blocked* while a legal hold covers one of its events. If an office erased an event without knowing of its hold,
+//! the event is *reinstated*: written to the log again.
 //!
 //! Deleted rows leave their bytes in the database file. The `destroyed` counter tells the node when to rewrite that file.
 

@@ -1,14 +1,12 @@
 //! The index of possible conflicts, so that listing them need not read every event. `rules::conflicts` detects them and decides
 //! which are open.
 //!
-//! A *hint* records one possible conflict within an event, and is stored. For example, if Boston and Denver retitle an event
-//! without seeing each other's edit, it gets `ConflictHint::Field("title")`.
+//! A hint is stored for each possible conflict within an event. For example, if Boston and Denver retitle an event without seeing
+//! each other's edit, it gets `ConflictHint::Field("title")`.
 //!
-//! A *contested* policy is disputed, or was edited after its approval. Contested policies are kept only in memory, and found
-//! again after a start.
+//! The policies that are disputed, or were edited after their approval, are listed only in memory, and found again after a start.
 //!
-//! A *step* is one batch of the node's work. A *stale* policy or booking is one whose inputs changed in this step.
-//! `derive::finish_step` checks it again.
+//! A policy or booking whose inputs changed in this step is noted as stale. `derive::finish_step` checks it again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

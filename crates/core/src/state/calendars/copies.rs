@@ -1,7 +1,8 @@
-//! What this node remembers of edits in calendars: each imported event's home, and the notes for editors.
+//! What this node remembers of edits in calendars: the synced calendar in which each imported event was created, and the edit
+//! notes.
 //!
-//! An event's *home* is the synced calendar in which it was created. A *note* appears in one editor's copy of an event, and says
-//! what became of their edit, such as that it awaits approval. An *editor* is a user or a synced calendar, and a *tag* is a hash.
+//! An edit note, such as that an edit awaits approval, is stored for the user or synced calendar that edited. Each `tag` below is
+//! a hash.
 //!
 //! ```text
 //! Table::Meta   "home/" tag of the UID (12)       ->  RecordedHome

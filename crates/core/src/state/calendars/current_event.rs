@@ -1,10 +1,10 @@
 //! Reads an event's current state, for the rules and commands that must see the writes of the current step.
 //!
-//! An event has up to three sources:
+//! An event is read from up to three places:
 //!
-//! - Its *document* is the merge of its edits in the log, which all offices have. It maps each field's path to a value.
-//! - Its *overlay* has the details of a private event, which only this office has. For a *secret* event, it is the whole event.
-//! - The *projection* has the result of those two, as of the end of the last *step*, which is one batch of the node's work.
+//! - Its document is the merge of its edits in the log, which all offices have. It maps each field's path to a value.
+//! - Its overlay has the details of a private event, and the whole of a secret one.
+//! - The projection has the result of those two, as of the end of the last step.
 //!
 //! The result is a [`WorkingCopy`]: the event with all edits, approved or not.
 

@@ -1,12 +1,13 @@
 //! The network's current day, and the indexes that spare most policies a look at their history.
 //!
-//! A policy's *effective version* is the one that calendars show. It changes with the day, as when an amendment begins, and so do
-//! the events for its *sign-off requests*. Each is stored with the days for which it holds. A *tag* is the hash of a UID.
+//! A policy's effective version changes with the day, as when an amendment begins, and so do the events for its sign-off
+//! requests. Each is stored with the days for which it holds.
 //!
 //! For example, a policy with an amendment from July 1 is stored as valid through June 30. The first step on July 1 finds it
-//! through [`DatedIndex::take_due`], and stores its new version. A *step* is one batch of the node's work.
+//! through [`DatedIndex::take_due`], and stores its new version.
 //!
-//! The index also records which policies are drafts, which only editors may see, and each policy's [`Notable`] edits.
+//! The index also records which policies are drafts, which only editors may see, and each policy's [`Notable`] edits. A `tag`
+//! below is the hash of a UID.
 //!
 //! ```text
 //! "policies/day"                       the day and the zone of the last check

@@ -1,9 +1,8 @@
-//! The entries that name each policy document, with any verdict. A row lasts as long as its entry's body.
+//! The entries that name each document that is attached to a policy, with any verdict. A row lasts as long as its entry's body.
 //!
-//! A *document* here is a file that is attached to a policy. The log has only its hash, so this index tells which policies refer
-//! to a file. An [`Index`] names a log entry. Its *verdict* says whether it is accepted, and an erasure destroys its *body*.
+//! The log has only a document's hash, so this index tells which policies refer to a file.
 //!
-//! The *version* advances whenever a lookup could have another result, which includes a change of any verdict.
+//! The index's version advances whenever a lookup could have another result, which includes a change of any verdict.
 //!
 //! ```text
 //! "documents/named/" | hash | entry u32      the UID and the Document

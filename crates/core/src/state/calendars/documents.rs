@@ -1,11 +1,11 @@
 //! Merges each event from its log entries, and stores the result.
 //!
-//! An event is a *document*: its fields, each with the values that no later edit has replaced. Applying an entry to it is
-//! *folding*. Only *accepted* entries are folded, and `replica` gives each entry that *verdict*. The result does not depend on the
-//! order of arrival, so an event is *rebuilt* from its entries when a verdict changes.
+//! An event's document has its fields, each with its live values. Applying an entry to it is *folding*. Only the entries that
+//! `replica` has accepted are folded. The result does not depend on the order of arrival, so an event is *rebuilt* from its entries
+//! when a verdict changes.
 //!
-//! An [`Index`] names an entry, and an [`About`] is the hash of an event's UID. Each event has a stored [`Row`]. An event is [`Open`]
-//! while its document is loaded. A *step* is one batch of the node's work, at whose end the changed rows are saved.
+//! Each event has a stored [`Row`]. An event is [`Open`] while its document is loaded. The changed rows are saved at the end of
+//! each step.
 //!
 //! A document only collects concurrent values. Three sets of rules turn them into the fields that users see:
 //!
@@ -13,7 +13,7 @@
 //! 2. `reconcile` combines values instead where it can, such as edits of two paragraphs of one text. The result is [`Merged`].
 //! 3. `newest` hides the values that would make a schedule that no office wrote, such as Boston's start in Denver's time zone.
 //!
-//! To merge only some edits, as for a past state, `edits` replays them without a document. Policies have long histories, so two
+//! To merge only some edits, as for a past state, `edits` reapplies them without a document. Policies have long histories, so two
 //! indexes spare reading them: a [`Listing`] has an event's entries by kind, and [`Footprints`] have the fields that each writes.
 
 mod ancestry;

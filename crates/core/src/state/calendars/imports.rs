@@ -1,12 +1,11 @@
 //! The rows that each import source has supplied. None of it leaves this node, except in backups.
 //!
-//! A *source* is a list that is imported repeatedly, such as a spreadsheet. With these records, the next import of the file can
-//! tell which event each row became, and which cells have changed since.
+//! With these records, the next import of a file can tell which event each row became, and which cells have changed since.
 //!
-//! - A source's *mapping* says which column has which field. Its *group* is its owner's lists of the same kind.
-//! - A row's *name* is the hash of its key, such as its UID or policy ID.
-//! - A row's *baseline* has the hashes of its last imported cells. Its title and start are its *match fields*, which find the row again
-//!   if its ID changes.
+//! - A source's mapping is stored under its group: its owner's lists of the same kind.
+//! - A row is stored under a name, which is the hash of its row key.
+//! - A row's baseline is stored with it. The row's title and start are its *match fields*, which find the row again if its ID
+//!   changes.
 //!
 //! Each number below is the length of a hashed [`Tag`].
 //!

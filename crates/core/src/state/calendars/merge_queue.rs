@@ -1,10 +1,9 @@
-//! A persistent queue of events whose documents are behind the log.
+//! A persistent queue of events whose merged state is behind the log.
 //!
 //! Large bundles, removals and erasures can affect many events. They are merged a few per step, so
 //! that requests do not wait.
 //!
-//! An event's *document* is the merge of its edits, and a *step* is one batch of the node's work. If this release cannot merge an
-//! event, its job stays in the table as *failed*. It is then skipped until another release runs.
+//! If this release cannot merge an event, its job stays in the table as *failed*. It is then skipped until another release runs.
 
 use fasti_base::disk::{Pages, Table};
 use fasti_replication::log::graph::Index;

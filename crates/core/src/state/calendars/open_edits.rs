@@ -1,8 +1,9 @@
 //! Edits in calendars that are not finished: halves that lack their other half, and changes that await approval.
 //!
 //! A calendar app makes some changes to a policy's meeting in two saves, such as ending a series and creating its continuation.
-//! Each is one half, and is stored as an [`UnpairedSave`] until the other arrives. An *editor* is a user or a synced
-//! calendar, named by a hashed [`Tag`]. A policy's *family* is the prefix of the UIDs of the events that it generates.
+//! Each is one half, and is stored as an [`UnpairedSave`] until the other arrives. Each belongs to the user or synced calendar
+//! that edited, which a hashed [`Tag`] names. The events that a policy generates share a UID prefix, which is the `family` in the
+//! key below.
 //!
 //! ```text
 //! Table::Meta   "halves/" tag of the editor (12)                    ->  [UnpairedSave]

@@ -1,11 +1,10 @@
 //! Records who created, owns and is invited to each event, and decides from that who may see a private one. It also stores each
-//! user's *personal data* about an event, such as reminders. None of it leaves this node, except in backups.
+//! user's personal data about an event, such as reminders. None of it leaves this node, except in backups.
 //!
-//! Other offices see only the times of a *private* event, and nothing of a *secret* one. If private events are *per user*, the
-//! same limits apply to this office's users, unless the event *concerns* them: it belongs to them or invites them.
+//! Other offices see only the times of a private event, and nothing of a secret one. If private events are *per user*, the same
+//! limits apply to this office's users, unless the event belongs to them or invites them.
 //!
-//! An *author name* is a name under which an account writes entries. A user's *predecessor* is another user who had one of their
-//! addresses earlier.
+//! In this file, a user's predecessor is an earlier owner of one of their addresses.
 //!
 //! The rows are in [`Table::Meta`]. They name events and users by [`Tag`], a hash, so that erasure need not search them. The rows
 //! of accounts are a copy, which the node provides at each start and after each change.

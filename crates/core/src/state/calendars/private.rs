@@ -1,7 +1,7 @@
 //! The details of private events, which never enter the log.
 //!
-//! They are stored as an *overlay*: field edits that only this office applies on top of the *shared fields* from the log. Other
-//! offices can therefore move a private event, but cannot reveal it. For a *secret* event, the overlay is the whole event.
+//! They are stored as an overlay, which only this office applies. Other offices can therefore move a private event, but cannot
+//! reveal it. For a secret event, the overlay is the whole event.
 //!
 //! A repair salvages overlays from a damaged store. They are *unprojected* until their events are stored again for readers
 //! (`projection`), which happens in batches.

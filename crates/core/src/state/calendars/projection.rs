@@ -1,16 +1,14 @@
-//! The read model, or *projection*: events and their indexes, written once per step for readers on other threads. `rows` has the
-//! layout.
+//! The projection: events and their indexes, written once per step for readers on other threads. `rows` has the layout.
 //!
-//! - An event's *working copy* has all edits, approved or not. Its *effective version* is the one that calendars show.
-//! - A *place* is a calendar's ID and a CalDAV resource name in it, such as `4711.ics`.
-//! - A *span* covers all of an event's occurrences. It is indexed by its first second and its *length class*: a span of class
-//!   `n` lasts at most `2^n` seconds.
-//! - A *change number* is a position in this node's change feed, to which calendar apps' sync tokens refer.
+//! - An event's `place` is its calendar's ID and a CalDAV resource name in it, such as `4711.ics`.
+//! - A *span* covers all of an event's occurrences. It is indexed by its first second and its length class: a span of class `n`
+//!   lasts at most `2^n` seconds.
+//! - Calendar apps' sync tokens refer to change numbers, which are positions in this node's change feed.
 //!
-//! A *step* is one batch of the node's work. Events are stored at its end, so a lookup sees them *as of the last step*, without
-//! the current step's edits. `uid_at` and `place_of` also see this step's local moves.
+//! Events are stored at the end of a step, so a lookup sees them *as of the last step*, without the current step's edits.
+//! `uid_at` and `place_of` also see this step's local moves.
 //!
-//! A joining node shows a *preview*: events as a peer sent them. They are *unverified* until it has checked them against the log.
+//! A joining node shows previews of events, as a peer sent them. They are *unverified* until it has checked them against the log.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,10 +1,10 @@
 //! Decides when the engine drops the [caches of its readers](crate::model::read_cache).
 //!
-//! The *engine* is the thread that writes. *Readers* answer queries on other threads, and cache each policy's texts in *slots*
-//! that the engine hands to them. A reader notices a change to one policy by itself. But some changes, such as an office's removal
-//! or a new time zone, can affect every policy. [`Premises`] sums those up, and when it differs the engine makes empty slots.
+//! Readers cache each policy's texts in cells that the engine hands to them. A reader notices a change to one policy by itself.
+//! But some changes, such as an office's removal or a new time zone, can affect every policy. [`Premises`] sums those up, and when
+//! it differs the engine makes empty cells.
 //!
-//! The slots are renewed at the end of each *step*, which is one batch of the engine's work.
+//! The cells are renewed at the end of each step.
 
 use std::sync::Arc;
 

@@ -1,10 +1,9 @@
 //! Finds the receipts that name an entry. The index is stored, so receipts cost no memory or startup time.
 //!
-//! A *receipt* is a log entry in which an office's node *claims* that it has stored some entries with policy versions, or that its
-//! systems have confirmed them. Reports cite receipts as evidence. An [`Index`] names an entry.
+//! A receipt claims that an office has stored some entries with policy versions, or that its systems have confirmed them. Reports
+//! cite receipts as evidence.
 //!
-//! This type also collects the reasons for this office's own next receipts. `machine::own_entries` takes them in each *step*,
-//! which is one batch of the node's work.
+//! This type also collects the reasons for this office's own next receipts. `machine::own_entries` takes them in each step.
 //!
 //! ```text
 //! "receipts/index/" | named entry u32 | claim u8 | receipt u32      no value

@@ -1,7 +1,7 @@
-//! Recent uploads that may be *half* of one action. They are kept only in memory.
+//! Recent uploads that may be half of one action. They are kept only in memory.
 //!
 //! Calendar apps need two requests to move an event or to split a series. For a split, one request ends the series earlier, and
-//! the other creates its *continuation*: a new series with the later occurrences.
+//! the other creates its continuation.
 
 use std::collections::VecDeque;
 

@@ -1,13 +1,12 @@
 //! The stored form of events for `query::reader`, and the code that keeps an event's index rows consistent with it. Each step
 //! updates these rows, so readers and the core never wait for each other.
 //!
-//! - An event's *working copy* has all edits, approved or not. Its *effective version* is the one that calendars show. The two
-//!   differ only for policies and for other events with approvals.
-//! - A *place* is a calendar's ID and a CalDAV resource name in it, such as `4711.ics`. A *departure* records that an event left
-//!   a place, so that the next sync tells calendar apps to delete it there.
+//! - An event's working copy and its effective version differ only for policies and for other events with approvals.
+//! - An event's `place` is a calendar's ID and a CalDAV resource name in it, such as `4711.ics`. A *departure* records that an
+//!   event left a place, so that the next sync tells calendar apps to delete it there.
 //! - A *change number* is a position in this node's change feed (`changes`). Sync tokens refer to these numbers.
-//! - A *span* is a period that covers all of an event's occurrences. It begins at Unix second `first`, and lasts at most
-//!   `2^length` seconds. `length` is therefore a *length class*, not a duration.
+//! - An event is indexed by a span of time that covers all of its occurrences. It begins at Unix second `first`, and lasts at
+//!   most `2^length` seconds. `length` is therefore a *length class*, not a duration.
 //!
 //! | Table | Key | Value |
 //! |---|---|---|

@@ -1,7 +1,7 @@
 //! The times that senders gave their publications. None of it leaves this node, except in backups.
 //!
-//! A *publication* is a request that changes some of a policy's fields, and its sender can state when it was made. With these
-//! times, a request that arrives late, as after a retry, does not undo a newer one. The key has a 12-byte hash of the policy's UID.
+//! The sender of a publication can state when it was made. With these times, a request that arrives late, as after a retry, does
+//! not undo a newer one. The key has a 12-byte hash of the policy's UID.
 //!
 //! ```text
 //! Table::Meta   "sent/" policy (12) -> SentTimes

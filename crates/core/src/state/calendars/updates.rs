@@ -1,7 +1,7 @@
 //! Routes each [`Update`] of the log to the components of [`CalendarState`] that it concerns.
 //!
-//! An [`Index`], usually called `at`, names a log entry. The entry's *body* has its [`Statement`], such as an edit or an
-//! approval, and validation gives it a *verdict*: accepted or rejected. A statement gets here in three ways:
+//! `at` is usually the [`Index`] of a log entry. An entry's [`Statement`], such as an edit or an approval, gets here in three
+//! ways:
 //!
 //! | Update | When | Handler |
 //! |---|---|---|

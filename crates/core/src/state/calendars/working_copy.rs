@@ -1,7 +1,7 @@
 //! An event's merged state, as the core's rules and commands read it.
 //!
-//! A *working copy* is a JSCalendar object with all of the event's edits, including those that await approval. Three of its
-//! members are *derived*: no edit stores them, and they are added when the copy is built.
+//! A working copy is a JSCalendar object with all of the event's edits, including those that await approval. No edit stores three
+//! of its members, which are derived when the copy is built.
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeId;

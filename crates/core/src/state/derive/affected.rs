@@ -1,11 +1,10 @@
 //! Finds the events that a step must store again, and computes their new versions.
 //!
-//! A *step* is one batch of the node's work. Most events change through an edit, but some change without one: an approval adopts
-//! a policy, a new day begins an amendment, or a room declines a booking. A policy's *parts*, the events that it generates, change
-//! with it. An event's *effective version* is the one that calendars show.
+//! Most events change through an edit, but some change without one: an approval adopts a policy, a new day begins an amendment, or
+//! a room declines a booking. The events that a policy generates change with it.
 //!
-//! A *change* is an item in the node's change feed, and names the events that one log entry affected. An event is *unnamed* while
-//! no change of this step names it.
+//! Each change in the node's change feed names the events that one log entry affected. An event is *unnamed* while no change of
+//! this step names it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,10 @@
 //! Destroys the bodies that an erasure covers.
 //!
-//! An *erasure* is an admin's log entry that names events by the hashes of their UIDs, its *subjects*. It hides them at once, and
-//! stays *open* until the *bodies* of their entries, which have the content, are destroyed.
+//! An erasure names events by their subjects. It hides them at once, but is finished only when the bodies of their entries are
+//! destroyed.
 //!
-//! This waits until every writing office knows of the erasure. Before that, a removal in transit
-//! could void it after some offices had destroyed data that others still have.
+//! The destruction waits until every writing office knows of the erasure. Before that, a removal in transit could void it after
+//! some offices had destroyed data that others still have.
 
 use std::collections::BTreeMap;
 

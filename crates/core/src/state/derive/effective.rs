@@ -1,8 +1,7 @@
 //! Finds the events whose effective versions changed in a step, and the parts that changed with them.
 //!
-//! The *working copy* has all of an event's edits, and its *effective version* is the one that calendars show. A policy's *parts* are
-//! the further events that it generates, such as meetings and deadlines. The *projection* stores all of these for readers. A *step*
-//! is one batch of the node's work, after which the projection is brought up to date.
+//! A policy's parts are here the events that it generates, such as meetings and deadlines. The projection stores those for readers
+//! too, and is brought up to date after each step.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Keeps the record of whom each event concerns up to date.
 //!
 //! The record has the event's author, its owner and its invitees, each as a hashed [`Tag`]. It decides which of this office's users
-//! see a private event. A *private* event shares only its times with other offices, and a *secret* one shares nothing.
+//! see a private event.
 
 use std::collections::BTreeSet;
 

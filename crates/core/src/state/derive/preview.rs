@@ -1,7 +1,7 @@
 //! A joining office shows a peer's events until the log arrives that proves them.
 //!
-//! These *previews* exist only in the *projection*, the stored events that readers see, where they are marked as unverified.
-//! They are never merged, and the office cannot edit them because it is not a member yet.
+//! These *previews* exist only in the projection, where they are marked as unverified. They are never merged, and the office
+//! cannot edit them because it is not a member yet.
 
 use fasti_events::event;
 use fasti_policy::parts;

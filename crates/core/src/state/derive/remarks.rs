@@ -1,6 +1,6 @@
 //! Finds the events whose notes on edits are outdated.
 //!
-//! A calendar app cannot show that an edit awaits approval, so the editor's copy of the event has a *note* that says so. The
+//! A calendar app cannot show that an edit awaits approval, so the editor's copy of the event has an edit note that says so. The
 //! edited event is a policy, or one of the meetings that a policy generates.
 
 use std::collections::BTreeSet;

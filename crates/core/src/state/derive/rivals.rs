@@ -1,6 +1,6 @@
 //! Updates the index of rooms' unclaimed uses, and finds the events whose labels depend on the events that changed.
 //!
-//! Calendars put a *label* before the title of an event that does not have its room. So a change to one event's time, location or
+//! Calendars put a label before the title of an event that does not have its room. So a change to one event's time, location or
 //! bookings can change the label of another in the same room. See [`occupancy`] for the rule.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,6 @@
 //! Finds the unedited events whose stored room data is outdated, and decides who must hear of that.
 //!
-//! Each event is stored with a list of [`Rsvp`]s. It has the *responses* of the resources that the event invites, and also
+//! Each event is stored with a list of [`Rsvp`]s. It has the responses of the resources that the event invites, and also
 //! [`RoomNotes`] for calendars. Two of those notes are treated separately here:
 //!
 //! - The *booked room* is the name that calendars show as the location of an event that has none.

@@ -1,10 +1,7 @@
 //! Shows this office's sign-off requests in its agenda, feeds and calendar apps.
 //!
-//! A *sign-off request* asks each office to confirm by some day that it has implemented a policy. A *part* is an event that a policy
-//! generates, and the *projection* stores the events that readers see.
-//!
-//! Each request is a part of its policy that no effective version lists, stored under a change without a log entry.
-//! Sync tokens therefore follow it, and streams and subscriptions do not.
+//! Each request is an event that its policy generates but no effective version lists. The projection stores it under a change
+//! without a log entry. Sync tokens therefore follow it, and streams and subscriptions do not.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,10 +1,9 @@
 //! Writes a step's changed events to the projection, and updates the indexes that depend on them.
 //!
-//! A *step* is one batch of the node's work, and the *projection* has the events as readers get them. Each event is stored with
-//! the *number* of its last change in the node's change feed, by which calendar apps find it at their next sync.
+//! Each event is stored with the number of its last change in the node's change feed, by which calendar apps find it at their
+//! next sync.
 //!
-//! An event's `versions` are its working copy, with all edits, and its effective version, which calendars show. They are `None`
-//! if the event is gone. A *hint* records a possible conflict in an event.
+//! An event's `versions` are its working copy and its effective version. They are `None` if the event is gone.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,11 +1,10 @@
 //! [`Scope`]: the part of the log that a question about policies covers, with methods to read a policy's entries from it.
 //!
 //! A scope can leave entries out, so the same rules answer "what is the policy now?", "what was known in March?" and "what if this
-//! edit were undone?". [`super::lifecycle`] then decides which entries *adopt* a version, that is, publish or approve it.
+//! edit were undone?". [`super::lifecycle`] then decides which entries adopt a version.
 //!
-//! - An [`Index`] names a log entry. Its *ancestors* are the entries that its office had received when it wrote it.
-//! - An *edit* writes fields of an event. A [*statement*](statements) proposes, approves, rejects, revokes or supersedes a policy.
-//! - A *footprint* is the list of fields that an entry writes. Long histories store them, so that most entries need not be read.
+//! - Besides edits, a policy has [statements] that propose, approve, reject, revoke or supersede it.
+//! - Long histories store footprints, so that most entries need not be read.
 
 mod statements;
 

@@ -1,8 +1,7 @@
 //! Finds resources, and computes the times for which an event needs one.
 //!
-//! A *resource* is a room, vehicle or person that can be booked, and its *register* ([`ResourceBookings`]) has its bookings. A
-//! booking makes one *claim* for each occurrence's time [`Slot`]. A booking *follows* its event if its office *rebooks* it when
-//! the event moves, or when further occurrences come within the [`HORIZON`].
+//! A booking makes one claim for each occurrence's [`Slot`] in the resource's register ([`ResourceBookings`]). If the booking
+//! follows its event, its office *rebooks* it when the event moves, or when further occurrences come within the [`HORIZON`].
 
 use std::collections::BTreeSet;
 

@@ -5,10 +5,10 @@
 //! | A room | It books or names the room, and [`occupancy`] finds that taken |
 //! | A meeting | It is timed and busy, and a policy in force requires that meeting of its office |
 //!
-//! Each occurrence (a [`Candidate`]) of one event (the [`CheckedEvent`]) is checked. An event's *office* is the one that created it. An
-//! event's *effective version* is the one that calendars show.
+//! Each occurrence (a [`Candidate`]) of one event (the [`CheckedEvent`]) is checked. An event belongs to the office that created
+//! it.
 //!
-//! A policy's meeting can be several recurring events, whose UIDs begin with one *base UID*. It does not collide with itself, nor
+//! A policy's meeting can be several series, whose UIDs all begin with the meeting's base UID. It does not collide with itself, nor
 //! with the meeting of a policy that it replaces or that replaces it.
 
 pub(crate) mod contests;

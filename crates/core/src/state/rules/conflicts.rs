@@ -1,13 +1,8 @@
 //! Determines which conflicts await a decision.
 //!
-//! A [`Conflict`] is a merge result that needs a user's decision. The list of conflicts follows from the log, and a decision is an
-//! ordinary entry, so all offices agree.
-//!
-//! - A [`ConflictHint`] is a stored note that an event has a conflict of some kind, which spares readers a search of its history.
-//! - A wider conflict *covers* a narrower one, which is not listed until the wider one is decided. For example, a conflict about
-//!   a series' whole schedule covers one about its start.
-//! - An *override* changes one occurrence of a series, which its *recurrence ID* names. It is an *orphan* if the series no longer
-//!   has that occurrence.
+//! The list of [`Conflict`]s follows from the log, and a decision is an ordinary entry, so all offices agree. A wider conflict
+//! covers a narrower one, which is not listed until the wider one is decided. For example, a conflict about a series' whole
+//! schedule covers one about its start.
 //!
 //! `detection` updates an event's hints after each change, this file turns hints into conflicts, and `listing` lists those. The
 //! other submodules each describe one kind of conflict, or one aspect of deciding it.

@@ -9,10 +9,6 @@
 //! | Revoked | The adopted content, canceled |
 //!
 //! It has today's terms, and spans the days on which it binds this office.
-//!
-//! The *working copy* has all edits, and the *adopted* content only those that were published or approved. A policy's *parts*
-//! are the events that are derived from it, such as its meeting and deadlines. A *first proposal* puts a whole policy up for
-//! approval, and a *timeline* gives the days on which a policy binds each office.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -3,10 +3,8 @@
 //! The network's Automerge document of policies must get a new ID when a policy is erased, but keep it when ordinary events expire.
 //! An office that joins later has only digests of the erased entries, so it cannot tell the two apart.
 //!
-//! *Receipts* can. They are entries by which an office states that it has stored or delivered other entries, and they name only
-//! entries about policies. So if no receipt names an erased policy's entries, an office that knew the policy signs one.
-//!
-//! An [`About`] is the opaque ID by which the log names an event.
+//! Receipts tell them apart, because they name only entries about policies. So if no receipt names an erased policy's entries, an
+//! office that knew the policy signs one.
 
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::entry::About;

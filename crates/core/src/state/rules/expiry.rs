@@ -1,12 +1,12 @@
 //! Decides when an event expires. Erasure plans and the automatic scan use the same decision: [`assess`].
 //!
-//! Each calendar can have a *retention period* in months, which begins when an event ends. With 12 months, a meeting on March 1,
+//! Each calendar can have a retention period in months, which begins when an event ends. With 12 months, a meeting on March 1,
 //! 2026 is erased on March 1, 2027. These cases delay that:
 //!
 //! - A policy's period begins only when it [no longer binds](mod@policy_end).
-//! - An event that was moved gets a [*grace period*](grace).
-//! - A private event's calendar is known only to its *owners*, the offices that made it private. Others wait until each owner
-//!   *requests* the expiry in the log.
+//! - An event that was moved gets a [grace period](grace).
+//! - A private event's calendar is known only to the offices that made it private. Others wait until each of those requests the
+//!   expiry in the log.
 //! - A legal hold, or another [`KeepReason`], keeps the event.
 //!
 //! All times are Unix times in seconds. `clock` is the present.

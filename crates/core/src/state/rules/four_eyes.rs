@@ -1,10 +1,11 @@
 //! The four-eyes rule: users cannot approve content that they wrote or proposed.
 //!
-//! A policy's *pending changes* are its differences from the last published or approved version. An approval covers them all, or a
-//! *selection* of them. If Dana changes the budget and Maria the title, Maria may approve the budget, but not the whole policy.
+//! An approval covers all of a policy's pending changes, or a *selection* of them. If Dana changes the budget and Maria the title,
+//! Maria may approve the budget, but not the whole policy.
 //!
-//! This file finds the *contributions*, which are the edits and proposals that an approval would be the first to review, and refuses
-//! their authors. An *author* is a pair: the key of the office that signed the entry, and the user's name there.
+//! This file finds the *contributions*, which are the edits and proposals that an approval would be the first to review, and
+//! refuses their authors. An author is identified by a pair: the key of the office that signed the entry, and the user's name
+//! there.
 //!
 //! If every approver is an author, the change is in a [`deadlock`]. The way out is a rejection, and then a [`take_over`].
 

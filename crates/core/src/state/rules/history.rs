@@ -1,7 +1,7 @@
 //! An event's edits and erasures, and its earlier states.
 //!
-//! An [`Index`] names an entry of the log. Validation gives each entry a *verdict*, and only *accepted* edits make up the event.
-//! An *erasure* rejects an event's earlier entries. Their content is *destroyed* later, and only their authors and times remain.
+//! Only accepted edits make up the event. An erasure rejects an event's earlier entries. Their content is *destroyed* later, and
+//! only their authors and times remain.
 //!
 //! Merging edits gives a [`Written`] for each field's path: the winning value (`leaf`), and the start of its edit's hash (`by`).
 

@@ -1,6 +1,6 @@
 //! Legal holds: the events that they cover, and the edits that they forbid.
 //!
-//! An admin's *hold* on an event or a calendar blocks erasure and expiry. [`Kept`] names its target, and [`Rules`] has all holds and
+//! An admin's hold on an event or a calendar blocks erasure and expiry. [`Kept`] names its target, and [`Rules`] has all holds and
 //! retention periods.
 //!
 //! An ordinary event may still be edited, because the log keeps its history. A private event has only a placeholder in the log. Its

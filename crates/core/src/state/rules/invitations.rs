@@ -1,7 +1,7 @@
 //! The resources that an event invites, and their responses.
 //!
-//! An event *invites* a room, vehicle or person that can be booked by listing its address among the participants. The resource's
-//! *register* has its bookings, each of which *claims* the times of some occurrences. Its response follows from those claims:
+//! An event invites a resource by listing its address among the participants. The resource's response follows from the claims of
+//! the event's bookings:
 //!
 //! | The occurrences' claims | Response |
 //! |---|---|
@@ -10,8 +10,8 @@
 //! | Some are taken by another event or canceled, or the series outlasts them | Partly |
 //! | All are taken or canceled, or the event has none | Declined |
 //!
-//! A response is never a log entry, so it cannot be forged or conflict. An *override* is an occurrence with changes of its own.
-//! Occurrences are named by their recurrence IDs, and the empty ID stands for the event as a whole.
+//! A response is never a log entry, so it cannot be forged or conflict. Occurrences are named by their recurrence IDs, and the
+//! empty ID stands for the event as a whole.
 
 mod claimed;
 mod invited;

@@ -1,11 +1,9 @@
 //! A policy's lifecycle: its stage (draft, proposed, rejected, published, approved or revoked), with that stage's data.
 //!
-//! - Publishing or approving a version *adopts* it. Only an adopted version binds offices.
-//! - The *working copy* is the policy with all edits, adopted or not.
-//! - A *first proposal* puts the whole policy up for approval, not just a change to it.
+//! - Only an adopted version binds offices.
 //! - A *refusal* is an approver's rejection of the whole policy, or a revocation.
-//! - An edit is *held back* if it is marked as a draft or a proposal, continues one before anything is published, or was
-//!   written while the network required approval.
+//! - An edit is held back if it is marked as a draft or a proposal, continues one before anything is published, or was written
+//!   while the network required approval.
 //!
 //! [`transitions`] works out the stage from the log, and [`released`] converts it for outputs. [`Stage`] is private, so all other
 //! code asks [`Lifecycle`] a question instead of combining flags. The questions about refusals differ as follows:

@@ -1,7 +1,7 @@
 //! A user's [role](Role) in a meeting, which decides what their edits of it may change.
 //!
-//! An *outsider* is a person who is no user at any office. When an outsider mails an invitation, the first recipient who saves it in
-//! a calendar app creates the event in Fasti. That user is then its *author*, but not its organizer.
+//! An *outsider* is a person who is no user at any office. When an outsider mails an invitation, the first recipient who saves it
+//! in a calendar app creates the event in Fasti. That user is then its author, but not its organizer.
 //!
 //! The submodules decide who has [access](visibility) to a private event: users, and [synced systems](stand_ins).
 

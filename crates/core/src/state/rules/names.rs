@@ -1,7 +1,7 @@
 //! Resolves the names that users type to IDs. Only IDs are stored and compared.
 //!
 //! A calendar has an ID, such as `sales`, and a title, such as "Sales Team". Users can type either in any letter case, but an exact
-//! ID always wins. A *namesake* is another calendar that the same name would otherwise match.
+//! ID always wins. Such an ID hides any other calendar that the same name would otherwise match.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
 //! Resolves the offices in audiences, stays and queries. A former name or a closed office still resolves.
 //!
-//! A policy's *audience* lists the offices that it binds, and a *stay* those at which it is suspended. An office can change its
-//! name and its key, but keeps its [`OfficeIdentity`].
+//! An office can change its name and its key, but keeps its [`OfficeIdentity`].
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,7 @@
 //! What an actor at this office may do. Commands enforce these checks, and responses use them to list the available actions.
 //!
-//! An *actor* is a user, a token or the node itself. There are two kinds of roles, and many actions need both: the office's [`Role`]
-//! in the network, and the user's [`UserRole`] on this node. Other offices validate only the first, because only this node knows its
-//! users.
+//! There are two kinds of roles, and many actions need both: the office's [`Role`] in the network, and the user's [`UserRole`] on
+//! this node. Other offices validate only the first, because only this node knows its users.
 
 mod resolving;
 mod withdrawals;

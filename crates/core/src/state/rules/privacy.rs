@@ -1,7 +1,7 @@
 //! Which events are private, and to which offices.
 //!
-//! A *private* event shares only its time with other offices, and a *secret* (confidential) one nothing. Its details are in an
-//! *overlay*, which stays at its own office. A calendar's properties are stored like an event, under a UID of their own.
+//! The details of a private or secret (confidential) event are in an overlay, which stays at its own office. A calendar's
+//! properties are stored like an event, under a UID of their own.
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,7 @@
-//! A policy's *record*: its state, worked out from the log for one day. Rules and outputs read it instead of the log.
+//! The policy record: a policy's state, worked out from the log for one day. Rules and outputs read it instead of the log.
 //!
-//! - The *working copy* is the policy with all edits.
-//! - The *adopted version* is the last one that was published or approved. A draft has none, and neither has a *first proposal*,
-//!   which puts a whole policy up for approval.
-//! - The *pending change* is the difference between the two. It consists of edits that cannot take effect without an approval.
-//! - *Statements* are the log entries that propose, approve, reject, revoke, retract or supersede a policy.
+//! - A draft has no adopted version, and neither has a first proposal.
+//! - The pending change is the difference between the adopted version and the working copy.
 //! - A [`Scope`] selects the log entries that count, such as those that were known on an earlier day.
 //!
 //! For example, a budget of 100 is approved, and Dana edits it to 120. The adopted version has 100 and the working copy has 120.

@@ -3,10 +3,10 @@
 //! | The event | Its note |
 //! |---|---|
 //! | Has booked rooms, and no location | The rooms' names, as its location |
-//! | Lacks a room for some occurrences: a [*shortage*](shortage) | A *label* before its title, such as `[Room taken]` |
-//! | Is a policy's meeting, for which this office *chose* its own rooms | Those rooms' names, in place of the policy's room |
+//! | Lacks a room for some occurrences: a [shortage] | A *label* before its title, such as `[Room taken]` |
+//! | Is a policy's meeting, for which this office chose its own rooms | Those rooms' names, in place of the policy's room |
 //!
-//! A room's [`ResourceBookings`] has all its bookings. A booking *claims* each occurrence's time.
+//! A room's [`ResourceBookings`] has all its bookings.
 
 mod shortage;
 

@@ -1,7 +1,6 @@
 //! Which conflicts an approver settles by approving one side, and which approver may do that.
 //!
-//! A conflict's *sides* are the concurrent edits that clash, and its [`ConflictTopic`] names them. Under the *four-eyes* rule, users
-//! cannot approve content that they wrote.
+//! A conflict's [`ConflictTopic`] names its sides. The four-eyes rule limits who may approve a side.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,8 @@
 //! The policies that supersede a policy, and the approvals that end a supersession.
 //!
-//! Approving a *successor* can name *predecessors* that it replaces. That approval is then also stored among each predecessor's
-//! statements (its proposals and decisions), as a *supersession*. A later approval of the predecessor can bring it back.
+//! The approval of a successor names the predecessors that it replaces. That approval is then also stored among each
+//! predecessor's statements (its proposals and decisions), as a *supersession*. A later approval of the predecessor can bring it
+//! back.
 
 use std::collections::BTreeSet;
 

@@ -3,12 +3,10 @@
 //! For example, a weekly meeting invites Room 1. Boston has booked it for March 1, and a user here canceled the booking for March 8.
 //! This office then wants all occurrences but those two.
 //!
-//! - A resource's *register* has all offices' bookings of it. Each booking *claims* the times of some occurrences.
-//! - An event *invites* a resource that is among its participants.
-//! - A booking *follows* its event if it moves when the event does.
-//! - An occurrence is *given up* if a user canceled its booking. Occurrences are named by their recurrence IDs.
+//! - An event invites a resource by listing it among its participants.
+//! - The office does not want an occurrence whose booking a user canceled. Occurrences are named by their recurrence IDs.
 //!
-//! Events are passed in their *effective version*, which is the one that calendars show.
+//! Events are passed in their effective version.
 
 use std::collections::BTreeSet;
 

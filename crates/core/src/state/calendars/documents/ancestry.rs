@@ -1,8 +1,7 @@
 //! Finds the bases of a field's concurrent values in an event's history, and merges the values, from level 4 on.
 //!
-//! This is a three-way merge. A *side* is a value with its edit, and the *base* is the value that the sides' common ancestors
-//! had. The merge gives each side a *variant*: its own value, plus the others' changes that do not clash with it. If nothing
-//! clashes, all variants are equal. Sides *clash whole* if they cannot be merged by parts at all, as with two numbers.
+//! This is a three-way merge. If nothing clashes, all sides get the same variant. Some values cannot be merged by parts at all,
+//! such as two numbers, and then clash as a whole.
 //!
 //! For example, Boston and Denver each reword a text's first paragraph, and Denver also rewords the last. Both variants have
 //! Denver's last paragraph, and each keeps its own first one. Users then choose between the variants.
@@ -14,8 +13,7 @@
 //! 2. It reads the field's value from only their common ancestors. If that is itself concurrent values, it merges them first.
 //! 3. It joins those sides into one [`Group`], and repeats until one group is left.
 //!
-//! A policy's *amendment* changes terms from a given day. The original terms and each amendment are its *periods*, and a period
-//! inherits the terms that it does not set. A `within` argument selects the edits that a search may use.
+//! A `within` argument selects the edits that a search may use.
 
 use std::collections::BTreeSet;
 

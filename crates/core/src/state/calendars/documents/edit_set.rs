@@ -1,14 +1,13 @@
 //! Some of one event's edits, and the search for those that a merge must read.
 //!
-//! An [`Index`] names an edit in the log. An edit sets or removes fields, which are named by their *paths*. A write is *live* until
-//! an edit that descends from it writes the same path. If a policy's text was rewritten 500 times in a row, only the last of those
-//! edits is live, and a merge need not read the others.
+//! A merge needs only the live values. If a policy's text was rewritten 500 times in a row, only the last of those edits is live,
+//! and a merge need not read the others.
 //!
 //! [`Footprints`] index the paths of each edit. With them, a search leaves out the edits whose values were all replaced. Without
 //! them, it returns every entry. A merge has the same result either way.
 //!
-//! Two kinds of edit keep a conflict open. One with an *overwrite mark* replaced a value that its author had not seen, which users
-//! can still choose. One with a *rival* stores the other version of a text in which passages clashed.
+//! Two kinds of edit keep a conflict open. One with an overwrite mark replaced a value that users can still choose. One with a
+//! rival stores the other version of a text in which passages clashed.
 
 use std::rc::Rc;
 use std::sync::Arc;

@@ -1,16 +1,14 @@
 //! A set of one event's edits: their merged values, and their latest writes, including removals, which a document forgets.
 //!
-//! An [`Index`] names an edit in the log, and a [`Leaf`] is one field's value. A write is *live* until a descendant edit writes the
-//! same path, so concurrent edits leave several live values. [`Rules`] orders those, and the newest one shows.
+//! A [`Leaf`] is one field's value. Concurrent edits leave several live values. [`Rules`] orders those, and the newest one shows.
 //!
-//! A *write-back* is a copy of the event that an external system sends back. If it replaces a value that its author had not seen,
-//! it has an *overwrite mark* for that field, and the replaced write stays *open*: users can still choose it.
+//! If a write-back replaces a value that its author had not seen, it has an overwrite mark for that field, and the replaced write
+//! stays open: users can still choose it.
 //!
 //! For example, Boston raises a limit from 50 to 60. An HR system that still has 50 then writes back 70. Its edit descends from
 //! Boston's, so only 70 is live. But it has a mark, so 60 is open too, and [`Edits::overwritten`] offers both.
 //!
-//! A policy's *terms* are fields such as that limit, and an *amendment* changes terms from a given day. Each edit keeps the rules
-//! of the *feature level* at which it was written, so that an upgrade changes no earlier result:
+//! Each edit keeps the rules of the feature level at which it was written, so that an upgrade changes no earlier result:
 //!
 //! | From level | Rule |
 //! |---|---|

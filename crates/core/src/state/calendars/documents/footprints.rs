@@ -1,8 +1,5 @@
 //! An index of the fields that each of an event's entries writes. It tells a rule which bodies it need not read.
 //!
-//! An [`Index`] names an entry of the log. Its *body* is its content, which can arrive late or be erased, and its *verdict* says
-//! whether it counts. A *branch* is a run of entries in which each descends from the previous one.
-//!
 //! A footprint depends only on its entry's body, and has neither values nor a verdict. So a late edit, a removal or a new
 //! day cannot make it wrong. Paths and names are users' data, so an erasure [removes](remove) the stored footprints. Any
 //! that are missing are read from their entries.

@@ -1,14 +1,12 @@
 //! The lists of an event's entries, and a cache of them for the policies that were read last.
 //!
 //! A policy can have thousands of log entries: edits, approvals and offices' sign-offs. Its [`Listing`] spares each rule reading
-//! and sorting them again. An [`Index`] names an entry, whose *verdict* says whether it is accepted, and an [`About`] is the hash of
-//! the event's UID. An entry's *depth* in the log's graph is greater than that of its ancestors.
+//! and sorting them again. An entry's depth in the log's graph is greater than that of its ancestors.
 //!
 //! A cached listing catches up with new entries when it is read. It applies only to its own [`Graph::revision`], which changes
 //! when a stored entry gets another verdict, or loses or regains its body.
 //!
-//! The *engine* is the thread that writes, and a *reader* answers a query from a snapshot on another thread. A reader starts with
-//! an empty cache, so the engine *lends* it the listings of long histories.
+//! A reader starts with an empty cache, so the engine *lends* it the listings of long histories.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -4,9 +4,10 @@
 //! The other edits' values stay live, so the conflict stays open until a later edit overwrites them.
 //!
 //! For example, Boston moves a meeting to 14:00 while Denver changes its time zone. Merged field by field, it would be at a time
-//! that neither chose. So calendars show the *side* of the newer edit: the event without the edits that are concurrent with it.
+//! that neither chose. So calendars show the newer edit's side, which here is the event without the edits that are concurrent with
+//! it.
 //!
-//! A value is *live* until a later edit writes its field. An `id` is an occurrence's recurrence ID, or [`SERIES`] for the whole event.
+//! An `id` is an occurrence's recurrence ID, or [`SERIES`] for the whole event.
 //!
 //! [`Newest::find`] takes these steps, and [`Newest::apply`] lays the result over the merged fields:
 //!

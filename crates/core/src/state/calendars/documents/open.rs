@@ -1,11 +1,9 @@
 //! One event's stored [`Row`], and the [`Open`] event into which edits are merged.
 //!
-//! The event's [`Document`] has each field's values that no later edit has replaced, so concurrent edits leave several. Applying
-//! an accepted edit to it is *folding*. The row lists all of the event's entries, and counts how many its stored document
-//! reflects. Opening the event folds the rest.
+//! The event's [`Document`] has each field's live values. The row lists all of the event's entries, and counts how many its
+//! stored document reflects. Opening the event applies the rest.
 //!
-//! An [`Index`] names a log entry, and an [`About`] is the hash of the event's UID. An [`Author`] is the prefix of an entry's
-//! hash, by which a document names the edit that wrote a value.
+//! An [`Author`] is the prefix of an entry's hash, by which a document names the edit that wrote a value.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;

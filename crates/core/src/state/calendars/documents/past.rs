@@ -3,11 +3,8 @@
 //! The latest are stored in the event's own row, so that adding one writes no extra page. Older ones are in rows of
 //! [`ENTRIES_PER_ROW`]. With 130 entries, rows 0 and 1 have 64 each, and the event's row has the last two.
 //!
-//! An edit's *counter* numbers its operations, and continues from those of its ancestors. Writing or validating an edit therefore
+//! An edit's counter numbers its operations, and continues from those of its ancestors. Writing or validating an edit therefore
 //! needs the highest counter among its ancestors, which [`Past::highest_under`] finds.
-//!
-//! An [`Index`] names a log entry, and an [`About`] is the hash of the event's UID. A *branch* of the log's graph is a run of
-//! entries in which each descends from the previous one.
 
 use std::collections::BTreeMap;
 

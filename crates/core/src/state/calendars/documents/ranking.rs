@@ -1,13 +1,13 @@
 //! The feature level and the author's time of each edit, and the order of concurrent values that follows from them.
 //!
-//! An [`Index`] names an entry of the log. An *activation* is an entry that raises the network's feature level, and an edit has the
-//! highest level among its ancestors. The level decides which of two concurrent values wins:
+//! An *activation* is an entry that raises the network's feature level, and an edit has the highest level among its ancestors. The
+//! level decides which of two concurrent values wins:
 //!
 //! | Level | Winner |
 //! |---|---|
 //! | 1 and 2 | The value with the higher operation counter, and then the higher author ID |
 //! | 3 | The edit whose entry has the later time |
-//! | 4 and above | The edit with the later *author's time*, which its sender can state in the edit's [`Annotation`] |
+//! | 4 and above | The edit with the later author's time, which its sender can state in the edit's [`Annotation`] |
 
 use std::cell::RefCell;
 use std::cmp::Reverse;

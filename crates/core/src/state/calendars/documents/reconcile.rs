@@ -3,9 +3,9 @@
 //! They read only the live values and the accepted edits, and store nothing. The result is
 //! therefore the same in any order of arrival, and for past states.
 //!
-//! A value is *live* until a descendant edit writes its field. Concurrent edits leave several, which makes the field *contested*,
-//! and the field-by-field merge picks one *winner*. A rule here *settles* a field by giving it a combined value instead. A rule
-//! depends on the feature level at which the edits were written, so that activating a level changes no earlier result.
+//! Concurrent edits can leave a field with several live values, of which the field-by-field merge picks one. A rule here
+//! *settles* a field by giving it a combined value instead. A rule depends on the feature level at which the edits were written,
+//! so that activating a level changes no earlier result.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,9 +1,8 @@
 //! Sign-offs and their retractions, as their entries state them.
 //!
-//! A *sign-off* is an office's record that it has implemented one version of a policy, and a *retraction* takes that back. An
-//! [`Index`] names an entry of the log.
+//! A retraction takes a sign-off back.
 //!
-//! These values do not depend on whether the entry is accepted, or on which state of the policy is read. So the cached
+//! The values here do not depend on whether the entry is accepted, or on which state of the policy is read. So the cached
 //! [listing](super::listings) of a policy's entries can keep them.
 
 use fasti_base::ids::EntryHash;

@@ -3,10 +3,8 @@
 //! Start, duration, zone, rule and exceptions are separate fields, but depend on each other:
 //! "14:00" meant 14:00 in the zone that its author saw. `rules::conflicts::schedules` has the choices.
 //!
-//! The *series* is the event as a whole. An *override* changes one occurrence, which its *recurrence ID* names. In this file,
-//! `id` is a recurrence ID, and the empty ID ([`SERIES`]) means the series. A [`Write`] is a field's value or removal, with the edits
-//! that wrote it. Edits are *concurrent* if neither author had seen the other's. Each edit follows the rules of the *feature
-//! level* at which it was written.
+//! In this file, `id` is a recurrence ID, and the empty ID ([`SERIES`]) means the series. A [`Write`] is a field's value or
+//! removal, with the edits that wrote it. Each edit follows the rules of the feature level at which it was written.
 //!
 //! [`ScheduleWrites::clash`] collects the edits of each of these conflicts:
 //!

@@ -1,11 +1,10 @@
 //! Reads the text conflicts that edits left open.
 //!
 //! Denver writes "Pay $10" while Boston writes "Pay $20". Austin has both edits, and corrects a typo in another sentence. Its
-//! edit replaces both values, but decides nothing about the amount. So it has an [`undecided::mark`] that names the two
-//! edits, its *origins*, and stores the text with the other amount as its *rival*. This module turns those back into the
-//! two sides of a conflict.
+//! edit replaces both values, but decides nothing about the amount. So it has an [`undecided::mark`] that names the two edits,
+//! and stores the text with the other amount as its rival. This module turns those back into the two sides of a conflict.
 //!
-//! A [`Side`] is a value with the [`Index`] of its edit in the log. An edit's [`Annotation`] holds its notes, such as the rival.
+//! A [`Side`] is a value with the [`Index`] of its edit in the log. The rival is stored in the edit's [`Annotation`].
 
 use std::collections::BTreeSet;
 

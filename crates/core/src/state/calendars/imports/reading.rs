@@ -1,9 +1,9 @@
 //! Reads the records of earlier imports from a snapshot, for clients that read files themselves.
 //!
-//! A *source* is a list that is imported repeatedly, and its *mapping* says which column has which field. A client gets a
-//! source's rows in [pages](page), and [samples] of the same owner's other sources, by which it recognizes a renamed file.
+//! A client gets a source's rows in [pages](page), and [samples] of the same owner's other sources, by which it recognizes a
+//! renamed file.
 //!
-//! A *group* is all lists of events that one user imports, or all of the office's lists of policies. *Namesakes* are a user's
+//! A `group` is all lists of events that one user imports, or all of the office's lists of policies. A user can have several
 //! sources with one file name, in different calendars. `named` is the source as the request describes it.
 
 use std::collections::BTreeMap;

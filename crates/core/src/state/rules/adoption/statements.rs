@@ -1,7 +1,7 @@
-//! Finds a policy's *statements* by kind: the log entries that propose, approve, reject, revoke, retract or supersede it.
+//! Finds a policy's statements by kind: the log entries that propose, approve, reject, revoke, retract or supersede it.
 //!
-//! [`Policy::accepted`] has the valid statements. A statement *ends* when a later one replaces it.
-//! [`Policy::decisions`] has the approvals, revocations and supersessions that have not ended.
+//! [`Policy::accepted`] has the valid statements. [`Policy::decisions`] has the approvals, revocations and supersessions that no
+//! later statement has ended.
 
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;

@@ -1,7 +1,7 @@
 //! The meetings that a policy requires, and of which offices.
 //!
-//! A policy's terms can have a meeting, which becomes one or more recurring events (its *series*). They differ between offices,
-//! because amendments, stays and successors decide in which periods the policy binds each.
+//! A policy's terms can have a meeting, which becomes one or more series. They differ between offices, because amendments, stays
+//! and successors decide in which periods the policy binds each.
 
 use std::collections::BTreeSet;
 

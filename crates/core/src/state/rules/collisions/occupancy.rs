@@ -1,4 +1,4 @@
-//! Decides who has a room. Labels, warnings and the marks in agendas all follow this rule:
+//! Decides who has a room. Labels, warnings and the notes in agendas all follow this rule:
 //!
 //! **Every occurrence that calendars show in a room occupies it. The room is *taken* for an occurrence if those with a lower
 //! [`Rank`] fill its capacity.**
@@ -6,8 +6,8 @@
 //! For example, a weekly meeting is booked 400 days ahead, and a gala books the same hour 14 months ahead. The gala's claim is
 //! held and the meeting has none yet, so the room is taken for the meeting on that day.
 //!
-//! A *claim* is a booking's request for one occurrence's time, and [`unclaimed`] finds the occurrences without one. A displaced
-//! claim occupies nothing. Neither does a private event's location, which a label on another event would reveal.
+//! [`unclaimed`] finds the occurrences without a claim. A displaced claim occupies nothing. Neither does a private event's
+//! location, which a label on another event would reveal.
 
 use std::collections::BTreeSet;
 

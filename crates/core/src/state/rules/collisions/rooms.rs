@@ -1,7 +1,7 @@
 //! Finds the rooms that an event's occurrences are in.
 //!
-//! An event can book a room, or only name it as its location. Either way it has a [`Need`] for that room. A room's *register* has
-//! its bookings, and a [`Key`] names one claim in it. A policy's meeting can be several series, whose UIDs share a *base UID*.
+//! An event can book a room, or only name it as its location. Either way it has a [`Need`] for that room. A [`Key`] names one
+//! claim in a room's register. A policy's meeting can be several series, whose UIDs all begin with its base UID.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! Describes the collisions of whole events and policies, as warnings for writes and reviews.
 //!
 //! An occurrence collides with a room that is taken, with a meeting that a policy requires, or with an event that is in its booked
-//! room without a claim, such as one with that room as a *typed* location. A policy has a *working copy* with all edits, and an *effective version* that
-//! calendars show. A warning names a room or a policy's ID, and never another event.
+//! room without a claim, such as one that only names that room as its location. A warning names a room or a policy's ID, and never
+//! another event.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
 //! Tells choosing an offered value from writing one. Only writing makes a user an author under the four-eyes rule.
 //!
-//! That rule keeps a change's authors from approving it. An approver who only picks one of a conflict's values, its *sides*, has
-//! written nothing, and so may still approve the result.
+//! An approver who only picks one of a conflict's sides has written nothing, and so may still approve the result.
 
 use fasti_policy::candidate_id;
 use fasti_replication::statement::annotation::Cause;

@@ -1,9 +1,7 @@
 //! Updates an event's conflict hints after a change.
 //!
-//! - A [`ConflictHint`] is a stored note that an event has a conflict of some kind.
-//! - A *path* names one field, such as `title`. A field is *contested* if concurrent edits have left it with several values.
-//! - An *amendment* changes a policy's terms from a given day. Its fields are stored under paths of their own.
-//! - An *override* changes one occurrence of a series. It is an *orphan* if the series no longer has that occurrence.
+//! - A field is *contested* if concurrent edits have left it with several values.
+//! - An amendment's fields are stored under paths of their own.
 //!
 //! [`Detector`] has one method for each kind of hint. This runs after every change, and a search reads the event's history, so
 //! the methods first rule out a conflict by cheap tests, and otherwise replace the stored hints of their kind with those found.

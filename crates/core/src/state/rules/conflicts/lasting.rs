@@ -1,11 +1,11 @@
 //! Decides which text conflicts outlast an edit, and what their other value becomes.
 //!
-//! A text with a conflict has a *shown* value and an *other* one, its *rival*. Suppose that they say "Pay $10" and "Pay $20". An edit
-//! that corrects another sentence decides nothing, so the conflict lasts, and the rival gets the same correction. An edit of the
-//! amount ends the conflict. If several passages clash and an edit replaces only some, it *narrows* the conflict.
+//! A text with a conflict has a shown value and a rival. Suppose that they say "Pay $10" and "Pay $20". An edit that corrects
+//! another sentence decides nothing, so the conflict lasts, and the rival gets the same correction. An edit of the amount ends the
+//! conflict. If several passages clash and an edit replaces only some, it *narrows* the conflict.
 //!
-//! A *side* is a pair of an edit and the value that it wrote. An [`Outdated`] amendment is the other kind of text conflict: its text
-//! lacks a change to the policy's earlier terms, and the rival is the text with that change.
+//! An [`Outdated`] amendment is the other kind of text conflict: its text lacks a change to the policy's earlier terms, and the
+//! rival is the text with that change.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,7 @@
 //! Lists the open conflicts, whole or in slices that are cheap enough to run between writes.
 //!
-//! The list has four sections, which a [`Position`] orders: conflicts within events, disputed policies, *displaced* bookings, which
-//! lost their time to another, and *forks*, where an office's log has two histories. A *hint* is a stored note that an event has
-//! a conflict. Hints are updated at the end of each *step* of the node, so they lack the current step's edits.
+//! The list has four sections, which a [`Position`] orders: conflicts within events, disputed policies, displaced bookings, and
+//! forks. Conflict hints are updated at the end of each step, so they lack the current step's edits.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,10 +3,8 @@
 //! For example, Boston books a room for a meeting, and Denver moves the meeting. Only Boston and the office that owns the room may
 //! release that booking. It stays until a user decides. If Denver created the meeting, Boston's node moves the booking by itself.
 //!
-//! - A *move* is any edit of the event's time, including a cancellation.
-//! - A booking *follows* a move if its office books the new time without asking a user.
-//! - A `register` has all bookings of one resource, and a *book* is one log entry in it. `office` is the office that booked.
-//! - A [`ConflictHint`] is a stored note that an event has a conflict.
+//! - Any edit of the event's time counts as moving it, including a cancellation.
+//! - A `book` is one booking entry in a `register`. `office` is the office that booked.
 
 use std::collections::BTreeSet;
 

@@ -2,10 +2,8 @@
 //!
 //! They are stored under different paths, `budget` and `budget/amount`, but users get one conflict between the whole values.
 //!
-//! - A *member* is a stored path below the field, such as `budget/amount`.
-//! - A [`Side`] is a pair of an edit and the value that it wrote, which is `None` for a removal.
-//! - An edit has an *overwrite mark* for a path if it replaced a value there that its author had not seen.
-//! - A [`ConflictHint`] is a stored note that an event has a conflict, and a [`Scope`] selects the log entries that count.
+//! - A stored path below the field, such as `budget/amount`, is a JSON member of it.
+//! - A [`Side`]'s value is `None` for a removal.
 
 use std::collections::BTreeMap;
 

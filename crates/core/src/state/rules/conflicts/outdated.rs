@@ -1,15 +1,12 @@
 //! Amendments that conflict with the terms before them.
 //!
-//! An *amendment* changes a policy's terms from a given day. The original terms and each amendment are its *periods*. An amendment
-//! stores whole values, so it can undo a change that its author had not seen. For example, Boston corrects a sentence of the original
-//! text while Denver amends another sentence from July 1. From July, Denver's text has the uncorrected sentence again. That
-//! amendment is *outdated*, and a user decides on [`BOTH`], [`AS_WRITTEN`] or [`EARLIER`]. [`Kind`] lists the other causes.
+//! An amendment stores whole values, so it can undo a change that its author had not seen. For example, Boston corrects a sentence
+//! of the original text while Denver amends another sentence from July 1. From July, Denver's text has the uncorrected sentence
+//! again. That amendment is outdated, and a user decides on [`BOTH`], [`AS_WRITTEN`] or [`EARLIER`]. [`Kind`] lists the other
+//! causes.
 //!
 //! Of several outdated amendments of one field, only the earliest is listed. The later ones *wait*, because they must merge with
 //! its resolution.
-//!
-//! A *stay* is an amendment that suspends the policy. A [`Scope`] selects the log entries that count, and a [`ConflictHint`] is a stored
-//! note that an event has a conflict, which spares readers the search.
 //!
 //! This file describes such a conflict and its resolutions. `search` finds them in the history.
 

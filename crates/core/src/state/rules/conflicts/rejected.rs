@@ -1,14 +1,12 @@
 //! The conflicts between a rejection and a concurrent edit. That edit can have the rejected passages, so they block approval.
 //!
-//! A rejection is written together with a *revert*: an edit that restores the adopted values. For example, an approver rejects a
-//! new sentence while Denver, which has not heard of that, edits the same sentence. Denver's text still has the rejected wording.
+//! A rejection is written together with an edit that restores the adopted values. For example, an approver rejects a new sentence
+//! while Denver, which has not heard of that, edits the same sentence. Denver's text still has the rejected wording.
 //!
-//! - A path is *contested* if its field has a conflict. Each of the competing values is a *side*, paired with the edit that wrote it.
-//! - A *part* of a policy is a group of paths that users see as one change, such as the dates, or one field of an amendment. Its
-//!   *key* names it.
-//! - *Marks* are fields that Fasti adds to edits. Each edit of an amendment writes its mark `EDITED`, and each removal its mark
-//!   `REMOVED`. A conflict between the two is listed at the path of `REMOVED`.
-//! - A [`Scope`] selects the log entries that count.
+//! - A path is contested if its field has a conflict.
+//! - Each part of the policy, such as the dates or one field of an amendment, is a group of paths with a key that names it.
+//! - Each edit of an amendment writes its mark `EDITED`, and each removal its mark `REMOVED`. A conflict between the two is listed
+//!   at the path of `REMOVED`.
 
 use fasti_events::event::{AMENDMENTS, Leaf};
 use fasti_events::merge::Shape;

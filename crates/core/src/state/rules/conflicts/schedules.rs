@@ -1,8 +1,8 @@
 //! The choices in a conflict about a schedule. Each one is a whole schedule.
 //!
-//! A schedule is an event's start, duration, zone, recurrence and exceptions, and a policy's first and last day. If Boston moves
-//! a meeting while Denver extends it, a user chooses Boston's schedule, Denver's, or the combination of both. An edit's *side* is the
-//! event without the edits that are concurrent with it. An `id` is an occurrence's recurrence ID, or [`WHOLE_SERIES`].
+//! A schedule is an event's start, duration, zone, recurrence and exceptions, and a policy's first and last day. If Boston moves a
+//! meeting while Denver extends it, a user chooses Boston's schedule, Denver's, or the combination of both. An edit's side is here
+//! the whole event without the edits that are concurrent with it. An `id` is an occurrence's recurrence ID, or [`WHOLE_SERIES`].
 //!
 //! A policy has its days twice: as terms, and as calendar fields. Where those disagree, an [`Authority`] says which of them to keep.
 

@@ -1,14 +1,13 @@
 //! Lists the values that a user can choose from when one field of an event has a conflict.
 //!
-//! Each value is a *side*. A `Side` is a pair: the log index of the edit that the value is attributed to, and the value,
-//! which is `None` if that edit removed the field. A `path` names the field, such as `title`. Sides have three sources:
+//! Each value is a side. A `Side` is a pair: the log index of the edit that the value is attributed to, and the value, which is
+//! `None` if that edit removed the field. Sides arise in three ways:
 //!
-//! - Concurrent edits. Denver and Boston each change the title before receiving the other's edit. Both values are *live*:
-//!   no later edit has replaced them.
-//! - An *overwrite mark*. An external system sends back its copy of the event (a *write-back*), and replaces a value that
-//!   it had not seen. The mark on that edit keeps the replaced value on the list.
-//! - An *undecided mark*. An edit of a conflicting text changes only another passage, so it decides nothing. The mark names
-//!   the two edits that began the conflict, its *origins*, and the edit stores the other text as its *rival*.
+//! - Concurrent edits. Denver and Boston each change the title before receiving the other's edit. Both values are live.
+//! - An overwrite mark. An external system's write-back replaces a value that it had not seen. The mark on that edit keeps the
+//!   replaced value on the list.
+//! - An undecided mark. An edit of a conflicting text changes only another passage, so it decides nothing. The mark names the two
+//!   edits that began the conflict, and the edit stores the other text as its rival.
 //!
 //! `documents::edits` finds the first two kinds, and `documents::undecided` the third. `docs/protocol.md` specifies both
 //! marks.

@@ -1,13 +1,13 @@
 //! Edits of a series that are concurrent with its split ("this and following"), and the choices that resolve them.
 //!
-//! A *split* ends a series early, and links it to a *continuation*: a new event with the later occurrences. A concurrent edit
-//! reaches only the original event, and a concurrent split adds a second continuation.
+//! A split makes the series refer to its continuation. A concurrent edit reaches only the original event, and a concurrent split
+//! adds a second continuation.
 //!
 //! For example, Boston moves a weekly meeting to 10:00 from June on, while Denver renames it. The meetings from June lack the new
 //! name. A user chooses Boston's version, Denver's, or both, which renames the continuation too.
 //!
-//! An edit's *side* is the event without the edits that are concurrent with it. A *recurrence ID* names an occurrence by its
-//! original start, so IDs sort by time. `missed` finds the conflicts, and this file computes the choices.
+//! An edit's side is here the whole event without the edits that are concurrent with it. Recurrence IDs are original starts, so
+//! they sort by time. `missed` finds the conflicts, and this file computes the choices.
 
 mod missed;
 

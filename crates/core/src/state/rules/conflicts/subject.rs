@@ -1,7 +1,6 @@
 //! The part of a policy that a conflict is about, and the edits that compete for it.
 //!
-//! A *part* is the unit in which changes are approved, such as one term. Each *side* of a conflict is one of the competing edits.
-//! An [`Index`] names an edit in the log, and a [`Change`] is a part's edits that await approval.
+//! A [`Change`] is a part's edits that await approval.
 
 use fasti_events::time_fields::FIRST_DAY;
 use fasti_policy::amendments::{locate, path_in};

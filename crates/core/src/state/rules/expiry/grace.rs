@@ -1,7 +1,7 @@
 //! The *grace period* of an event that was moved: the time for which it is kept even if its retention period is over.
 //!
-//! Expiry cannot be undone. If Ana mistypes a meeting's year as 2016, it must not be erased before anyone notices. A *move* is any
-//! edit that can change when the event expires. All times are Unix times in seconds.
+//! Expiry cannot be undone. If Ana mistypes a meeting's year as 2016, it must not be erased before anyone notices. Any edit that
+//! can change when the event expires counts as a move. All times are Unix times in seconds.
 
 use fasti_events::place::{CALENDAR, says_when};
 use fasti_events::policy_terms::Policy;

@@ -1,7 +1,7 @@
 //! When a policy has ended, so that its retention period can begin.
 //!
 //! A policy that runs through December 31, with sign-offs due on January 15, ends on January 15. One without a last day ends only
-//! when it is *retired*: canceled, revoked or superseded for every office. All times are Unix times in seconds.
+//! when it is canceled, revoked or superseded for every office. All times are Unix times in seconds.
 
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;

@@ -1,7 +1,7 @@
 //! Pairs each occurrence of an event with its claim on one resource.
 //!
-//! A resource's *register* has its bookings (`books`). Each booking *claims* the times of some occurrences, and a [`Key`] names one
-//! claim. Occurrences are matched by time, so one that has moved has no claim until it is booked again.
+//! A resource's register has its bookings (`books`), and a [`Key`] names one of their claims. Occurrences are matched by time, so
+//! one that has moved has no claim until it is booked again.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -13,12 +13,12 @@
 //! | Published, approved, or revoked after either | Propose, retract or reject a change | The same |
 //! | Published or approved | Cancel or supersede | The same: only the standing changes |
 //!
-//! Publishing or approving a version *adopts* it. A *refusal* is an approver's rejection of the whole policy, or a revocation,
-//! which the log calls a *withdrawal*. One entry *precedes* another if the second one's office had received it.
+//! A refusal is an approver's rejection of the whole policy, or a revocation, which the log calls a withdrawal. One entry
+//! *precedes* another if the second one's office had received it.
 //!
 //! Offices receive concurrent acts in different orders. So the stage is not updated act by act, but worked out from all entries:
 //!
-//! 1. [`edits`] finds the edits that are *held back*, which cannot take effect without an approval.
+//! 1. [`edits`] finds the edits that are held back.
 //! 2. The policy is in one of three cases: it was approved, it was only published, or all its edits are held back.
 //! 3. That case's method of [`Entries`] applies the proposals and refusals.
 //!

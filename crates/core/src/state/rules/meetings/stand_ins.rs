@@ -1,7 +1,7 @@
 //! Keeps a synced system from reading or overwriting a user's private event.
 //!
-//! A system that may not have the details gets a *stand-in*, which shows the time as "Busy". An edit of that stand-in must not be
-//! imported, because it would replace the real event. An edit of a *real copy*, which the system got some other way, is imported.
+//! A system that may not have the details gets a stand-in. An edit of that stand-in must not be imported, because it would replace
+//! the real event. An edit of a *real copy*, which the system got some other way, is imported.
 //!
 //! An [`ImportEdit`] has the system's version (`event`), the last version that both sides shared (`before`), and the role of the
 //! synced calendar's owner in the event. [`EventPeople`] has the user who created the event (`author`), the user or system that made

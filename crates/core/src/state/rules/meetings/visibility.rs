@@ -1,8 +1,8 @@
 //! How much of a private event or a draft policy an actor sees, and who may change a private event.
 //!
-//! An *actor* is a user, a program's named token, a synced system or the node itself. Its [`Access`] is to the full event, to its
-//! time only ("Busy"), or to nothing. An office can share its private events among all its users. With [`PrivateVisibility::User`],
-//! each is *restricted* to its own people instead, whom [`EventPeople`] lists.
+//! The actor can be a user, a program's named token, a synced system or the node itself. Its [`Access`] is to the full event, to
+//! its time only ("Busy"), or to nothing. An office can share its private events among all its users. With
+//! [`PrivateVisibility::User`], each is *restricted* to its own people instead, whom [`EventPeople`] lists.
 //!
 //! A calendar's properties are stored like an event, so the same rules cover private calendars.
 

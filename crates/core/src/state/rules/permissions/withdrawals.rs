@@ -1,12 +1,12 @@
 //! Who may *withdraw* a policy. The one request has two meanings:
 //!
-//! - A proposer's withdrawal is a *retraction*, which ends only this office's proposals.
-//! - An approver's withdrawal is a *revocation*, which ends all proposals and the policy itself.
+//! - A proposer's withdrawal is a retraction, which ends only this office's proposals.
+//! - An approver's withdrawal is a revocation, which ends all proposals and the policy itself.
 //!
 //! Retractions exist from the feature level of [`REJECTIONS`]. Below it, every withdrawal is written in the same way.
 //!
-//! A [`Policy`] has the policy's *statements* in `accepted`: its proposals, retractions and decisions, each with the key that signed it
-//! (`by`) and its `kind`. Its `proposals` and `decisions` are those that no later statement has ended.
+//! A [`Policy`] has the policy's statements in `accepted`: its proposals, retractions and decisions, each with the key that signed
+//! it (`by`) and its `kind`. Its `proposals` and `decisions` are those that no later statement has ended.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;

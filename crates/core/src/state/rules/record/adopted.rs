@@ -1,6 +1,4 @@
 //! The adopted version of a policy, for the outputs that must not show a pending change.
-//!
-//! Publishing or approving a version *adopts* it. The *working copy* also has the later edits, which await approval.
 
 use fasti_base::error::Object;
 use fasti_events::place::REMOVED;

@@ -1,9 +1,10 @@
 //! A policy's approval state, as the API and reports show it: [`describe`] builds the [`PolicyView`].
 //!
-//! - The *working copy* is the policy with all edits. It is *changed* if it differs from the last published or approved version.
-//! - A version is identified by the *digest* of its content. Its *substance* is that content without the differences that make
-//!   no new version, such as a guest's response.
-//! - A decision is *current* until a later one replaces it. Concurrent decisions are all current, and a *dispute* if they disagree.
+//! - The working copy is *changed* if it differs from the adopted version.
+//! - A version is identified by the digest of its content. Its *substance* is that content without the differences that make no new
+//!   version, such as a guest's response.
+//! - A decision is current until a later one replaces it. Concurrent decisions are all current, and the policy is disputed if they
+//!   disagree.
 //!
 //! `rules.has_timelines` is off only while a report bundle of release 0.2 or earlier is verified. That report must come out as its
 //! release computed it.

@@ -1,9 +1,9 @@
 //! When an office was added to a policy, which starts its 30 days for signing off.
 //!
-//! A policy's *audience* is the offices to which it applies. An office is *added* when it joins the network (its *admission*), or
-//! when it enters the audience, whichever is later. One that was in both from the policy's first version was never added.
+//! An office is *added* when it joins the network, or when it enters the audience, whichever is later. One that was in both from
+//! the policy's first version was never added.
 //!
-//! A version is *adopted* if it was published or approved. Its *timeline* says which offices it covers on each day.
+//! Each adopted version's timeline says which offices it covers on each day.
 
 use std::cell::OnceCell;
 

@@ -3,9 +3,7 @@
 //! The approved budget is 100. Dana edits it to 120, and Ben sets it back to 100. Ben's edit is a *discard*. Neither edit awaits a
 //! decision, and neither user is an author of the next change. That matters because authors may not approve their own change.
 //!
-//! - The *adopted* content is the last version that was published or approved. The *working copy* has all edits.
-//! - An edit is *published* if it took effect at once, and *pending* if it awaits a decision.
-//! - *Rank* orders entries with ancestors first, in the same way on every node.
+//! *Rank* orders entries with ancestors first, in the same way on every node.
 //!
 //! The log does not mark a discard, so it is recognized by its result: the edits up to it merge to the adopted content again.
 

@@ -5,7 +5,7 @@
 //!
 //! The log does not mark a discard, so endings are found by comparing states of the policy:
 //!
-//! 1. Divide the recent entries into [*turns*](turns): runs of consecutive entries by one user.
+//! 1. Divide the recent entries into [turns]: sequences of consecutive entries by one user.
 //! 2. For each turn, newest first, find its [*loss*](loss): the work that was open before it, was gone after it, and is gone today.
 //! 3. Leave out the authors who need no notice, because they have worked on the policy since.
 

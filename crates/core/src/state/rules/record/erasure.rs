@@ -1,7 +1,7 @@
 //! Finds an older policy that would come back into force if its successor were erased.
 //!
-//! An approval can *supersede* other policies, its *predecessors*. Erasing the 2025 travel policy would also erase the approval
-//! that ended the 2024 policy, which would then bind again. So erasure and expiry ask here first.
+//! An approval can supersede other policies. Erasing the 2025 travel policy would also erase the approval that ended the 2024
+//! policy, which would then bind again. So erasure and expiry ask here first.
 
 use fasti_replication::replica::Replica;
 

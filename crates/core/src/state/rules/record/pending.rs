@@ -1,8 +1,7 @@
 //! A policy's pending changes, and the edits that make users their authors.
 //!
-//! A change is *pending* if the working copy, which has all edits, differs from the last published or approved (*adopted*) version.
-//! Its authors matter because they may not approve it. A *part* of a policy can be decided separately. Its *key* names it, such as
-//! `budget`, or `2027-07-01/budget` for the budget in the amendment of that day.
+//! The authors of a pending change matter because they may not approve it. Each part of a policy has a key, such as `budget`, or
+//! `2027-07-01/budget` for the budget in the amendment of that day. The changes are found in four steps:
 //!
 //! 1. Find the *reviews*: the decisions that have dealt with the edits before them.
 //! 2. Find the edits that users have [discarded](discards) since.

@@ -1,6 +1,6 @@
 //! Questions about a policy that an approver has *refused*: rejected as a whole, or revoked.
 //!
-//! The log calls a revocation a *withdrawal*.
+//! The log calls a revocation a withdrawal.
 
 use fasti_replication::log::graph::Index;
 

@@ -1,7 +1,7 @@
 //! A policy's sign-offs, their retractions, and the requests that each answers.
 //!
-//! A policy can *request* that offices implement it by a due date. An office answers with a *sign-off*, which it can later retract.
-//! A new version can *renew* a request, so that earlier sign-offs no longer answer it.
+//! A policy can request that offices implement it by a due date. An office answers with a sign-off, which it can later retract. A
+//! new version can *renew* a request, so that earlier sign-offs no longer answer it.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,5 @@
 //! Builds a policy's [`Timeline`] from the log: its content, its cancellations and its successors.
 //!
-//! - A *timeline* gives the policy's standing, such as "in force" or "canceled", at each office on each day.
-//! - The *adopted* content is the last version that was published or approved. The *working copy* has all edits.
-//! - A *first proposal* puts a whole policy up for approval. A *successor* is a policy that was approved in this one's place.
-//!
 //! A timeline's `cancellations` map a day to `true` if the policy is canceled from that day, and to `false` if it is reinstated.
 //! A policy that was revoked on March 1 and approved again on May 1 has `{March 1: true, May 1: false}`.
 

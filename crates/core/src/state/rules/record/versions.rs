@@ -1,15 +1,15 @@
 //! The versions of a policy that offices can receive and sign off.
 //!
-//! Each approval is a version. Until the first approval, so is the result of each edit that takes effect at once. A *sign-off* is
-//! an office's record that it has implemented a version, and names that version's log entries.
+//! Each approval is a version. Until the first approval, so is the result of each edit that takes effect at once. A sign-off
+//! names a version's log entries.
 //!
 //! The list is built in three steps:
 //!
-//! 1. [`selection`] picks the *sources*. A source is the approval, or the edits, that produced some content.
-//! 2. Each source is paired with its content, which makes it a [*candidate*](candidates).
-//! 3. Each *run* of consecutive candidates with equal content becomes one version, and gets the sign-offs for its sources.
+//! 1. [`selection`] picks each `VersionSource`: the approval, or the edits, that produced some content.
+//! 2. Each of those is paired with its content, which makes it a [candidate](candidates).
+//! 3. Consecutive candidates with equal content become one version, which gets the sign-offs for their entries.
 //!
-//! For example, approving the same text twice gives two sources and one version.
+//! For example, approving the same text twice gives two candidates and one version.
 
 mod candidates;
 mod entries;

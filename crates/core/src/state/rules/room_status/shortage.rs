@@ -1,6 +1,6 @@
 //! Finds the occurrences of an event that lack their room, and words the label for the event's title.
 //!
-//! A booking *claims* each occurrence's time, and a [`Key`] names one claim. An occurrence lacks its room in three cases:
+//! A [`Key`] names one claim of a booking. An occurrence lacks its room in three cases:
 //!
 //! | Case | Label |
 //! |---|---|

@@ -1,11 +1,11 @@
 //! Searches a policy's history for amendments that conflict with the terms before them.
 //!
-//! An *amendment* changes a policy's terms from a given day. The original terms and each amendment are its *periods*. A [`Scope`]
-//! selects the log entries that count. There are three searches:
+//! There are three searches:
 //!
-//! - A *stored* conflict is in the annotation of the edit that wrote the amendment's value. Fasti writes such an edit when it
+//! - A conflict can be stored in the annotation of the edit that wrote the amendment's value. Fasti writes such an edit when it
 //!   takes a rejected change out of an amendment, or rewrites a policy after an erasure.
-//! - A *concurrent* conflict is found by comparing the preceding period's value with the one that the amendment's writer knew.
+//! - A conflict between concurrent edits is found by comparing the preceding period's value with the one that the amendment's
+//!   writer knew.
 //! - A *lost move* is a meeting that one office moved, while another gave the policy a meeting rule without that day.
 
 use std::collections::BTreeMap;

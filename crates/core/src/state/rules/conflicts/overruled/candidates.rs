@@ -1,8 +1,9 @@
-//! Selects the edits that may have overruled a value, from their paths and authors alone. Examining one takes several merges.
+//! Selects the edits that may have overruled another user's value, from their paths and authors alone. Examining one takes several
+//! merges.
 //!
-//! An edit *overrules* another user's value if it ends a conflict against that value, or replaces it while it awaits approval. That
-//! user gets a *notice*, unless they have edited the policy since. A *marked* edit replaces values but leaves their conflict open.
-//! So the edit that next replaces its value may be the one that ends the conflict.
+//! An edit overrules a value by ending a conflict against it, or by replacing it while it awaits approval. The value's author is
+//! notified, unless they have edited the policy since. A *marked* edit replaces values but leaves their conflict open. So the edit
+//! that next replaces its value may be the one that ends the conflict.
 
 use std::collections::BTreeSet;
 

@@ -3,8 +3,8 @@
 //! Ana proposes a sentence, and Bo adds another. If Cy then deletes only one of them, he overrules only its author. A comparison
 //! of whole values cannot tell which, because Bo's value has both sentences.
 //!
-//! A *part* is a sentence of a text or an item of a list, and is *pending* while it awaits approval. For each user's last edit of
-//! such a field, this file finds the parts that it added, and then the first later edit that has none of them.
+//! For each user's last edit of such a field, this file finds the sentences or items that it added and that await approval, and
+//! then the first later edit that has none of them.
 //!
 //! Choosing a conflict's side can be that edit. If Lee adds a sentence to Pia's side, the side stays listed as hers, so only this
 //! search finds him.

@@ -1,8 +1,7 @@
 //! Finds the edits that a split of a series ("this and following") has missed.
 //!
-//! A *split* is one edit that ends a series early and writes a *link* to its *continuation*, a new event with the later
-//! occurrences. The continuation is a copy, so it lacks every edit that is concurrent with the split. A *recurrence ID* names an
-//! occurrence by its original start, so IDs sort by time.
+//! A split is one edit that ends a series early and writes a reference to its continuation. The continuation is a copy, so it
+//! lacks every edit that is concurrent with the split. Recurrence IDs are original starts, so they sort by time.
 
 use std::collections::BTreeMap;
 

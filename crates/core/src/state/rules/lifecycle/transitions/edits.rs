@@ -1,4 +1,4 @@
-//! Separates a policy's *published* edits, which take effect at once, from those that are *held back* until an approval.
+//! Separates a policy's published edits, which take effect at once, from those that are held back until an approval.
 //!
 //! An edit is held back in three cases:
 //!

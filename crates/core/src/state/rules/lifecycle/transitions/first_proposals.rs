@@ -1,4 +1,4 @@
-//! Finds the *first proposals*: those that put a whole policy up for approval, and not just a change to it.
+//! Finds the first proposals, which put a whole policy up for approval, and not just a change to it.
 //!
 //! A first proposal takes a published policy out of force. So only the policy's author can make one, and only until others rely on
 //! the policy. If Ben proposes Ana's published policy, or Ana does after Denver has signed it off, it stays published while

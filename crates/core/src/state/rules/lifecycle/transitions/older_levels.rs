@@ -1,7 +1,6 @@
 //! The meaning of proposals, rejections and withdrawals that were written below feature level 3.
 //!
-//! A network's *feature level* is the set of features that all its offices support. Level 3 introduced timelines, and an entry keeps
-//! the meaning that it had at its own level.
+//! Level 3 introduced timelines, and an entry keeps the meaning that it had at its own level.
 
 use fasti_replication::log::graph::Index;
 

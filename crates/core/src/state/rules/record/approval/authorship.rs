@@ -1,7 +1,7 @@
 //! Whose work a decision concerns: the edits that await one, that an approval adopted, or that a rejection refused.
 //!
-//! A policy's *pending changes* are its differences from the last published or approved version, one for each *part*, such as the
-//! budget or the title. A decision can cover only some parts. The edits of the other parts are then *left over*.
+//! A policy has one pending change for each part that differs, such as the budget or the title. A decision can cover only some
+//! parts. The edits of the other parts then remain pending.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -2,9 +2,9 @@
 //!
 //! *Open work* awaits a decision. It is one of these:
 //!
-//! - A *pending change*: an edit to one *part* of a published or approved policy, such as its budget.
+//! - A pending change to one part of an adopted policy, such as its budget.
 //! - A proposal, which asks approvers to decide.
-//! - The whole content of a policy that was never *adopted*, that is, published or approved.
+//! - The whole content of a policy that was never adopted.
 
 use std::collections::{BTreeMap, BTreeSet};
 

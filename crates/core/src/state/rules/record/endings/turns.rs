@@ -1,7 +1,7 @@
-//! Assigns a policy's log entries to *turns*: runs of consecutive entries by one user.
+//! Assigns a policy's log entries to *turns*: sequences of consecutive entries by one user.
 //!
-//! An approver's decision, and the edits that are written with it, belong to no user's turn. A *footprint* is a cached summary of an
-//! entry, from which its user can be read without loading the entry.
+//! An approver's decision, and the edits that are written with it, belong to no user's turn. An entry's user is read from its
+//! footprint, without loading the entry.
 
 use std::collections::BTreeSet;
 

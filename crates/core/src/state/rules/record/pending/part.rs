@@ -1,9 +1,9 @@
 //! Finds the edits behind the pending change to one part of a policy.
 //!
-//! - A *part*, such as `budget` or `2027-07-01/budget`, can be approved or rejected separately.
-//! - A *group* is all the parts of one amendment or list, or else a single part. Its edits are merged together.
-//! - The *adopted* value is the last one that was published or approved.
-//! - A *choice* is an edit that resolves a conflict by keeping one of its values. It makes no one an author.
+//! - A part has a key, such as `budget` or `2027-07-01/budget`.
+//! - All the parts of one amendment or list form a group, and any other part is a group by itself. A group's edits are merged
+//!   together.
+//! - An edit that resolves a conflict by choosing one of its values makes no one an author.
 //!
 //! A decision reviews the edits before it only if it contains or reverts them. Suppose that Dana changes the budget and Maria
 //! changes the title. If only the title is approved, Dana's edit is *left over*: it precedes the approval, but is still pending.
@@ -13,12 +13,11 @@
 //!
 //! The result names the change's authors, whom the four-eyes rule keeps from approving it. The caller takes three steps:
 //!
-//! 1. [`Part::edits_after`] finds the *new* edits, which follow the last decisions.
+//! 1. [`Part::edits_after`] finds the new edits, which follow the last decisions.
 //! 2. [`Part::left_over`] finds the *old* edits that are still pending, such as Dana's.
 //! 3. [`Part::authored_edits`] keeps those that wrote this part itself and have an author.
 //!
-//! An [`Index`] names an edit in the log, and its [`Footprint`] lists the paths that it wrote. The record's `scope` is the part of the
-//! log that is being read, and an edit *counts* if it is in that scope and valid.
+//! An edit's [`Footprint`] lists the paths that it wrote. An edit counts if it is valid and in the record's `scope`.
 
 use std::collections::BTreeMap;
 

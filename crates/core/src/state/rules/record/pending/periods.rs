@@ -1,13 +1,13 @@
 //! Links the pending changes to one field in different periods of a policy.
 //!
-//! An *amendment* changes a policy's terms from a given day, and so starts a *period*. A change's key is `text` for the original
-//! terms, or `2027-03-01/text` for an amendment. Changes are sorted by key, so those to amendments are in date order.
+//! A change's key is `text` for the original terms, or `2027-03-01/text` for an amendment. Changes are sorted by key, so those to
+//! amendments are in date order.
 //!
 //! An amendment stores its values whole, so it repeats the pending changes to earlier periods that its author saw. Dana raises meals
 //! in the text from February, and Maria then raises mileage from March. The March text has both raises, so:
 //!
 //! - The March change comes *after* the February change.
-//! - It *carries* Dana's edit, which makes Dana one of its authors.
+//! - It also has Dana's edit, which makes Dana one of its authors.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Decides whether two states of a policy are the same version.
 //!
-//! A *candidate* is one state: an approval or some edits, with the resulting content. Consecutive candidates with equal content are
-//! one version, whatever their publication types, unless the policy was revoked or superseded in between.
+//! Each state is a candidate for a version: an approval or some edits, with the resulting content. Consecutive candidates with
+//! equal content are one version, whatever their publication types, unless the policy was revoked or superseded in between.
 
 use std::cell::OnceCell;
 

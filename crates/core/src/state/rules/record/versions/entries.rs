@@ -1,7 +1,6 @@
 //! The log entries by which a subscribed system confirms the version of a policy that it has received.
 //!
-//! A system gets either the *adopted* version, which is the last published or approved one, or the *working copy*, which also has
-//! the edits that await approval.
+//! A system gets either the adopted version or the working copy.
 
 use fasti_replication::log::graph::{Graph, Index};
 

@@ -3,20 +3,20 @@
 //! Reading content is costly: it takes a merge of edits, or the parsing of an approval. So only some states are picked, and a
 //! [`Listing`] can ask for fewer still.
 //!
-//! - A *source* is the approval, or the last edits, that produced a state. A *candidate* is a source with its content.
-//! - A *run* is consecutive candidates that count as one version.
-//! - A *repeat* is an edit that published the same terms again, and so set only the publication's type.
-//! - A *sign-off* is an office's record that it has implemented a version. It names that version's source.
+//! - A state's `VersionSource` is the approval, or the last edits, that produced it. With its content, it is a candidate.
+//! - Consecutive candidates can form a group that counts as one version.
+//! - An edit that published the same terms again is a repeat, and set only the publication's type.
+//! - A sign-off names its version's `VersionSource`.
 //!
-//! For example, a policy is approved with a limit of 50, then with 60, and then with 60 again. That is three sources, in two runs.
-//! The listing decides which of them are read:
+//! For example, a policy is approved with a limit of 50, then with 60, and then with 60 again. That is three candidates, in two
+//! groups. The listing decides which of them are read:
 //!
 //! | Listing | Candidates | In the example |
 //! |---|---|---|
 //! | `All` | All | All three |
-//! | `Latest` | The newest run | The last two |
-//! | `Signable` | The newest run, if no older sign-off can count for it. Otherwise all | The last two |
-//! | `Brief` | The newest source, if it is known to differ from the previous one. Otherwise all | All three |
+//! | `Latest` | The newest group | The last two |
+//! | `Signable` | The newest group, if no older sign-off can count for it. Otherwise all | The last two |
+//! | `Brief` | The newest one, if it is known to differ from the previous one. Otherwise all | All three |
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -1,4 +1,5 @@
-//! A version's *source*: the log entries that produced its content. This file orders sources, in the same way on every node.
+//! [`VersionSource`]: the log entries that produced a version's content. This file orders such sets, in the same way on every
+//! node.
 
 use std::collections::BTreeSet;
 
