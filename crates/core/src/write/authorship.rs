@@ -1,8 +1,8 @@
-//! Decides the *author's time* of an edit: when its change was made. Among concurrent values, the latest one is shown.
+//! Decides the author's time of an edit. Among concurrent values, the latest one is shown.
 //!
-//! It is the time that the sender states, or else the transaction's. But a value must not count as older than one that it
-//! replaces. If Denver's clock is ahead and wrote a title at 10:03, Boston's correction at 10:01 therefore gets a note that
-//! dates its title 10:03.
+//! The author's time is the one that the sender states, or else the transaction's. But a value must not count as older than one
+//! that it replaces. If Denver's clock is ahead and wrote a title at 10:03, Boston's correction at 10:01 therefore gets a note
+//! that dates its title 10:03.
 
 use fasti_events::event::FieldEdits;
 use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};

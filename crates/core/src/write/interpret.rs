@@ -3,9 +3,9 @@
 //! Every input describes its change as a [`Change`] and calls [`interpret`]. Only this module can create an [`Edit`], and a
 //! transaction changes events only from an `Edit`. Erasure and retention bypass it, because they only remove data.
 //!
-//! An event has three *layers*: the *shared* fields, such as its title, each attendee's *responses*, and each user's
-//! *personal* data, such as reminders. The first two go to the log, except for the *private details* of a private event, which
-//! stay at this office. An *app* is a calendar app that saves over CalDAV.
+//! An event has three *layers*: the shared fields, such as its title, each attendee's responses, and each user's personal data,
+//! such as reminders. The first two go to the log, except for the *private details* of a private event, which stay at this
+//! office. An *app* is a calendar app that saves over CalDAV.
 //!
 //! [`interpret`] takes these steps:
 //!

@@ -1,14 +1,13 @@
 //! Ensures that no conflict ends unnoticed: an edit either leaves it open, or gets a warning.
 //!
-//! A *conflict* is a set of concurrent values of which a user must choose one. An ordinary edit of the field replaces them
-//! all, even if its author knew of only one. Two kinds of *marks*, which are flags among an edit's fields, prevent that:
+//! An ordinary edit of a field replaces all values of its conflict, even if its author knew of only one. Two kinds of marks
+//! prevent that:
 //!
-//! - An *overwrite mark* keeps the values that the edit replaces. See [`copies`].
-//! - An *undecided mark* keeps a text's conflict while the edit changes another passage. The entry also stores the *rival*:
-//!   the text that is not shown, with the same change applied.
+//! - An overwrite mark keeps the values that the edit replaces. See [`copies`].
+//! - An undecided mark keeps a text's conflict while the edit changes another passage. The entry also stores the rival: the text
+//!   that is not shown, with the same change applied.
 //!
-//! A policy's *amendment* sets terms from a given day, and its *periods* are the original terms and each amendment. An
-//! amendment is *outdated*, which is a conflict too, if it undoes a concurrent change to an earlier period.
+//! An outdated amendment is a conflict too.
 //!
 //! The transaction calls [`OpenConflicts::keep`] before it writes an edit, which adds the marks. Afterward it calls
 //! [`OpenConflicts::into_warnings`], which reports the conflicts that ended nevertheless.

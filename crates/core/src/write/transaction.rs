@@ -1,8 +1,8 @@
 //! The handle through which commands change the log and the calendar state.
 //!
-//! A *step* is a batch of commands whose writes commit to disk together. Despite its name, a transaction cannot roll an entry
-//! back, so a command validates before it writes. To change an event, a handler calls [`Transaction::interpret`], which
-//! writes nothing, and passes the resulting edit to [`Transaction::commit`].
+//! The writes of all commands in a step commit to disk together. Despite its name, a transaction cannot roll an entry back, so a
+//! command validates before it writes. To change an event, a handler calls [`Transaction::interpret`], which writes nothing, and
+//! passes the resulting edit to [`Transaction::commit`].
 //!
 //! This file has the transaction's state and its reads. Its writes are divided by their destination:
 //!

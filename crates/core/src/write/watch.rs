@@ -1,11 +1,10 @@
 //! Finds the effects of a command on policies, whichever handler writes its entries.
 //!
 //! The transaction calls a `before_*` method ahead of each entry, and the first call for a policy takes a snapshot of it.
-//! `Watch::compare` later takes a second snapshot. The *effects* are the terms, standings and duties in which the two
-//! differ.
+//! `Watch::compare` later takes a second snapshot. The effects are the terms, standings and duties in which the two differ.
 //!
-//! A request *names* the days and values that it explicitly changes. An effect beyond those can be *surprising*, and then
-//! gets a warning. A request has a *base* if its author has seen the values that it replaces, as an ETag shows.
+//! A request names the days and values that it explicitly changes. An effect beyond those can be *surprising*, and then gets a
+//! warning. A request has a base if its author has seen the values that it replaces, as an ETag shows.
 
 mod deadlock;
 mod overwrites;

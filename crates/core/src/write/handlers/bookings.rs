@@ -1,10 +1,9 @@
 //! Commands that book a resource for an event, or cancel a booking.
 //!
-//! A *resource* is a room, vehicle or person. A booking either *follows* its event's time, or is for the slots that the request
-//! lists. A request that names a policy makes the resource this office's choice for that policy's meeting.
+//! A booking either follows its event's time, or is for the slots that the request lists. A request that names a policy makes the
+//! resource this office's choice for that policy's meeting.
 //!
-//! A *claim* is a booking's hold on one occurrence's time, and is *displaced* if another booking got that time. A *floating* event
-//! has no time zone, so its first booking gives it one.
+//! A floating event gets a time zone with its first booking.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;

@@ -1,12 +1,11 @@
 //! The command that resolves a conflict. A decision is an ordinary entry, and applies at all offices.
 //!
-//! A [`Conflict`] is a merge result that needs a user's decision. Each offers choices, and the request names one by its `keep`
-//! value. Under the *four-eyes* rule, users cannot approve what they wrote, so it matters whether a decision only *chooses*
-//! an offered value or counts as writing one.
+//! Each [`Conflict`] offers choices, and the request names one by its `keep` value. Under the four-eyes rule, users cannot approve
+//! what they wrote, so it matters whether a decision only *chooses* an offered value or counts as writing one.
 //!
 //! [`resolve`] checks the request, and [`apply`] writes the decision, with a function for each kind of conflict that needs one. An
-//! `id` within a conflict is the recurrence ID of an occurrence. An amendment is *outdated* if it undoes a concurrent change to the
-//! terms before it. Its choices are names of merges, not values.
+//! `id` within a conflict is the recurrence ID of an occurrence. The choices for an outdated amendment are names of merges, not
+//! values.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
 //! Reports that an edit in a calendar has ended a conflict. Its user sees no response that could carry the warning.
 //!
-//! The transaction collects such conflicts. The user learns of them from a *note*, a text that their copy of the event shows.
+//! The transaction collects such conflicts. The user learns of them from an edit note in their copy of the event.
 
 use std::collections::BTreeSet;
 

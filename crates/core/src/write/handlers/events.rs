@@ -1,8 +1,8 @@
 //! Commands that write one event or calendar.
 //!
-//! Each command describes a [`Change`]. The transaction *interprets* it as an edit, and [`apply`] commits that edit and updates
-//! the event's bookings. An edit of a policy changes its *working copy*. If the policy has an adopted version, the edit can be
-//! *pending*: it has no effect until it is approved.
+//! Each command describes a [`Change`]. The transaction *interprets* it as an edit, and [`apply`] commits that edit and updates the
+//! event's bookings. An edit of a policy changes its working copy. If the policy has an adopted version, the edit can be held back
+//! until it is approved.
 //!
 //! Two inputs need more steps: a publisher's payload for a policy (`publishing`), and a calendar app's copy of an event (`uploads`).
 

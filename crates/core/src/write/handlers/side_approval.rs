@@ -3,24 +3,24 @@
 //! It writes the choice and then the approval. Only the result of the first shows whether the second is allowed, and entries
 //! cannot be taken back, so the dispatcher first tries the command on a copy of the state.
 //!
-//! A conflict's *sides* are the concurrent edits that clash, and its *card* is what the approver saw of them. The approval covers
-//! as little as possible beyond the card. If it needs *other terms* too, the request must allow that.
+//! A conflict's card is what the approver saw of its sides. The approval covers as little as possible beyond the card. If it needs
+//! *other terms* too, the request must allow that.
 //!
 //! For example, Boston proposes a limit of $50 while Denver proposes $60 and a new title. Approving $60 adopts that limit, and the
 //! title stays pending. A first proposal can only be approved whole, so there the title is among the other terms.
 //!
-//! A [`ConflictTopic`] has the fields and edits that a conflict is about. A [`Change`] is one pending change, and its `after` names the
-//! changes to earlier *periods* (the original terms or earlier amendments) that it builds on.
+//! A [`ConflictTopic`] has the fields and edits that a conflict is about. A [`Change`] is one pending change, and its `after` names
+//! the changes to earlier periods that it builds on.
 //!
 //! [`approve`] takes these steps:
 //!
 //! 1. It checks that the actor may approve, and that `keep` names one of the card's choices.
 //! 2. It writes that choice as an edit, which ends the conflict and leaves the chosen value pending.
-//! 3. It builds a version from the adopted one and the pending changes that the choice needs. The *four-eyes rule* refuses an author
-//!    of those changes. An *outdated* amendment, which lacks a change to an earlier period, can block the version too.
+//! 3. It builds a version from the adopted one and the pending changes that the choice needs. The four-eyes rule refuses an author
+//!    of those changes. An outdated amendment can block the version too.
 //! 4. It compares that version with the card, and signs it unless it has other terms that the request does not allow.
 //!
-//! A policy is *adopted* once it is published or approved. `record.protected()` is the version that pending changes would replace.
+//! `record.protected()` is the version that pending changes would replace.
 
 use std::collections::BTreeSet;
 

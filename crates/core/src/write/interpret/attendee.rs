@@ -1,9 +1,8 @@
 //! Turns an attendee's reply, save or deletion into edits. They change only that attendee's responses (RFC 6638, section
 //! 3.2.2).
 //!
-//! `shown` is the version that the attendee's calendar app was given, and `copy` is the version that the app saves. An
-//! occurrence of a recurring meeting is named by its *recurrence ID*, its original start. It inherits the response to the
-//! series unless it has one of its own.
+//! `shown` is the version that the attendee's calendar app was given, and `copy` is the version that the app saves. An occurrence
+//! of a recurring meeting inherits the response to the series unless it has one of its own.
 
 use std::collections::BTreeSet;
 

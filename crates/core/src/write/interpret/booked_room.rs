@@ -4,7 +4,7 @@
 //! and it must not become an edit.
 //!
 //! The API flags such a location with the member `BOOKED`. iCalendar has no flag, so there the location is recognized by its
-//! text: it lists only rooms that the event books, or once booked. A *patch* has the changes to one occurrence of a series.
+//! text: it lists only rooms that the event books, or once booked.
 
 use std::cell::RefCell;
 

@@ -1,7 +1,7 @@
 //! Adds the time zone of an all-day or floating event's room to the edit that books it.
 //!
-//! A *floating* event has a local time but no zone, like an all-day event. A booking needs exact hours, so the event records
-//! its room's zone in the field `ZONE`. For example, an all-day event books a room in Denver from midnight to midnight there.
+//! Neither kind of event has a zone of its own. A booking needs exact hours, so the event records its room's zone in the field
+//! `ZONE`. For example, an all-day event books a room in Denver from midnight to midnight there.
 //!
 //! The zone is recorded once, so that all offices compute the same hours even if the room's office changes its zone. Releases up
 //! to 0.6 recorded none, and booked in UTC. Such a *legacy* booking stays in UTC until its event moves, because a zone would shift

@@ -2,10 +2,6 @@
 //!
 //! [`resolve`] turns a [`Change`] into edits of fields. Only the fields that differ are written, so that concurrent edits to
 //! other fields survive.
-//!
-//! The *working copy* is the stored event, including changes that await approval. The *adopted version* of a policy lacks
-//! those, and calendars show it, with labels, as the *effective version*. A *publication* is a request that creates or changes
-//! a policy, and an *amendment* sets a policy's terms from a given day.
 
 mod choice;
 mod save;

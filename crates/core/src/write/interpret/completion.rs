@@ -1,9 +1,7 @@
 //! Turns the requested edits of an event's fields into an [`Edit`]: validates them, and adds the edits that follow from them.
 //!
-//! - An *override* has the changes to one occurrence of a series. It is an *orphan* if the series no longer has that
-//!   occurrence. Orphans are hidden but stay stored, because the occurrence may return.
-//! - A *stamp* is stored with an attendee's response, and names the meeting time that it was given for.
-//! - An *amendment* sets a policy's terms from a given day, and a *stay* is an amendment that suspends the policy.
+//! - Orphaned overrides are hidden but stay stored, because the occurrence may return.
+//! - An attendee's response is stamped with the meeting time that it was given for.
 //!
 //! For example, a user moves a meeting. The request edits only its start, but the edit also resets the attendees' responses.
 

@@ -1,6 +1,6 @@
 //! Completes an edit that rewords only one form of a description, so that all apps show the same text.
 //!
-//! Some apps store an *HTML copy* beside the plain description: the same text as HTML, which Fasti preserves. If an edit changes the
+//! Some apps store the same text as HTML beside the plain description, and Fasti preserves that HTML copy. If an edit changes the
 //! words of only the HTML copy, the plain text gets them too. If it changes only the plain text, the HTML copy is dropped.
 
 use fasti_base::error::CommandError;

@@ -3,12 +3,12 @@
 //! If the event has also changed here since then, the two changes are concurrent. They merge, or
 //! conflict, like the edits of two offices.
 //!
-//! - The *copy* is the system's version of the event, `ImportEdit::event`. It is `None` if the system deleted the event.
+//! - `ImportEdit::event` is the system's copy. It is `None` if the system deleted the event.
 //! - The *common version* is the last one that both sides shared, `ImportEdit::before`. It is `None` if it is unknown.
 //! - `seen` names the latest edits that the system had when its user changed the copy.
 //! - `wanted` holds the changes in the copy that count as that user's edits.
-//! - A *sequential* edit follows the current version. A *concurrent* one goes on a *branch*: an entry whose parents are
-//!   `seen`, in a separate log, because an entry in the main log descends from all earlier ones.
+//! - A *sequential* edit follows the current version. A concurrent one goes on a branch whose parents are `seen`, because an
+//!   entry in the main log descends from all earlier ones.
 //!
 //! What a copy may write depends on whose calendar has it:
 //!

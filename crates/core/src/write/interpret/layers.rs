@@ -19,8 +19,8 @@
 //! | Attendee | Is invited to another person's meeting |
 //! | Bystander | Is not invited to another person's meeting |
 //!
-//! The *listed* version is the one that apps have. It is the *effective version*, which lacks the changes that await approval,
-//! if that differs from the stored event. A deleted event has no listed version.
+//! Apps have the `listed` version. It is the effective version if that differs from the stored event. A deleted event has no
+//! listed version.
 
 use fasti_base::error::{CollectionError, CommandError, Condition, Object, invalid};
 use fasti_base::person::User;

@@ -1,7 +1,7 @@
 //! Reads a user's or a program's write to a policy's meeting.
 //!
-//! A policy can call a recurring meeting. Calendars show it as a *series* that is derived from the policy, so it has no edits
-//! of its own. This module finds the series before and after a write, and a handler turns the difference into a change to the
+//! A policy can call a recurring meeting. Calendars show it as a series that is derived from the policy, so it has no edits of
+//! its own. This module finds the series before and after a write, and a handler turns the difference into a change to the
 //! policy.
 
 use fasti_base::actor::Actor;

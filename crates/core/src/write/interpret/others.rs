@@ -1,8 +1,8 @@
 //! Keeps a user from setting other users' responses. Those survive a save, and an attempt to set one is reported.
 //!
-//! A *response* is an attendee's answer to an invitation, for a whole series or for one occurrence. A `Slot` names its place:
-//! the participant's ID and the occurrence. A *copy* is the whole event as a user saves it. For example, Ann renames a meeting
-//! in an app that has not yet synced Bob's acceptance. Her copy lacks it, but Bob's response is *kept*.
+//! For example, Ann renames a meeting in an app that has not yet synced Bob's acceptance. Her copy lacks it, but Bob's response
+//! is kept. A response is for a whole series or for one occurrence, so a `Slot` names it by the participant's ID and the
+//! occurrence.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Separates a user's personal data, such as their reminders, from the shared fields of an event that they submit.
 //!
-//! An *aspect* is one kind of personal value. The shared event's value is its *default*, and a user's own value is stored
-//! only if it differs from that. An *override* has the changes to one occurrence of a series, and can have personal values too.
+//! An *aspect* is one kind of personal value. The shared event's value is its *default*, and a user's own value is stored only if
+//! it differs from that. An override can have personal values too.
 
 use std::collections::BTreeSet;
 

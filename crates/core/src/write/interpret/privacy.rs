@@ -6,7 +6,7 @@
 //! | Private | A redacted event, which shows as "Busy" | The differences from that |
 //! | Secret | Nothing, or a canceled placeholder if it was shared before | Everything |
 //!
-//! The *overlay* holds an event's private details, and never leaves this node. The *shared* fields are those in the log.
+//! The overlay never leaves this node.
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};

@@ -1,11 +1,10 @@
 //! Turns a publication into edits of its policy's fields.
 //!
-//! A *publication* is a request that creates or changes a policy. The policy's *periods* are its original terms and each
-//! *amendment*, which sets terms from a given day. A publication can have:
+//! A publication can have:
 //!
-//! - A *correction*: fields without a day. Each goes to the period that supplies its present value.
-//! - *Dated* fields, which go to the amendment for their day.
-//! - A *stay* without a day, which suspends the policy from today.
+//! - A correction, which is fields without a day. Each goes to the period that supplies its present value.
+//! - Fields with a day, as from `fasti:from`, which go to the amendment for that day.
+//! - A stay without a day, which suspends the policy from today.
 //!
 //! A *whole record* is a publication that repeats all of a policy's fields, including the unchanged ones.
 

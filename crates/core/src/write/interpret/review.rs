@@ -1,8 +1,8 @@
 //! The cases in which an edit of a policy must await approval, although its author did not ask for one.
 //!
-//! A policy that was published and never approved normally *adopts* an edit at once. An edit with the field
-//! `marks::REVIEW_PATH` is a *proposal* instead: it is *pending*, or *held back*, until an approver decides. Each `keep_*`
-//! function adds that field where an edit would otherwise bypass an approver.
+//! A policy that was published and never approved normally adopts an edit at once. An edit with the field `marks::REVIEW_PATH` is
+//! a proposal instead, and is held back until an approver decides. Each `keep_*` function adds that field where an edit would
+//! otherwise bypass an approver.
 
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_policy::{TIMELINES, amendments, marks};

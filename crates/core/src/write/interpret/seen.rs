@@ -3,11 +3,9 @@
 //! Only what the editor changed is written. Saving an approved policy unchanged therefore never
 //! reverts a pending change, and labels and notes never become content.
 //!
-//! - The *working copy* is the stored event, including *pending* changes, which await approval.
-//! - The *effective version* is the one that calendars show. It lacks the pending changes.
-//! - *Additions* are the label that Fasti adds to that version's title, and the notes that it adds to its description.
+//! - *Additions* are the label that Fasti adds to the effective version's title, and the notes that it adds to its description.
 //! - A [`Flat`] has an event's values ([`Leaf`]) by their paths. [`FieldEdits`] has new values, and `None` for a removal.
-//! - A *save* is an edit of the event from a calendar app or the API. Its *base* is the version that its editor saw.
+//! - A save comes from a calendar app or the API, and its base is the version that its editor saw.
 //!
 //! For example, a pending change renames a policy, and a user then moves the policy in an app that still shows the old
 //! title. Only the new days are written, so the pending title stays.

@@ -1,8 +1,7 @@
 //! The event that a change applies to, as it is before the change, and the checks of a request's preconditions.
 //!
-//! An event has two forms here: a JSON object, and *fields*, which map each path such as `locations/1/name` to its value.
-//! An *edit* sets the field at one path, or removes it with `None`. The *working copy* includes changes that await
-//! approval, and the *effective version* is the one that calendars show.
+//! An event has two forms here: a JSON object, and its fields by their paths. An edit sets the field at one path, or removes it
+//! with `None`.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::EntryHash;

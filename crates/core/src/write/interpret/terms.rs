@@ -1,9 +1,7 @@
 //! Validates edits to a policy's terms and amendments, and resolves the names in them.
 //!
-//! - A *term* is a field of a policy, such as its audience. An *amendment* sets terms from a given day, and a *stay* is an
-//!   amendment that suspends the policy.
-//! - A value's *stored form* is the validated and normalized one that goes into the log. For example, the office name
-//!   "Denver" is stored with that office's first key.
+//! A value's *stored form* is the validated and normalized one that goes into the log. For example, the office name "Denver" is
+//! stored with that office's first key.
 
 mod values;
 

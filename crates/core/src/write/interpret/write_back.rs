@@ -1,8 +1,7 @@
 //! Turns a write-back into edits of its policy's fields.
 //!
-//! A *write-back* is a publication in which a subscribed system changes a version that was delivered to it. A field *collides*
-//! if the write-back replaces a value that the system has not seen. The edit then gets an *overwrite mark* for that field,
-//! which keeps the replaced value as a conflict.
+//! If the write-back replaces a value that its system has not seen, the edit gets an overwrite mark for that field, which keeps
+//! the replaced value as a conflict.
 //!
 //! For example, a system gets a limit of 50, and a user then raises it to 60. The system writes back 55. The policy has 55, and
 //! a conflict offers 60.

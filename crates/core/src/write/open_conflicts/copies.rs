@@ -1,10 +1,10 @@
 //! Keeps a conflict open when an edit comes from an author who could not see the conflict.
 //!
-//! - A *conflict* has several *sides*: concurrent values, of which a user must choose one. The event shows one side, and the
-//!   others are *hidden*. An ordinary edit of a field replaces all of them, and so ends the conflict.
-//! - A *copy* is a version with only one value for each field: a calendar app's event, an external system's record, a file, or
-//!   the version behind an ETag. Its editor never learns of a conflict.
-//! - An *overwrite mark* is a flag in an edit, for one field. The values that the edit replaces there remain as sides.
+//! - The event shows one side of a conflict, and the others are *hidden*. An ordinary edit of a field replaces all of them, and so
+//!   ends the conflict.
+//! - A copy has only one value for each field, whether it is a calendar app's event, an external system's record, a file, or the
+//!   version behind an ETag. Its editor never learns of a conflict.
+//! - An overwrite mark in an edit keeps the values that it replaces in one field as sides.
 //!
 //! For example, Denver titles an event "A" while Boston titles it "B", and calendars show "B". A user renames it to "C" in an
 //! app. That user has not decided against "A", so the edit gets a mark on `title`, and the conflict stays open.

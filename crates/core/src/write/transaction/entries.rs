@@ -1,8 +1,7 @@
 //! Appends a transaction's entries to the log.
 //!
-//! An entry has a *statement*, such as an edit of an event or an approval, and an *annotation* with facts about it, such as
-//! its reason and its author's time. An edit on a *branch* is based on an earlier version of its event, and so is concurrent
-//! with the later edits.
+//! An entry's annotation has facts such as its reason and its author's time. An edit on a branch is based on an earlier version
+//! of its event, and so is concurrent with the later edits.
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;

@@ -1,7 +1,7 @@
 //! The writes of erasure and retention, which remove data and are not edits.
 //!
-//! An *erasure* destroys the bodies of an event's entries. The fields that are to survive it are then *rewritten* in new
-//! entries. A private event's details are in no entry, but in this node's *overlay*, where they are destroyed directly.
+//! An erasure destroys the bodies of an event's entries. The fields that are to survive it are then *rewritten* in new entries. A
+//! private event's details are in no entry, but in this node's overlay, where they are destroyed directly.
 
 use fasti_base::account::UserId;
 use fasti_base::error::CommandError;

@@ -1,8 +1,8 @@
 //! Tells this node's clients about an event, although the log has no new entry for it.
 //!
-//! The *change feed* numbers each change of an event. Streams and subscriptions follow only the changes that name a log entry.
-//! Calendar apps sync through the *projection*, the index of each calendar's events. It has a change number for each event, and
-//! the highest number for each calendar: its *sync token*. An app's sync lists the events that changed after the app's token.
+//! The change feed numbers each change of an event. Streams and subscriptions follow only the changes that name a log entry.
+//! Calendar apps sync through the projection. It has a change number for each event, and the highest number for each calendar:
+//! its *sync token*. An app's sync lists the events that changed after the app's token.
 //!
 //! | Method | Streams and subscriptions | Calendar apps |
 //! |---|---|---|

@@ -1,10 +1,8 @@
 //! Writes the facts about an event that stay on this node, and add no entry to the log: whose it is, its private details,
 //! where it was imported from, and the state of its bookings.
 //!
-//! - An event's *people* are its author, its owner if it is private, and the invited users. Each is stored as a [`Tag`], a hash
-//!   of the name or address.
-//! - *Personal data* is one user's own values for an event, such as reminders.
-//! - The [`Overlay`] has the details of a private event, which other offices do not get.
+//! An event's *people* are its author, its owner if it is private, and the invited users. Each is stored as a [`Tag`], a hash of
+//! the name or address.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Remembers an actor's unfinished edits between requests. All of it stays on this node.
 //!
-//! A calendar app needs two requests for some actions, such as moving an event or splitting a series, and an edit of a policy
-//! may await approval. An *editor* is a user or a synced calendar.
+//! A calendar app needs two requests for some actions, such as moving an event or splitting a series, and an edit of a policy may
+//! await approval. The editor is the user or synced calendar that edited.
 //!
 //! | Record | Meaning | Kept | Key |
 //! |---|---|---|---|

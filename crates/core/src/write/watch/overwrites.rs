@@ -1,16 +1,15 @@
 //! Warns if a write without a base replaces, reinstates or discards a change that another user wrote.
 //!
-//! A write has no *base* if nothing shows which version its author saw: it has neither `If-Match` nor `fasti:base`. For
-//! example, Ann raises a policy's limit, and a program then publishes its whole record with the old limit. The write
-//! succeeds, but its response warns that it overwrote another user's change.
+//! A write has no base if nothing shows which version its author saw: it has neither `If-Match` nor `fasti:base`. For example,
+//! Ann raises a policy's limit, and a program then publishes its whole record with the old limit. The write succeeds, but its
+//! response warns that it overwrote another user's change.
 //!
 //! A change that awaits approval replaces no adopted value yet, and asking to replace one is its purpose. So it gets the warning
 //! only if it is a *resend*: it brings back a value that its author had sent before the other user's change.
 //!
-//! A policy has two versions here. The *adopted* one is in force, and the *working copy* also has the *pending* changes, which
-//! await approval. [`Writer::overwrites`] takes three steps:
+//! [`Writer::overwrites`] takes three steps, on both the adopted version and the working copy:
 //!
-//! 1. List the values that the request replaced in either version.
+//! 1. List the values that the request replaced in either one.
 //! 2. Keep those that another user wrote ([`authors`]), unless the request only proposes a new value for them.
 //! 3. Write one warning for each office and kind of loss.
 

@@ -1,13 +1,10 @@
 //! Takes the passages of a rejected, undone or removed change out of later pending amendments, which store whole values.
 //!
-//! An *amendment* changes a policy's terms from a given day. For example, Ana adds a sentence to the text, and Bo then amends
-//! that text from July. His amendment stores the whole text, with her sentence. If her change is rejected, a second edit
-//! *carries* the rejection into July. Where that clashes with Bo's own change, the other value is kept as a *rival*, which
-//! users see as a conflict.
+//! For example, Ana adds a sentence to the text, and Bo then amends that text from July. His amendment stores the whole text, with
+//! her sentence. If her change is rejected, a second edit *carries* the rejection into July. Where that clashes with Bo's own
+//! change, the other value is kept as a rival, which users see as a conflict.
 //!
-//! A change is *withdrawn* when it is rejected or undone, or its amendment is removed. A *period* is the original terms or one
-//! amendment, and each period *inherits* from the one before. An amendment is *outdated* if the value before it has changed, and
-//! the amendment lacks that change.
+//! A change is withdrawn by a rejection, an undo, or the removal of its amendment. Each period inherits from the one before.
 //!
 //! [`commit`] writes the first edit. Then, for each field whose values merge by parts, [`Withdrawal::carry`] visits the amendments in
 //! order of their days, and does a three-way merge for each:

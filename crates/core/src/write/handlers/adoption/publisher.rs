@@ -1,8 +1,7 @@
 //! Publications by a publisher token, which edit a policy and approve that edit in one transaction.
 //!
-//! A policy's *working copy* has all edits, and its *adopted* content only those in force. If other authors' changes are pending,
-//! a publication must not approve them along with its own. It is then applied twice: to the working copy as an edit, and to the
-//! adopted content as a *prediction*, whose result is approved.
+//! If other authors' changes are pending, a publication must not approve them along with its own. It is then applied twice: to the
+//! working copy as an edit, and to the adopted version as a *prediction*, whose result is approved.
 //!
 //! For example, the adopted limit is 50, and Ana's change to 60 awaits approval. A publisher renames the policy. The working copy gets
 //! the new title with 60, and the approval signs the new title with 50.

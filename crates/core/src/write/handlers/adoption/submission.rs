@@ -1,7 +1,6 @@
 //! Writes the proposals and approvals that several commands need.
 //!
-//! A policy's *working copy* is its latest edit, including changes that await approval. A *proposal* is an entry that asks approvers
-//! to decide on that content. An *approval* signs one version, and can *supersede* a predecessor: the policy that it replaces.
+//! A proposal asks approvers to decide on a policy's working copy. An approval signs one version, and can supersede a predecessor.
 
 use std::collections::BTreeSet;
 

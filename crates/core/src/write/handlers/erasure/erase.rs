@@ -1,7 +1,7 @@
 //! The command that erases events, or only their history.
 //!
-//! The log cannot be edited. An *erasure* is an entry that names events, and has every office discard the content of their earlier
-//! entries. To erase only the history, the current version is read first, and written again afterward (a [`Rewrite`]).
+//! The log cannot be edited. So an erasure has every office discard the content of the earlier entries of the events that it
+//! names. To erase only the history, the current version is read first, and written again afterward (a [`Rewrite`]).
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! Erases a person from shared events, from their history, and from each office's private events.
 //!
-//! The log cannot be edited, so an event that names the person is erased and then written again without them (a [`Rewrite`]).
-//! A *private* event keeps its details outside the log, where they are edited in place. A *secret* one is not in the log at all.
-//! A [`Search`] finds the person's names and addresses in an event, and a [`KeepReason`] says why an event is left as it is.
+//! The log cannot be edited, so an event that names the person is erased and then written again without them (a [`Rewrite`]). A
+//! private event keeps its details outside the log, where they are edited in place. A secret one is not in the log at all. A
+//! [`Search`] finds the person's names and addresses in an event, and a [`KeepReason`] says why an event is left as it is.
 //!
 //! | Step | Function |
 //! |---|---|
@@ -10,7 +10,7 @@
 //! | It asks all offices to search their private events, which they do in [`scan`] | [`request`] |
 //! | The person's office removes them as the creator and owner of what is left | [`unlink`] |
 //!
-//! A private *appointment* is an event of that user alone, and is destroyed. A *legal hold* keeps an event as it is.
+//! A private *appointment* is an event of that user alone, and is destroyed. A legal hold keeps an event as it is.
 
 mod scan;
 mod unlisted;

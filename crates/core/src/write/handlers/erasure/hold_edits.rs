@@ -1,11 +1,12 @@
 //! Works out the legal holds that remain after one is placed or released.
 //!
-//! A *legal hold* blocks the erasure of a calendar or an event, which [`Kept`] names. Each name has one rule, whose `hold` is a text that
-//! joins the reasons of all its holds: "Case 12; Audit".
+//! [`Kept`] names the calendar or event that a hold is on. Each name has one rule, whose `hold` is a text that joins the reasons of
+//! all its holds: "Case 12; Audit".
 //!
 //! Releases up to 0.2 could store a hold under another name than the ID, such as a calendar's title. That is an [`Alias`], and an
-//! admin's node *copies* it to each ID that the name matches. For example, a hold on "Board" is copied to the two calendars with that
-//! title. Releasing "Board" ends both copies. Releasing one calendar ends only its copy, and the hold on "Board" ends with the last one.
+//! admin's node copies it to each ID that the name matches. For example, a hold on "Board" is copied to the two calendars with that
+//! title. Releasing "Board" ends both copies. Releasing one calendar ends only its copy, and the hold on "Board" ends with the last
+//! one.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Dry runs of retention changes and erasures: lists the events that each would erase or keep, and writes nothing.
 //!
-//! A *retention period* makes a calendar's events expire some months after they end, and a *legal hold* blocks their erasure. [`Rules`]
-//! is a snapshot of both. An *alias* is a hold that is stored under a title or a policy ID, and applies to the IDs that this matches.
+//! [`Rules`] is a snapshot of the retention periods and legal holds. A hold that is stored under a title or a policy ID applies to
+//! the IDs that this matches: see `rules::hold_aliases`.
 
 use fasti_base::error::CommandError;
 use fasti_base::person::UserRole;

@@ -1,8 +1,8 @@
 //! The command that sets retention periods and legal holds.
 //!
-//! A *retention period* erases a calendar's events some months after they end. A *legal hold* blocks any erasure. [`Kept`] names
-//! the calendar or event. [`Keep`] is the statement in the log, and replaces the whole rule for that name: its period, and the
-//! reasons of all its holds joined into one text. So a statement that changes only one of them must repeat the other.
+//! [`Kept`] names the calendar or event. [`Keep`] is the statement in the log, and replaces the whole rule for that name: its
+//! period, and the reasons of all its holds joined into one text. So a statement that changes only one of them must repeat the
+//! other.
 //!
 //! A user may type a calendar's title or a policy's ID. [`resolve`] finds the IDs that this name matches, and the statements to write.
 //! Dry runs use it too.

@@ -7,10 +7,10 @@
 //! | Reinstate | Writes a held event again that an office erased without knowing of the hold |
 //! | Erase a person | Answers an admin's request to erase a person from this office's private events |
 //!
-//! Any admin may have placed a hold that has not arrived yet. So nothing is written until the node is *ready*: it has been caught up
-//! with every admin for [`QUIET_TIME`]. Until then, a scan only counts events.
+//! Any admin may have placed a hold that has not arrived yet. So nothing is written until the node has been caught up with every
+//! admin for [`QUIET_TIME`]. Until then, a scan only counts events.
 //!
-//! A *private* event keeps its details outside the log, at the offices that *own* them. A *secret* one is not in the log at all.
+//! A private event keeps its details outside the log, at the offices that made it private. A secret one is not in the log at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,7 @@
-//! Writes a *publication*, a publisher's payload for a policy, and collects the warnings about it.
+//! Writes a publication, and collects the warnings about it.
 //!
-//! A policy's *working copy* has all edits, and its *protected* version is the adopted one. A difference between them is a *pending*
-//! change. Most publications are ordinary edits of the working copy. One that the publisher *adopts* also changes the adopted
-//! version. A *write-back* is a publication in which an external system returns its edited copy of the policy.
+//! Most publications are ordinary edits of the policy's working copy. One that the publisher adopts also changes the adopted
+//! version, which the code calls `protected`.
 
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_events::event::{Flat, Leaf};

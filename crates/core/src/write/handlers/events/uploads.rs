@@ -1,9 +1,10 @@
 //! Writes an *upload*: the whole copy of an event that a calendar app saves.
 //!
 //! An app differs from other inputs in two ways. It books rooms by inviting them, and it shows no warnings. So an invitation that
-//! cannot be carried out refuses the upload, and other news goes into a *note* that the user's copy of the event shows.
+//! cannot be carried out refuses the upload, and other news goes into an edit note in the user's copy of the event.
 //!
-//! A policy with a *protected* (adopted) version keeps showing that version, and an edit of it is *pending* until it is approved.
+//! A policy with an adopted (`protected`) version keeps showing that version, and an edit of it is held back until it is
+//! approved.
 
 use fasti_base::error::{CommandError, Written};
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};

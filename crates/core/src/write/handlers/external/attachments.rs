@@ -1,6 +1,6 @@
 //! Stores an event without its new attachments if it is too large with them.
 //!
-//! The event gets a *note* in place of each omitted file.
+//! The event gets a note in place of each omitted file.
 
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_events::attachments;

@@ -2,9 +2,8 @@
 //!
 //! Their preconditions (RFC 4791, section 5.3.2.1) are checked here, in the transaction of the write.
 //!
-//! A *place* is such a calendar and resource name. The *client UID* is the UID in the app's iCalendar data. It is also the
-//! event's UID in Fasti, unless an event in another calendar already has that UID. A *schedule tag* is like an ETag, but
-//! does not change when an attendee responds (RFC 6638, section 3.2.10).
+//! A `place` is such a calendar and resource name. The *client UID* is the UID in the app's iCalendar data. It is also the
+//! event's UID in Fasti, unless an event in another calendar already has that UID.
 
 mod inherited;
 mod places;

@@ -1,7 +1,7 @@
 //! Imports one event or policy from a file.
 //!
-//! A *source* is a list that is imported repeatedly, such as a spreadsheet. This node records each of its *rows*, so that the next
-//! import finds the same event or policy, applies only the cells that changed, and notices the rows that are gone.
+//! This node records each row of a source, such as a spreadsheet, so that the next import finds the same event or policy, applies
+//! only the cells that changed, and notices the rows that are gone.
 //!
 //! | Item | Module |
 //! |---|---|

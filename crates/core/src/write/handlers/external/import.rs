@@ -1,14 +1,14 @@
 //! The commands that apply an external system's version of an event.
 //!
-//! The event in the external system is called the *item*. `ImportEdit::event` is its new version, or `None` if it was deleted, and
-//! `ImportEdit::before` is the last version that both sides shared. The caller takes these steps:
+//! `ImportEdit::event` is the item's new version, or `None` if it was deleted, and `ImportEdit::before` is the last version that
+//! both sides shared. The caller takes these steps:
 //!
 //! 1. Remove the differences that are not a user's edit: text that was erased in Fasti ([`redactions`]), Fasti's own writes
 //!    ([`echoes`]), and fields that the item has only in part ([`partial`]).
 //! 2. Import the item ([`item`]). A room's calendar also books or releases its room ([`rooms`]).
 //!
-//! In step 2, [`home`] finds the event's source calendar, and [`table`] defines the changes that this calendar may make to
-//! it. [`changes`] drops the others, and Fasti then overwrites the item with its own version.
+//! In step 2, [`home`] finds the calendar with the event's original, and [`table`] defines the changes that this calendar may make
+//! to it. [`changes`] drops the others, and Fasti then overwrites the item with its own version.
 
 mod changes;
 mod context;

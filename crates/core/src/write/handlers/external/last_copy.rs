@@ -1,7 +1,7 @@
 //! Reinstates an external meeting that was canceled because its last copy seemed to be gone.
 //!
-//! An *external* meeting is known only from its *copies* in attendees' or rooms' synced calendars. The event lists them under
-//! [`COPIES`], as `true` while a copy is *live*. The office that sees the last one deleted cancels the meeting.
+//! Such a meeting is known only from its copies in attendees' or rooms' synced calendars. The event lists them under [`COPIES`],
+//! as `true` while a copy exists. The office that sees the last one deleted cancels the meeting.
 //!
 //! For example, Denver's only attendee deletes their copy, so Denver cancels the meeting. At the same time, Boston imports its own
 //! attendee's copy. When Boston learns of the cancellation, it undoes it.

@@ -5,8 +5,8 @@
 //! The app *shortens* the first series and *creates* its continuation. Each save is remembered for some minutes as a [`Half`],
 //! until the other one arrives. The continuation then also takes over the first series' bookings.
 //!
-//! A CalDAV app's saves are *uploads*, and end in [`link_halves`]. A synced calendar's are *imports*, and run in [`with_import`].
-//! A synced copy cannot shorten another office's series on its own, so that edit is dropped and remembered:
+//! A CalDAV app's saves are uploads, and end in [`link_halves`]. A synced calendar's are *imports*, and run in [`with_import`]. A
+//! synced copy cannot shorten another office's series on its own, so that edit is dropped and remembered:
 //!
 //! - As [`Half::Undone`], it is applied after all if a continuation arrives.
 //! - As [`Half::Refused`], it never is. A continuation then *doubles* the later occurrences, and gets a note that says so.

@@ -1,10 +1,10 @@
-//! The command that gives a departing user's event to another user, the *successor*.
+//! The command that gives a departing user's event to another user, the new organizer.
 //!
-//! An event can depend on a user in two ways: the user *organizes* it, or *owns* its private details. The successor takes over
+//! An event can depend on a user in two ways: the user *organizes* it, or owns its private details. The new organizer takes over
 //! both. For private events, the request can instead ask to keep or to cancel them. Policies belong to no user.
 //!
-//! In a [`HandOver`], `from` is the departing user, and `address` is the successor's. `author` is the successor's name at this
-//! office, and is `None` for a user of another office.
+//! In a [`HandOver`], `from` is the departing user, and `address` is the new organizer's. `author` is the new organizer's name at
+//! this office, and is `None` for a user of another office.
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::names::Names;

@@ -1,9 +1,8 @@
 //! Turns edits of a policy's meeting into publications, for calendar apps, the API and synced calendars.
 //!
 //! A policy's meeting is derived from its terms, so it cannot be edited itself. A [`MeetingEdit`] is the change of the terms that
-//! an edit amounts to, and is written as a *publication*, like a publisher's update of the policy. For example, moving the weekly
-//! meeting to 10:00 from June on becomes an amendment from June. What the terms cannot express is *dropped*, and the editor's
-//! calendar gets a note that says why.
+//! an edit amounts to, and is written as a publication. For example, moving the weekly meeting to 10:00 from June on becomes an
+//! amendment from June. What the terms cannot express is *dropped*, and the editor's calendar gets an edit note that says why.
 //!
 //! Calendars save "this and following" and "cut and paste" as two *halves*: a series with fewer meetings, and a new event.
 //! Together, they are one change to the terms. A half by itself is undone.

@@ -1,10 +1,9 @@
 //! The command for "this and following": it ends a series before an occurrence, and continues it as a new event.
 //!
-//! For example, a user moves a weekly meeting to 10:00 from June 7 on. The series then ends in May, and its *continuation* has a
-//! new UID, the later occurrences with the request's patch, and their bookings.
+//! For example, a user moves a weekly meeting to 10:00 from June 7 on. The series then ends in May, and its continuation has a new
+//! UID, the later occurrences with the request's patch, and their bookings.
 //!
-//! A *recurrence ID* names an occurrence by its original start, so IDs sort by time. `first_id` is that of the continuation's first
-//! occurrence. A *claim* is a booking's hold on one occurrence's time.
+//! Recurrence IDs are original starts, so they sort by time. `first_id` is that of the continuation's first occurrence.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;

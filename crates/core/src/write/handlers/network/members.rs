@@ -1,8 +1,8 @@
 //! Commands that invite, admit, edit and remove offices, and change their keys.
 //!
-//! The *roster* is the membership that follows from the log. It lists keys ([`OfficeId`]), and one office can have two: after a
-//! *rotation*, its new key *succeeds* the old one, and both are members until the old one is removed. If an office has lost its key, an
-//! admin *replaces* it instead. A *ticket* is a single-use code for joining: [`invite`] records one, and [`admit`] redeems it.
+//! The roster lists keys ([`OfficeId`]), and one office can have two: after a rotation, its new and its old key are both members
+//! until the old one is removed. If an office has lost its key, an admin replaces it instead. [`invite`] records a ticket, and
+//! [`admit`] redeems it.
 
 use std::collections::BTreeSet;
 

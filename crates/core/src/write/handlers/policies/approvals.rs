@@ -2,8 +2,8 @@
 //!
 //! An approval contains the content that it approves, so it can be shown and proved after any edit.
 //!
-//! A policy's *working copy* has all edits. Its *protected* version is the adopted one, and the differences are the *pending
-//! changes*. A [`Selection`] limits a decision to some of them, each of which has a *key*.
+//! The code calls a policy's adopted version `protected`. A [`Selection`] limits a decision to some of the pending changes, each
+//! of which has a key.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! The commands that record and retract an office's implementation of a policy.
 //!
-//! A *sign-off* is a signed entry that names one adopted version. A policy can *request* sign-offs by due dates, and a sign-off
-//! answers some of those requests. A *duty* is the state of one request at one office. Users name a version by its *digest*.
+//! A sign-off is a signed entry that names one adopted version. A policy can request sign-offs by due dates, and a sign-off
+//! answers some of those requests. Users name a version by its digest.
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;

@@ -1,8 +1,7 @@
 //! Writes one policy's part of an Automerge draft, so that the policy has what its user sees, or the response names the field.
 //!
-//! A *draft* is an app's edited clone of the network's Automerge document, and can be submitted many times. Each of its changes
-//! has a 16-byte *salt*, and the entry that applies the change uses that as its own salt. A *retry* is a submit whose last change
-//! is already written.
+//! An app can submit such a draft many times. Each of its changes has a 16-byte *salt*, and the entry that applies the change
+//! uses that as its own salt. A *retry* is a submit whose last change is already written.
 //!
 //! | Module | Job |
 //! |---|---|

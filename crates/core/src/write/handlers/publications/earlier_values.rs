@@ -1,9 +1,9 @@
 //! Finds the value that a write-back started from. A delivery's base has only a digest.
 //!
-//! A *write-back* is a policy's record that an external system edited and publishes here. Its *base* is the delivery that the
-//! system had. A three-way merge needs the base's value, so this file searches the history for one that passes a test of its
-//! digest. For example, Fasti delivered "Pay 5. Ask HR.", a user changed 5 to 7, and the system returns "Pay 5. Ask IT." Only the
-//! delivered text shows that the system changed the second sentence, and not the first.
+//! The base is the delivery that the external system had. A three-way merge needs the base's value, so this file searches the
+//! history for one that passes a test of its digest. For example, Fasti delivered "Pay 5. Ask HR.", a user changed 5 to 7, and
+//! the system returns "Pay 5. Ask IT." Only the delivered text shows that the system changed the second sentence, and not the
+//! first.
 
 use std::cell::OnceCell;
 

@@ -1,6 +1,6 @@
 //! Lists the values that the author of an edit of terms has seen. Replacing such a value is not a conflict.
 //!
-//! Each value is listed with its *target*: the payload path that the edit writes. That is the field's name, or its path in an
+//! Each value is listed with its `target`, the payload path that the edit writes. That is the field's name, or its path in an
 //! amendment if the edit applies from a given day.
 //!
 //! A merge of seen values counts as seen too. For example, Ana has seen the stored text "Pay 7. Ask HR.", and then sent

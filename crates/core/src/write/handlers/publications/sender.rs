@@ -1,12 +1,12 @@
 //! Loads and stores the times with which a publication's own time is compared.
 //!
-//! A *publication* is a publisher's payload for a policy. It can state when its sender made it, and a field that has a newer value then
-//! keeps that. For example, a queue delays a publication from 9:00 until 11:00. A limit that a user changed at 10:00 stays.
+//! A publication can state when its sender made it, and a field that has a newer value then keeps that. For example, a queue delays
+//! a publication from 9:00 until 11:00. A limit that a user changed at 10:00 stays.
 //!
 //! - A [`Sender`] has the publication's time, and the paths that were changed later. Its times are in Unix microseconds, while entries'
 //!   headers and the transaction count milliseconds.
 //! - From feature level 4, entries carry their authors' times. Below that level, this node keeps the senders' times itself.
-//! - A *write-back* is a publication that edits a record which this node delivered. The delivery's *version* follows the clock.
+//! - A write-back edits a record that this node delivered, and that delivery's version follows the clock.
 
 use std::collections::BTreeSet;
 

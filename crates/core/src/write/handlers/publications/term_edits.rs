@@ -1,12 +1,11 @@
 //! Applies an app's edit of a policy's terms, which states the values that its author saw.
 //!
-//! The request has the fields before the edit (its *base*) and after it. Only their differences are written, and those are merged
+//! The request has the fields before the edit (its base) and after it. Only their differences are written, and those are merged
 //! with the changes that the author has not seen. For example, Ana's form shows the limit 50 and the title "Travel". While she
 //! raises the limit to 60, Ben renames the policy. Her request repeats "Travel" in both versions, so his title stays.
 //!
-//! - A *draft* here is an app's edited clone of the network's Automerge document. It is unrelated to a policy's stage "draft".
-//! - A *directive* is a field that says how to apply the others, such as `fasti:from`.
-//! - An *outcome* tells the author whether a field was applied, awaits approval, or was dropped.
+//! - A `draft` here is an Automerge draft, and is unrelated to a policy's stage "draft".
+//! - The response tells the author whether each field was applied, awaits approval, or was dropped.
 
 use std::collections::BTreeSet;
 

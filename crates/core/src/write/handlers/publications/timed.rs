@@ -1,11 +1,11 @@
 //! Applies a publication without a base. One with a time or an ETag gets an outcome for each field.
 //!
-//! A *publication* is a publisher's payload for a policy, and a *base* would name the delivery that it edits. Without one, its
-//! time decides: if a limit was changed at 10:00, a publication that was made at 9:00 and arrives later leaves that limit alone.
-//! An *outcome* tells the sender whether a field was applied, awaits approval, or was dropped.
+//! A base would name the delivery that the publication edits. Without one, its time decides: if a limit was changed at 10:00, a
+//! publication that was made at 9:00 and arrives later leaves that limit alone. A field's outcome tells the sender whether it was
+//! applied, awaits approval, or was dropped.
 //!
-//! From feature level 4, entries have their authors' times. A field that only *repeats* the adopted value writes no entry, so its time
-//! is recorded separately.
+//! From feature level 4, entries have their authors' times. A field that only repeats the adopted value writes no entry, so its
+//! time is recorded separately.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Applies a *write-back*: a policy's record that Fasti delivered to an external system, and that the system edited and returns.
+//! Applies a write-back: merges the changes that an external system made to a delivered policy.
 //!
 //! A [`Base`] has salted digests of a record's fields, so comparing the request with it shows which fields the system changed. Only
 //! those are merged into the policy's working copy. Each delivery has two bases:
@@ -7,7 +7,7 @@
 //! - `latest` is the record that the system has had since its last write-back of that delivery. At first, they are equal.
 //!
 //! For example, Fasti delivers the limit 50. The system writes back 60, and later 50 again. That equals `delivered`, and only
-//! `latest` shows that it is a change. A request that changes nothing in either is an *echo*.
+//! `latest` shows that it is a change. A request that changes nothing in either only echoes the delivery.
 
 use std::collections::BTreeSet;
 

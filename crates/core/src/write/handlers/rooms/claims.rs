@@ -1,11 +1,9 @@
 //! Decides when an event's bookings are updated. `rules::wanted` derives the times, and `reconcile` claims them.
 //!
-//! - A *claim* is a booking's hold on one occurrence's time. A `register` has all bookings of one resource.
-//! - Each resource has an *owner* office. Another office's booking is a *request* until the owner *grants* it.
-//! - An event *invites* a resource that is among its participants.
-//! - A booking *follows* its event if its office moves it along. It follows the *effective version*, which has no changes that
-//!   await approval. An event has a *protected* version if its edits need an approval to take effect.
-//! - A node that was restored from a backup is *catching up* until it has received its own later entries.
+//! - Each resource has an owning office. Another office's booking is only a request until the owner *grants* it.
+//! - An event invites a resource by listing it among its participants.
+//! - A booking follows the event's effective version, which has no changes that await approval. An event has a `protected` version
+//!   if its edits need an approval to take effect.
 //!
 //! Commands call [`follow_edit`] after they write an event. The node calls [`follow`] for the bookings that are still behind their
 //! event, as after another office's edit, and [`grant_requests`] for its own resources.

@@ -1,7 +1,7 @@
 //! Books the rooms of a policy's meetings. The owner books the policy's room, and each office books its own choice.
 //!
-//! Amendments can divide a meeting into several *series*, each an event with its own claims on the room. Their UIDs share a
-//! *base*, under which an office's choice is recorded. A resource's *register* has all its bookings.
+//! Amendments can divide a meeting into several series, each an event with its own claims on the room. Their UIDs begin with one
+//! base UID, under which an office's choice is recorded.
 //!
 //! For example, a policy names the Board Room, which Boston owns, so Boston books it. Denver chooses its own Room 2 for the same
 //! meeting. An entry with [`Flag::Adopt`] records that choice, and one with [`Flag::Abandon`] ends it. Neither has claims.

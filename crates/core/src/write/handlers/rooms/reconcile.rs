@@ -1,9 +1,8 @@
 //! Makes this office's claims on a resource equal to the times that it wants.
 //!
-//! - A *claim* asks for one time [`Slot`], and a [`Key`] names it. It is *held* if the resource has capacity, and otherwise waits
-//!   for a release. It is *live* until it is released.
+//! - A [`Key`] names a claim, which asks for one [`Slot`]. A claim that the resource has no capacity for waits for a release. Held
+//!   or waiting, it is `live` until it is released.
 //! - One [`Book`] entry makes claims, releases earlier ones, or does both. A [`Flag`] on it says why.
-//! - A `register` has all bookings of one resource.
 //!
 //! [`reconcile()`] makes a [`ClaimDifference`] for each event, pairs new claims with released ones, and writes the entries.
 //!

@@ -1,6 +1,6 @@
 //! Commands that define resources, change them and reassign them.
 //!
-//! A *resource* is a room, vehicle or person that can be booked. One office *owns* it, and grants its bookings.
+//! One office owns each resource, and grants its bookings.
 
 use fasti_base::error::{CommandError, Who, invalid, only};
 use fasti_base::ids::{OfficeId, ResourceId, is_name};

@@ -15,9 +15,9 @@
 //!
 //! [`reopening`] covers the opposite case. If Bo retracted a proposal, undoing his changes must propose it again.
 //!
-//! - A [`Policy`] has the valid *statements* about one policy in `accepted`, by log index. Its `proposals` and `decisions` are
-//!   those still in force. There are several decisions in a *dispute*, as after a concurrent approval and revocation.
-//! - A *published* version took effect without an approval. An edit that is *held back* awaits one.
+//! - A [`Policy`] has the valid statements about one policy in `accepted`, by log index. Its `proposals` and `decisions` are
+//!   those still in force. There are several decisions in a dispute, as after a concurrent approval and revocation.
+//! - A published version took effect without an approval, and an edit that is held back awaits one.
 //! - `is_selected` says whether an entry is one that the user wants undone.
 //! - An [`Approval::Withdraw`] from an approving office revokes the policy. From any other office, it only ends a proposal.
 

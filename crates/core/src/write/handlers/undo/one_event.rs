@@ -1,8 +1,8 @@
 //! Undoes one user's changes to one event. The *selected* entries are that user's, within the request's period.
 //!
 //! For example, Ana changes a meeting's title and time, and Bo then changes its time again. Undoing Ana's changes restores the
-//! title, and reports that the time was *kept* because of Bo's edit. An event that Ana created is canceled, unless others have
-//! edited it since.
+//! title, and reports that the time was kept because of Bo's edit. An event that Ana created is canceled, unless others have edited
+//! it since.
 //!
 //! An [`EventUndo`] has up to three writes: an edit, a statement that takes back the user's proposal or approval, and a new proposal
 //! of work that the user had ended. A preview reports the plan without writing it.

@@ -1,7 +1,7 @@
 //! Turns a user's choice in the conflict of one field into edits.
 //!
-//! The *sides* of a conflict are a field's concurrent values. Any write of the field replaces them all, so the edits write the
-//! chosen value even if the event already shows it. Null chooses the side that removed the field.
+//! Any write of the field replaces all sides of its conflict, so the edits write the chosen value even if the event already shows
+//! it. Null chooses the side that removed the field.
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};

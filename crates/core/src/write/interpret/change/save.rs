@@ -1,8 +1,7 @@
 //! Turns a *save* into edits: a whole event or a merge patch from the API or a file, or a calendar app's upload.
 //!
-//! The *working copy* is the stored event, including *pending* changes, which await approval. Calendars show the *effective
-//! version*, which lacks those and has Fasti's labels. An editor may have seen either. If it was the effective version, only
-//! their differences from it are written, so that the save does not undo a pending change.
+//! An editor may have seen the working copy, or the effective version, which lacks the pending changes and has Fasti's labels. If
+//! it was the effective version, only their differences from it are written, so that the save does not undo a pending change.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_calendar::ical;

@@ -1,13 +1,12 @@
 //! Decides which time of a meeting the response in a synced copy is for.
 //!
-//! A *copy* is the meeting in a synced calendar, and an *invitee* is an attendee or a room. For example, Ann accepts a meeting
-//! at 10:00 in her calendar, after its organizer has moved it to 11:00 here. Her response must not count for 11:00.
+//! The copy is in the calendar of an *invitee*: an attendee or a room. For example, Ann accepts a meeting at 10:00 in her
+//! calendar, after its organizer has moved it to 11:00 here. Her response must not count for 11:00.
 //!
 //! The copy can be behind this office, or ahead of it: the organizer's server may move it before the organizer's
 //! office has reported the move.
 //!
-//! A *stamp* is stored with a response and names the time that it was given for. If the meeting has another time, the
-//! response counts as unanswered.
+//! A response is stamped with the time that it was given for. If the meeting has another time, the response counts as unanswered.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;

@@ -3,8 +3,8 @@
 //! A subscription records its own deliveries and imports. Other offices that share its calendar write and import too.
 //! Without their edits, the user's change would conflict with the very values that it replaced.
 //!
-//! The *item* is the event in the synced calendar. It had an edit if this subscription recorded that, if the item's *seal* names
-//! the edit, or if another office imported the edit from it. A seal is the record that an office leaves in an item that it writes.
+//! The item had an edit if this subscription recorded that, if the item's seal names the edit, or if another office imported the
+//! edit from it.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Places an imported edit that is concurrent with edits which its system had not seen.
 //!
-//! An entry in this node's main log descends from all earlier ones, and so would count as having seen them. Such an edit
-//! therefore goes on a *branch*: it names its own parents, in a separate log. An `Incarnation` identifies one of an office's logs.
+//! An entry in this node's main log descends from all earlier ones, and so would count as having seen them. Such an edit therefore
+//! goes on a branch: it names its own parents, in a separate log. An `Incarnation` identifies one of an office's logs.
 
 use fasti_base::ids::{EntryHash, Incarnation, LogId};
 use fasti_replication::log::graph::Index;

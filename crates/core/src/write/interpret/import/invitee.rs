@@ -1,8 +1,8 @@
 //! Reads an *invitee's copy*: a meeting in an attendee's or a room's synced calendar. It writes only its owner's responses.
 //!
-//! The exception is an *external* meeting, whose organizer's calendar is not *connected*, that is, synced with Fasti. The
-//! invitees' copies are then the only source of its shared fields. The meeting has the field `EXTERNAL`, and `COPIES` records
-//! which invitees still have a copy.
+//! The exception is an external meeting, whose organizer's calendar is not *connected*, that is, synced with Fasti. The invitees'
+//! copies are then the only source of its shared fields. The meeting has the field `EXTERNAL`, and `COPIES` records which
+//! invitees still have a copy.
 //!
 //! An invitee can also edit their own copy, and only the organizer's changes should be shared. For example, Ann and Bob are
 //! invited to an external meeting. If Ann deletes one occurrence, she declines it. If Bob's copy loses it too, it is canceled.

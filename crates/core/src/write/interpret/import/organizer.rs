@@ -5,7 +5,7 @@
 //! | Field | Meaning |
 //! |---|---|
 //! | `EXTERNAL` | The shared fields come from invitees' copies |
-//! | `COPIES` | The invitees whose copies are *connected*, that is, synced with Fasti |
+//! | `COPIES` | The invitees whose copies are synced with Fasti |
 //! | `UNVERIFIED` | The calendars that wrote shared fields and are not known to be the organizer's |
 //!
 //! `INVITE` is set to false on a meeting whose own calendar sends the invitations, so that Fasti mails none.

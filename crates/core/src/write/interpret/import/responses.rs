@@ -1,7 +1,7 @@
 //! Reads one participant's responses from a copy of a meeting, and writes them to the meeting.
 //!
-//! A *copy* is the meeting in a synced calendar. A participant responds to the whole series, and can respond differently to an
-//! occurrence. That response is in the occurrence's *override*, under its *recurrence ID*, which is its original start.
+//! A participant responds to the whole series, and can respond differently to an occurrence. That response is in the occurrence's
+//! override.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Finds the changes in an external system's copy of an event that count as its user's edits.
 //!
-//! The *common version* is the last one that the system and this office shared. [`difference`] compares the copy with it, and
-//! returns the `wanted` edits. The other functions drop those that no user made, or that cannot be stored.
+//! [`difference`] compares the copy with the last version that the system and this office shared, and returns the `wanted` edits.
+//! The other functions drop those that no user made, or that cannot be stored.
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::EntryHash;

@@ -1,8 +1,7 @@
-//! Checks one value of a policy's term, and returns its *stored form*: the normalized one that goes into the log.
+//! Checks one value of a policy's term, and returns the normalized form that goes into the log.
 //!
-//! The table in `fasti_policy::fields` gives each term a `Kind`, which is its type, and a `Scope`. An *amendment* sets terms
-//! from a given day, and can set only those that are `Scope::Dated`. A `Scope::Directive` is an instruction in a publication,
-//! and is never stored.
+//! The table in `fasti_policy::fields` gives each term a `Kind`, which is its type, and a `Scope`. An amendment can set only the
+//! terms that are `Scope::Dated`. A `Scope::Directive` is an instruction in a publication, and is never stored.
 
 use std::collections::BTreeMap;
 

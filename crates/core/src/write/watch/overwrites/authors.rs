@@ -1,7 +1,7 @@
 //! Finds the user whose change a request overwrote, by searching a policy's earlier edits.
 //!
-//! The *actor* is the request's author. A *write* is an edit's change to one field: a new value, or the field's removal. A
-//! *footprint* has an edit's user and paths without its values, so that the search reads only the edits of one field.
+//! A *write* is an edit's change to one field: a new value, or the field's removal. Footprints let the search read only the edits
+//! of one field.
 
 use std::cell::OnceCell;
 use std::sync::Arc;

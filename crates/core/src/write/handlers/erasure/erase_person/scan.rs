@@ -1,8 +1,8 @@
 //! Carries out an admin's request to erase a person in this office's private events.
 //!
-//! The request is a log entry with the person's names as hashes, and each office answers it with a [`Completion`]. A private
-//! *appointment* is an event of that user alone, and is destroyed. Other private events only lose the person. Users are matched
-//! by [`Tag`]s, the hashes of their names and addresses.
+//! The request is a log entry with the person's names as hashes, and each office answers it with a [`Completion`]. A private event
+//! of that user alone is destroyed. Other private events only lose the person. Users are matched by [`Tag`]s, the hashes of their
+//! names and addresses.
 //!
 //! The background sweep calls [`PrivateScan::advance`] for one batch at a time. A request *selects* one user by an [`account_term`],
 //! which is derived from their address. A name alone is not enough: erasing one "Ana Ruiz" must not destroy another's appointments.

@@ -1,7 +1,7 @@
 //! Identifies a user whose account an earlier release deleted, given their address.
 //!
 //! Only hashes ([`Tag`]s) remain of such a user: a private event has its creator's address and its owner's name. An address or a
-//! name is *listed* if an existing account has it.
+//! name counts as listed if an existing account has it.
 
 use std::collections::BTreeSet;
 

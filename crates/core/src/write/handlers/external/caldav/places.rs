@@ -1,7 +1,7 @@
 //! Finds the event or calendar that a CalDAV request names, and the UID under which a new event is stored.
 //!
-//! A *place* is a calendar and a resource name, as in a URL. The *client UID* is the UID in the app's iCalendar data. It is also
-//! the event's UID in Fasti, unless an event in another calendar already has that UID.
+//! A request names an event by a calendar and a resource name, as in a URL. The UID in the app's iCalendar data is also the
+//! event's UID in Fasti, unless an event in another calendar already has that UID.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::{CollectionError, Object};

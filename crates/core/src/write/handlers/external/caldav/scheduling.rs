@@ -2,8 +2,8 @@
 //!
 //! A meeting is one event without copies, so invitees already have it. `interpret` decides what each user may change.
 //!
-//! The upload is edited as iCalendar, where the series and each changed occurrence is a *component* with its own `ATTENDEE` lines.
-//! A *resource* is a room or other bookable thing. An *outsider* has an address that belongs to no user in the network.
+//! The upload is edited as iCalendar, where the series and each changed occurrence is a component with its own `ATTENDEE` lines.
+//! An attendee can be an outsider, whose address belongs to no user in the network.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,11 @@
 //! Keeps a list from doubling when its rows get new UIDs or IDs.
 //!
-//! For example, a register is renumbered, so that "Travel" from January 1 is now P-7 instead of P-3. A row with an unknown ID, its
-//! *key*, is compared with the imported items that have its title and start. If one matches, the user decides whether it is that item.
+//! For example, a policy spreadsheet is renumbered, so that "Travel" from January 1 is now P-7 instead of P-3. A row with an
+//! unknown row key is compared with the imported items that have its title and start. If one matches, the user decides whether it
+//! is that item.
 //!
-//! A *source* is a list that is imported repeatedly. For each of its rows, this node keeps a [`SourceRow`], whose *baseline* has the
-//! hashes of the last imported cells. Rows without a UID that have the same title and start are *twins*.
+//! For each row of a source, this node keeps a [`SourceRow`] with its baseline. Rows without a UID can share a title and start, and
+//! are then called twins.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Keeps a running list from bringing back the records that retention destroyed.
 //!
-//! A calendar's *retention period* makes its events *expire* some months after they end. A list that still has such a row would
-//! create the event again at each import, so the row is skipped. An item that a user *erased* comes back, with a warning.
+//! A calendar's retention period makes its events *expire* some months after they end. A list that still has such a row would
+//! create the event again at each import, so the row is skipped. An item that a user erased comes back, with a warning.
 
 use fasti_base::error::Object;
 use fasti_events::parsed::Event;

@@ -5,8 +5,8 @@
 //! 3. The event is skipped if it belongs to another office or user, if the merge rejects it, or if it has expired.
 //! 4. The result is written, and the row is recorded for the next import.
 //!
-//! A *source* is a list that is imported repeatedly. This node records a [`SourceRow`] for each of its events, under the row's *key*:
-//! the UID in the file, which can differ from the stored UID. A row is *foreign* if it matched another office's or user's event.
+//! This node records a [`SourceRow`] for each event of a source, under its row key, which can differ from the stored UID. A row is
+//! *foreign* if it matched another office's or user's event.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_calendar::merge::{self, Incoming, Note};

@@ -1,7 +1,7 @@
 //! Keeps a row from putting a policy into force, or taking one out of it, unless the user asked for that.
 //!
-//! A row of a spreadsheet has `cells` with a policy's terms, and may have a *status*: current, draft or ended. A policy's *standing*
-//! says whether it binds an office on a day. An *amendment* changes its terms from a given day, and keeps the earlier ones on record.
+//! A row of a spreadsheet has `cells` with a policy's terms, and may have a *status*: current, draft or ended. An amendment changes
+//! the terms, and keeps the earlier ones on record.
 
 use fasti_base::error::Object;
 use fasti_base::person::Tag;

@@ -1,7 +1,7 @@
 //! Reports a row that its file no longer has, and cancels its event or policy on request.
 //!
-//! A *source* is a list that is imported repeatedly. This node records a [`SourceRow`] for each of its rows. A row that is canceled
-//! here stays on record with `is_canceled`, so that a later import can tell that it has returned.
+//! This node records a [`SourceRow`] for each row of a source. A row that is canceled here stays on record with `is_canceled`, so
+//! that a later import can tell that it has returned.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_calendar::Zone;

@@ -1,7 +1,7 @@
 //! The period of a policy that a spreadsheet's row describes.
 //!
-//! A policy has its *original* terms, and *amendments* that change them from a given day. A row with a day in its "Amended from"
-//! column is an amendment. With that cell empty, it has the original terms. Without the column, it has today's.
+//! A row with a day in its "Amended from" column is an amendment. With that cell empty, it has the policy's original terms.
+//! Without the column, it has today's.
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event;

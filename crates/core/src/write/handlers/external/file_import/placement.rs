@@ -1,9 +1,9 @@
 //! Decides which stored event an imported one is, or under which UID it is new.
 //!
 //! A file's UID is not always enough. Two lists may both number their rows from 1, a row may have no UID, and one event may be
-//! imported into two calendars. A *source* is a list that is imported repeatedly, and this node records which event each of its
-//! rows became. A row is *foreign* if that event is another office's or user's. A *scoped* UID is a hash that differs for each
-//! office and user. *Namesakes* are events with the same title and start.
+//! imported into two calendars. So this node records which event each row of a source became. That can be another office's or
+//! user's event, which makes the row foreign. A *scoped* UID is a hash that differs for each office and user. An event with the
+//! row's title and start is one of its [namesakes].
 //!
 //! [`Placement::find`] takes these steps in order. The first is final if it applies, and each other refines the UID before it.
 //!

@@ -1,9 +1,8 @@
 //! Selects the cells of a policy's row that its author changed, by comparing the file, the policy and the last import.
 //!
-//! A row's *baseline* maps each field to its last imported cell, both as hashed [`Tag`]s. For example, a sheet has the limit 50, a user
-//! raises it to 60 in Fasti, and the sheet is imported again. Its cell equals the baseline, so it is *stale*, and 60 stays.
-//!
-//! A *source* is a list that is imported repeatedly. A policy's *periods* are its original terms and each of its amendments.
+//! A row's baseline maps each field to its last imported cell, both as hashed [`Tag`]s. For example, a sheet has the limit 50, a
+//! user raises it to 60 in Fasti, and the sheet is imported again. Its cell equals the baseline, so the author did not change it,
+//! and 60 stays.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;

@@ -1,8 +1,7 @@
 //! Imports one row of a list of policies.
 //!
-//! A *source* is a list that is imported repeatedly. This node records a [`SourceRow`] for each of its rows, with a *baseline*: the
-//! hashes of the last imported cells. A row describes one *period* of a policy: its original terms, its current ones, or an
-//! *amendment*, which changes them from a given day.
+//! This node records a [`SourceRow`] with a baseline for each row of a source. A row describes one period of a policy: its original
+//! terms, its current ones, or an amendment.
 //!
 //! 1. Find the row's policy and period, and load its baseline.
 //! 2. Turn the cells into a payload. A new policy gets all of them, and an existing one only those that changed ([`update`]).

@@ -1,9 +1,8 @@
 //! Reads and records the rows of an import's source, and tells whether a stored event belongs to the importing user.
 //!
-//! - A *source* is a list that is imported repeatedly, such as `meetings.csv`. Only this node keeps records of it.
-//! - A row's *key* is its UID or policy ID in the file. Its [`SourceRow`] is stored under the key's fingerprint (a hash), and names
-//!   the event or policy that the row became.
-//! - A row is *foreign* if it matched an event or policy that belongs to another office, user or source.
+//! - Only this node keeps records of a source, such as `meetings.csv`.
+//! - A row's [`SourceRow`] is stored under the hash of its row key, and names the event or policy that the row became.
+//! - A row is recorded as foreign if it matched an event or policy that belongs to another office, user or source.
 //! - A list of policies can come back under a new name: `policies-2026.xlsx` is recognized as a new edition of `policies-2025.xlsx`.
 //!   Each name is a source, and the earliest is the list's *first source*. Every edition records its rows there too, so the first
 //!   source always has the cells that were imported last.

@@ -1,8 +1,8 @@
 //! Sorts the changes in a synced item by kind, and removes those that the table does not let through.
 //!
-//! An *item* is an event in an external calendar. `ImportEdit::event` is its new version (`after`), or `None` if it was deleted.
-//! `ImportEdit::before` is the last version that both sides shared, or `None` if the item is new to Fasti. A change is removed by
-//! making the two versions agree. The *table* is [`verdict`], which decides by the event's [`Home`] and the calendar's [`Role`].
+//! `ImportEdit::event` is the item's new version (`after`), or `None` if it was deleted. `ImportEdit::before` is the last version
+//! that both sides shared, or `None` if the item is new to Fasti. A change is removed by making the two versions agree. The
+//! *table* is [`verdict`], which decides by the event's [`Home`] and the calendar's [`Role`].
 
 use fasti_base::error::{CommandError, Object};
 use fasti_calendar::ical;

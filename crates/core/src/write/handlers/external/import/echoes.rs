@@ -1,7 +1,7 @@
 //! Removes Fasti's own writes from the changes in a synced item. The log brings the edits behind them.
 //!
-//! Several offices (*members*) can sync the same calendar, so one office's write looks like a change to the others. A
-//! *seal* on the item identifies the values that Fasti wrote, which tells them apart from a user's edit.
+//! Several offices can sync the same calendar, so one office's write looks like a change to the others. A seal on the
+//! item identifies the values that Fasti wrote, which tells them apart from a user's edit.
 
 use fasti_base::error::Object;
 use fasti_events::overrides::OVERRIDES;

@@ -1,8 +1,8 @@
 //! Finds where the event of a synced item belongs.
 //!
-//! An *item* is an entry in an external calendar that this office syncs. It is either the *original*, which a user created there, or
-//! a *copy* that Fasti wrote, with a watermark that names the writing office. The event's [`Home`] decides what a change to the item
-//! may do: see [`super::table`]. An [`ImportEdit`] has the item's change, and an [`Observation`] has the facts about its calendar.
+//! An item is either the original, which a user created in its calendar, or a copy, whose watermark names the office that wrote it.
+//! The event's [`Home`] decides what a change to the item may do: see [`super::table`]. An [`ImportEdit`] has the item's change,
+//! and an [`Observation`] has the facts about its calendar.
 //!
 //! The import that creates an event records its home. For an event that came from Fasti, from another office or from an
 //! earlier release, the author of its first edit tells.

@@ -1,10 +1,10 @@
 //! Imports one changed item: applies the changes that its calendar may make, and undoes the others.
 //!
-//! - An *item* is an event in an external system. `ImportEdit::event` is its new version, or `None` if it was deleted.
-//!   `ImportEdit::before` is the last version that both sides shared, or `None` if the item is new to Fasti.
+//! - `ImportEdit::event` is the item's new version, or `None` if it was deleted. `ImportEdit::before` is the last version that both
+//!   sides shared, or `None` if the item is new to Fasti.
 //! - The event's [`Home`] is where it has its original. With the calendar's [`Role`], that gives a [`verdict`] on each kind of change.
-//! - To *restore* an item is to overwrite it with Fasti's version, usually with a *note* that tells its user why.
-//! - An event's *heads* are its latest edits. An import returns those that the system knows afterward.
+//! - To *restore* an item is to overwrite it with Fasti's version, usually with an edit note that tells its user why.
+//! - An import returns the heads that the system knows afterward.
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::ResourceId;

@@ -1,8 +1,8 @@
 //! Tracks whether a meeting's organizer or its invitees decide its details.
 //!
-//! An *item* is an event in a synced calendar. One meeting can have several: the organizer's, and one for each attendee or room. An
-//! [`ImportEdit`] has one item's change, and its `owner` says whose item that is. A meeting is *external* while Fasti knows it only
-//! from invitees' items. It then follows those, until the organizer's item is imported.
+//! One meeting can have several items in synced calendars: the organizer's, and one for each attendee or room. An [`ImportEdit`]
+//! has one item's change, and its `owner` says whose item that is. A meeting is *external* while Fasti knows it only from invitees'
+//! items. It then follows those, until the organizer's item is imported.
 
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::EntryHash;

@@ -1,7 +1,7 @@
 //! Keeps the fields that a copy has only in part from replacing their full values.
 //!
-//! For example, a calendar may hold only the start of a long description. Importing that as an edit would delete the rest.
-//! An *item* is the event in that calendar. A recurring event's changed occurrences are *patches* under [`OVERRIDES`], by their ID.
+//! For example, a calendar may hold only the start of a long description. Importing that as an edit would delete the rest. A
+//! series' overrides are under [`OVERRIDES`], by their recurrence IDs.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical;

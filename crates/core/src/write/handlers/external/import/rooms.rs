@@ -1,12 +1,12 @@
 //! Imports an item from a room's calendar. Adding an event there books the room, and removing it releases the room.
 //!
-//! An *item* is an event in a synced calendar. `ImportEdit::event` is its new version, or `None` if it was deleted, and
-//! `ImportEdit::before` is the last version that both sides shared. A room's item is one of these:
+//! `ImportEdit::event` is the item's new version, or `None` if it was deleted, and `ImportEdit::before` is the last
+//! version that both sides shared. A room's item is one of these:
 //!
 //! | Item | A change to it |
 //! |---|---|
 //! | An invitation to the room, from a calendar server | Books the occurrences that the room has not declined |
-//! | Fasti's copy of an organizer's meeting, where the room is a *guest* | Books or releases the room, and never edits the meeting |
+//! | Fasti's copy of an organizer's meeting, where the room is an attendee | Books or releases the room, and never edits the meeting |
 //! | Any other event | Is also imported as an ordinary edit |
 
 use fasti_base::error::{CommandError, Condition, Object};

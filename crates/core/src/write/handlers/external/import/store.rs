@@ -1,7 +1,7 @@
-//! Writes the permitted changes of an item, which is an event in an external system, and records where the event came from.
+//! Writes the permitted changes of an item, and records where the event came from.
 //!
-//! The event's [`Home`] is where it has its original. Its *heads* are its latest edits. The functions here return the heads that the
-//! system knows afterward, on which its next change is based. They are not the event's heads if Fasti has edits that the item lacks.
+//! The event's [`Home`] is where it has its original. The functions here return the heads that the system knows afterward, on which
+//! its next change is based. They are not the event's heads if Fasti has edits that the item lacks.
 
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::EntryHash;

@@ -1,7 +1,7 @@
 //! The table that decides what a change in a synced calendar does.
 //!
-//! An *item* is an event in such a calendar. It is either the event's original or a copy that Fasti wrote. For example, deleting a copy
-//! of another office's event must not cancel that event everywhere, so the copy is restored. The first row that matches decides.
+//! An item in such a calendar is either the event's original or a copy that Fasti wrote. For example, deleting a copy of another
+//! office's event must not cancel that event everywhere, so the copy is restored. The first row that matches decides.
 
 /// Where an event belongs, as seen from the item that changed. [`super::home`] finds it.
 #[derive(Clone, Copy, PartialEq, Eq)]

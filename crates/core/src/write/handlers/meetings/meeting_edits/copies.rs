@@ -1,10 +1,10 @@
 //! Keeps copies of a policy's meetings and deadlines from passing for the originals.
 //!
-//! Those events are the policy's *parts*, and say which policy requires them. A user who duplicates one in a calendar copies that
-//! statement too. It is the copy's *claim*, which has nothing to do with a booking's.
+//! The policy generates those events, and each says which policy requires it. A user who duplicates one in a calendar copies that
+//! "Required by policy" line too.
 //!
-//! A *plain* copy differs from its original only in its time, and is never stored. Any other is *detached*: it is stored as an
-//! ordinary event, without the claim and without the meeting's room.
+//! A copy that differs from its original only in its time is never stored. Any other is *detached*: it is stored as an ordinary
+//! event, without that line and without the meeting's room.
 
 use fasti_base::error::Object;
 use fasti_events::edit_note::EditNote;

@@ -2,11 +2,12 @@
 //!
 //! | Edit | One half | The other half | Change to the terms |
 //! |---|---|---|---|
-//! | This and following | The series ends before a day, its `cut` | A new series *continues* it | An amendment |
-//! | Cut and paste | One meeting is deleted | A copy of it is *pasted* at another time | A move of that meeting |
+//! | This and following | The series ends before a day, its `cut` | A new series continues it | An amendment |
+//! | Cut and paste | One meeting is deleted | A copy of it is pasted at another time | A move of that meeting |
 //!
 //! The halves come in either order. [`remove_meetings`] handles the first kind, and [`absorb`] the second. Each looks for the other
-//! half among the actor's recent saves. A [`MeetingEdit`] is the change to the terms, with the reasons why any part was *dropped*.
+//! half among the actor's recent saves. A [`MeetingEdit`] is the change to the terms, with the reasons why any of the edit could
+//! not be applied.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_events::participant::PARTICIPANTS;

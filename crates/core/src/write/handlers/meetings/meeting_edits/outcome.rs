@@ -1,10 +1,9 @@
 //! Publishes the change to a policy's terms that an edit of its meeting amounts to, and reports the result.
 //!
-//! The change can apply, await approval, or be *dropped* in whole or in part because the terms cannot express it. The API gets
-//! that as warnings. A calendar shows no warnings, so its copy of the meeting gets a *note*, and it must fetch the meeting again.
+//! The change can apply, await approval, or be dropped in whole or in part because the terms cannot express it. The API gets that
+//! as warnings. A calendar shows no warnings, so its copy of the meeting gets an edit note, and it must fetch the meeting again.
 //!
-//! A policy's *parts* are the events that are derived from it. Its meeting can be several of them, each a *series*, because an
-//! amendment of the meeting ends one series and begins another.
+//! A policy's meeting can be several series, because an amendment of the meeting ends one series and begins another.
 
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};

@@ -1,6 +1,6 @@
 //! Settles the conflicts whose shown values a draft keeps.
 //!
-//! The network's document shows a conflict as one key with several values: the *shown* one, and its *rivals*. Assigning the shown
+//! The network's document shows a conflict as one key with several values: the shown one, and its rivals. Assigning the shown
 //! value changes no term, but is a choice. It is written like the same choice in the list of conflicts, as an entry of its own.
 
 use fasti_base::error::CommandError;

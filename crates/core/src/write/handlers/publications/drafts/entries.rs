@@ -1,9 +1,9 @@
 //! Finds the log entries that a draft has already produced, so that submitting it again writes nothing twice.
 //!
-//! An entry has the salt of the draft's change at some *position*, and stands for all changes up to that one. For a field, that
-//! can be untrue in two ways:
+//! An entry has the salt of one of the draft's changes, and stands for all changes up to that one. For a field, that can be
+//! untrue in two ways:
 //!
-//! - The entry's value is *withdrawn*: it awaited approval, and was then rejected, discarded or undone.
+//! - The entry's value awaited approval, and was then rejected, discarded or undone.
 //! - The entry is *overlooked*. Denver writes a limit of 200. The user sets it back, and submits at Boston, which lacks Denver's
 //!   entry and so sees no change of the limit. Boston's entry has the later salt, but not that revert.
 

@@ -1,8 +1,8 @@
 //! Matches a source's new row, which has no UID, with the imported events that share its title and start.
 //!
-//! Those are its *namesakes*, such as two meetings called "Training" at 9:00 in different rooms. A row's *key* is a hash of its
-//! title and start, followed by its position among such rows of one file. So the position says nothing about another file's rows,
-//! and the location and the description decide. A *source* is a list that is imported repeatedly.
+//! Those are its *namesakes*, such as two meetings called "Training" at 9:00 in different rooms. The row key is then a hash of
+//! the title and start, followed by the row's position among such rows of one file. So the position says nothing about another
+//! file's rows, and the location and the description decide.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::NO_UID;

@@ -1,7 +1,8 @@
 //! Keeps a list's new row from overwriting another office's or another list's policy that has the same ID.
 //!
-//! For example, the register of ordinances has supplied "12: Parking" from March 1. The register of resolutions is then imported,
-//! with "12: Budget" from May 1. Both the title and the first day differ, so that row is skipped, and recorded as *foreign*.
+//! For example, the spreadsheet of ordinances has supplied "12: Parking" from March 1. The spreadsheet of resolutions is then
+//! imported, with "12: Budget" from May 1. Both the title and the first day differ, so that row is skipped, and recorded as
+//! foreign: it matched a policy that is not its own.
 
 use std::collections::BTreeMap;
 

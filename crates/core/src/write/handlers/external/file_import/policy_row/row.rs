@@ -1,8 +1,8 @@
 //! A policy's row during its import: finds its policy, and loads what earlier imports recorded about it.
 //!
-//! A *source* is a list that is imported repeatedly. This node records a [`SourceRow`] for each of its rows, with a *baseline*: the
-//! hashes of the last imported cells. A row describes one [`Period`] of a policy: its original terms, its current ones, or an
-//! *amendment*, which changes them from a given day. A row is *foreign* if its ID matched a policy that the source does not own.
+//! This node records a [`SourceRow`] with a baseline for each row of a source. A row describes one [`Period`] of a policy: its
+//! original terms, its current ones, or an amendment. A row is recorded as foreign if its ID matched a policy that the source does
+//! not own.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Cancels a policy whose row has the status "ended", and reinstates it if that status is corrected.
 //!
-//! A row's *baseline* has the hashes of its last imported cells. It also gets the [`ENDED`] marker when its status cancels the
-//! policy. So an import cancels a policy only once, and undoes only its own cancellation, never a user's.
+//! A row's baseline gets the [`ENDED`] marker when the row's status cancels the policy. So an import cancels a policy only once,
+//! and undoes only its own cancellation, never a user's.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::person::Tag;

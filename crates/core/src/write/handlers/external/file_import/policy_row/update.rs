@@ -3,8 +3,7 @@
 //! The payload has only the cells that the file's author changed, so that it does not undo edits that users made in Fasti. The row is
 //! skipped if it seems to be another policy with the same ID, or if its new first day would take the policy out of force.
 //!
-//! A row's *period* says which terms it describes: the original ones, those on a given day, or an *amendment*, which changes the
-//! terms from a given day.
+//! A row describes one period: the original terms, those on a given day, or an amendment.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_events::parsed::Event;
