@@ -3,13 +3,11 @@
 //! [`Core`] does no I/O and reads no clock. Its *driver*, the runtime or the simulator, repeats this:
 //!
 //! 1. Pass in one or more *inputs*, such as a request or a peer's frame, with [`Core::handle`] or [`Core::call`].
-//! 2. Take a [`Step`] with [`Core::step`]. It has the rows to write, and the *effects*: replies, frames and deliveries.
+//! 2. Take a [`Step`] with [`Core::step`]. It has the rows to write, and the effects: replies, frames and deliveries.
 //! 3. Commit the rows, and only then carry out the effects.
 //! 4. Wait for the next input, or pass in [`Input::Tick`] at [`Core::next_due`].
 //!
-//! An *entry* is a record in an office's signed log. A *notice* is a signed status message outside the log, which the office's
-//! next notice on that topic replaces. A *receipt* is an entry which says that an office has a version of a policy. An *alarm*
-//! is a warning for operators.
+//! Its warnings for operators are called *alarms*.
 //!
 //! This file has the path of an input and of a step. `Core` has further methods in `opening`, `deadlines`, `deliveries`,
 //! `own_entries` and `inspection`.

@@ -1,20 +1,19 @@
 //! The outbox: the deliveries that this node still has to make to external systems.
 //!
-//! A *system* is a webhook, broker, synced calendar or mail server that has a subscription at this node. Each subscription
-//! has a `Queue` with at most one delivery ([`Owed`]) for each event. A newer state replaces a waiting one, so a
-//! system that is down for days then gets each event once. Deliveries are stored in the transaction of the change that causes
-//! them, so a crash loses none. `fasti-delivery` does the sending.
+//! A system can be a webhook, broker, synced calendar or mail server. Each subscription has a `Queue` with at most one delivery
+//! ([`Owed`]) for each event. A newer state replaces a waiting one, so a system that is down for days then gets each event once.
+//! Deliveries are stored in the transaction of the change that causes them, so a crash loses none. `fasti-delivery` does the
+//! sending.
 //!
 //! - A change only selects events (`changed`). `compare` then checks the stored `row` about each system's copy against the
 //!   `desired` state, without knowing why the event was selected.
 //! - Each subscription has at most one attempt in flight for an event, so that no state overtakes another (`attempts`).
 //! - The wait grows with each failure of a delivery. A target that fails every delivery backs off as a whole (`results`).
-//! - An event is *tentative* until all offices hold it and its bookings are decided, and then *settled*. That `finality` can
-//!   change without a new entry, so tentative events are under a `watch`.
+//! - An event's `finality` can change without a new entry, so tentative events are under a `watch`.
 //! - A copy that a filter leaves outdated gets one of the `remarks`, which statuses show.
-//! - A *backlog* is the existing events that a new subscription or a replay still has to queue.
+//! - A new subscription or a replay queues existing events from its `backlog`.
 //!
-//! A *step* is the core's handling of one input. `Outbox::advance` runs at its end.
+//! `Outbox::advance` runs at the end of each step.
 //!
 //! `Outbox`'s methods manage the subscriptions and their queues. Other jobs, such as answering a query, signing a confirmation
 //! or checking an older release's rows, are functions of their modules.

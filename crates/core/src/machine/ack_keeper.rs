@@ -2,13 +2,11 @@
 //!
 //! That applies to versions written before level 2, and to offices that have not upgraded.
 //!
-//! An *acknowledgment* is an office's signed list of the entries that it holds. It is a gossip notice, so the office's next
-//! one replaces it. A *receipt* is a log entry, which lasts. Without a receipt, the kept acknowledgment is the evidence
-//! that the office received the version.
+//! An acknowledgment is a gossip notice, so the office's next one replaces it, whereas a receipt lasts in the log. Without a
+//! receipt, the kept acknowledgment is the evidence that the office received the version.
 //!
-//! A *branch* is a run of one office's consecutive entries, and a `Clock` has a length for each branch. An acknowledgment's
-//! *coverage* is how far it reaches into each branch, counted only up to that branch's last policy version. It is kept if it
-//! covers more than the office's last kept one.
+//! An acknowledgment's *coverage* is how far it reaches into each branch of the log, counted only up to that branch's last policy
+//! version. It is kept if it covers more than the office's last kept one.
 
 use std::collections::BTreeSet;
 

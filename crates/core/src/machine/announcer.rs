@@ -1,11 +1,11 @@
 //! Reports changes in the node's own condition to peers, operators and readers.
 //!
-//! - Peers get the delivery status of this office's *systems*, the external systems that subscribe to it, in a gossip notice.
+//! - Peers get the delivery status of this office's external systems, in a gossip notice.
 //! - Operators get an alarm when a peer's clock or time zone database differs.
 //! - Readers, which have only the disk, get rows that say whether this office may write, and at which feature level.
 //!
-//! An *acknowledgment* is a notice that lists the entries that an office has. In a small network, the *mesh*, all offices link
-//! with each other. In a large one, offices acknowledge only in rare *rounds*, and a *poll* asks them sooner for one edit.
+//! In a network that is too large for a mesh, offices send acknowledgments only in rare rounds, and a poll asks them sooner for
+//! one edit.
 
 use std::collections::BTreeSet;
 

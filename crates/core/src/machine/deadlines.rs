@@ -2,7 +2,7 @@
 //!
 //! Work that cannot run must have no deadline, or the driver would tick in a busy loop. Three conditions suspend work:
 //!
-//! - The node is *catching up* after a restore. It delivers nothing, and does no background writes.
+//! - The node is catching up after a restore. It delivers nothing, and does no background writes.
 //! - The write *gate* is closed. That is so after a start, until the node knows which log to append to.
 //! - The node's clock disagrees with its peers', which stops writes.
 

@@ -1,7 +1,7 @@
 //! The part of a step that serves external systems.
 //!
-//! The *outbox* decides which events each subscribed system lacks. An *attempt* is one try at sending one of them, which the
-//! driver carries out. Offices tell each other their systems' status in notices, so an author can see how far an edit has got.
+//! The *outbox* decides which events each subscribed system lacks. The driver carries out each attempt to send one of them.
+//! Offices tell each other their systems' status in notices, so an author can see how far an edit has got.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,7 @@
 //! Runs commands. This file has the steps that all of them share, and each submodule has the handlers of one subject.
 //!
-//! A *command* is a request of any type, and a `Handler` carries out one type: see `model::command`. The *actor* is the user or
-//! system on whose behalf it runs. A *wrapper* is a command that contains another, such as a dry run, and `wrappers` calls
-//! [`Dispatcher::execute`] again for the inner one. A *collision* is an event's overlap with a taken room or a required meeting.
+//! A *command* is a request of any type, and a `Handler` carries out one type: see `model::command`. For a command that contains
+//! another, such as a dry run, `wrappers` calls [`Dispatcher::execute`] again for the inner one.
 //!
 //! A handler only connects its request to a function in `write`, `query` or `outbox`. `compat::commands` has the handlers of
 //! released lists that newer requests have replaced.

@@ -3,8 +3,8 @@
 //! For example, a thief has Boston's admin key, and Denver revokes it. The thief uses that key to remove Denver at Austin,
 //! which has not heard of the revocation. Denver and Austin then refuse each other's connections, so their logs never merge.
 //!
-//! Refused peers still exchange *introductions*, which list the sender's revocations. A *dispute* is a peer whose list has
-//! the reverse of one of this node's revocations. The node reports it to operators in its status.
+//! Refused peers still exchange introductions, which list the sender's revocations. A *dispute* is a peer whose list has the
+//! reverse of one of this node's revocations. The node reports it to operators in its status.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Delays the rebooking of edited events until their edits stop.
 //!
-//! Bookings *follow* their event: when it moves, its resources are booked again for the new time.
+//! When an event moves, the bookings that follow it are made again for the new time.
 
 use std::collections::BTreeMap;
 

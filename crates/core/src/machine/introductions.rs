@@ -3,10 +3,9 @@
 //! For example, Denver admits Austin while Boston is offline, and then goes offline itself. Boston returns, and would refuse
 //! Austin, the only node that could give it that admission.
 //!
-//! So the nodes exchange *introductions*. Each has a *chain*: the signed entries that lead from the sender's key back to the
-//! founder. If a current member signed the first one that the receiver lacks, the key becomes a *guest*: it may connect until
-//! the log says whether it is a member. That gives it no more than the signer could relay, and its entries are validated as
-//! usual.
+//! So the nodes exchange *introductions*. Each has a chain of signed entries that leads from the sender's key back to the
+//! founder. If a current member signed the first one that the receiver lacks, the key becomes a *guest*: it may connect until the
+//! log says whether it is a member. That gives it no more than the signer could relay, and its entries are validated as usual.
 //!
 //! A node also responds to a revoked key, so that its owner learns why it is refused. `disputes` compares the revocations
 //! that both sides list.

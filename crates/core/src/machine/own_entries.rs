@@ -1,7 +1,7 @@
 //! Decides when the node writes receipts and revocations, two kinds of entry that no request asks for.
 //!
-//! A *receipt* says that this office has stored a policy version, or that its systems have confirmed it. `receipt_queue` builds
-//! them. A *revocation* says that a user, a credential or a subscription has lost a right. `revocations` builds those.
+//! `receipt_queue` builds the receipts. `revocations` builds the entries that record that a user, a credential or a subscription
+//! has lost a right.
 //!
 //! Both wait while the node catches up after a restore, while its clock is wrong, and until the write gate opens.
 

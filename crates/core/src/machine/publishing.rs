@@ -1,11 +1,11 @@
 //! Applies a published policy, and has it sent again to a system whose own record of it is then wrong.
 //!
-//! A *publication* states a policy's values. A *write-back* is a publication from a subscribed system, the *sender*, which has
-//! edited a policy that it received. It returns that delivery's `base`, a [`DeliveryToken`] for the version that the sender edited.
+//! The *sender* of a write-back is the subscribed system that edited the policy. It returns its delivery's `base`, a
+//! [`DeliveryToken`] for the version that it edited.
 //!
-//! A write-back may not take effect as the sender expects. For example, the sender moves a policy's start to March 5, but
-//! Boston's later edit to March 9 wins. Nothing changes here, so no delivery would follow, and the sender would keep March 5.
-//! A *correction* is the extra delivery that replaces the sender's record.
+//! A write-back may not take effect as the sender expects. For example, the sender moves a policy's start to March 5, but Boston's
+//! later edit to March 9 wins. Nothing changes here, so no delivery would follow, and the sender would keep March 5. An extra
+//! delivery therefore corrects the sender's record.
 
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_base::ids::EntryHash;

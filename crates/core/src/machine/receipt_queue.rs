@@ -1,17 +1,17 @@
 //! Writes this office's receipts, in batches.
 //!
-//! A *receipt* is a signed entry in the log that makes *claims* about versions of policies: this node has *stored* one, or
-//! this office's systems have *confirmed* it. Reports use receipts as proof. Claims wait in a queue, with a row for each
-//! policy. After a short delay, [`ReceiptQueue::peek`] builds one receipt from them, and [`ReceiptQueue::write`] appends it.
+//! A receipt makes claims about versions of policies: that this node has stored one, or that this office's systems have confirmed
+//! it. Reports use receipts as proof. Claims wait in a queue, with a row for each policy. After a short delay,
+//! [`ReceiptQueue::peek`] builds one receipt from them, and [`ReceiptQueue::write`] appends it.
 //!
 //! A third claim says that the systems hold one [period](periods) of a version, such as an amendment or a revocation.
 //!
 //! The queue is committed together with the entries that it names, so a crash loses no receipt. It waits while the node
 //! cannot write, for example until feature level 2 is activated.
 //!
-//! The network's Automerge document needs two further kinds of receipt, which may repeat an earlier one or name the office's
-//! own entry. One [shows that an erased event was a policy](erased_entries). The other *joins* concurrent edits, whose merge
-//! needs an entry that descends from them all.
+//! The network's Automerge document needs two further kinds of receipt, which may repeat an earlier one or name the office's own
+//! entry. One [shows that an erased event was a policy](erased_entries). The other joins concurrent edits, whose merge needs an
+//! entry that descends from them all.
 
 use fasti_base::disk::{Pages, Table, decoded};
 use fasti_base::error::CommandError;

@@ -1,10 +1,10 @@
 //! Keeps a restore from bringing back access that an operator has revoked.
 //!
-//! An *item* is a user's right, a credential or a subscription, and a *revocation* removes or reduces it. Each item has a
-//! counter of its revocations, both on the disk and in the replicated log:
+//! A *revocation* removes or reduces a user's right, a credential or a subscription. Each of those has a counter of its
+//! revocations, both on the disk and in the replicated log:
 //!
 //! - If the disk's counter is ahead, the revocation is *unlogged*, and the node must write an entry.
-//! - If the log's counter is ahead, the disk is from a backup that *missed* the revocation, and the item must be suspended.
+//! - If the log's counter is ahead, the disk is from a backup that *missed* the revocation, and that access must be suspended.
 //!
 //! For example, an operator removes a subscription on Tuesday, and then restores Monday's backup, which still has it. The
 //! log from the peers has the higher counter, so the node pauses the subscription.

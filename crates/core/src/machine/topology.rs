@@ -1,10 +1,10 @@
 //! Decides which peers the transport admits, and which it connects to.
 //!
-//! The *roster* is the list of members and their keys, as the log has it. The *overlay* determines which members link with each
-//! other, and this node's links in it are its *neighbors*. A *presence notice* announces an office's addresses.
+//! The members and their keys come from the roster. The network's topology, the overlay, determines which of them are this node's
+//! neighbors. Presence notices announce their addresses.
 //!
-//! Two kinds of peer are outside the overlay. *Sponsors* are the peers that a node dials until its own key is admitted.
-//! *Guests* are keys that this node's roster lacks, but that have proved their admission: see `introductions`.
+//! Two kinds of peer are outside the overlay. Sponsors are dialed until this node's own key is admitted. Guests, whose keys this
+//! node's roster lacks, may connect if they have proved their admission: see `introductions`.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

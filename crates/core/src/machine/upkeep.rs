@@ -3,8 +3,8 @@
 //! - *Granting* answers other offices' requests to book the resources, such as rooms, that this office owns.
 //! - *Rebooking* makes an event's bookings follow it when it moves. A series is booked only up to a *horizon*, so it is also
 //!   rebooked as time passes.
-//! - The retention *sweep* erases the events whose retention period has ended.
-//! - *Destroying* deletes the data of an erasure once it is *settled*, which means that it can no longer become void.
+//! - The retention sweep erases the events whose retention period has ended.
+//! - *Destroying* deletes the data of an erasure once that erasure can no longer become void.
 
 use fasti_base::actor::Actor;
 use fasti_base::time::{Instant, Now, SECOND};

@@ -1,7 +1,7 @@
 //! The requests that a node accepts, and the response to each.
 //!
-//! A *request* is a plain struct, such as `Put`, which a `requests!` block declares in the file of its subject. The table
-//! in this file gives each request its response type. Between the caller and the core, both travel in enums:
+//! A `requests!` block declares each request as a plain struct, such as `Put`, in the file of its subject. The table in this file
+//! gives each request its response type. Between the caller and the core, both travel in enums:
 //!
 //! | Form | Any request | Any response | Response or error | Used by |
 //! |---|---|---|---|---|

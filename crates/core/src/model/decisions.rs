@@ -1,10 +1,8 @@
 //! One policy's proposals and decisions, as the engine keeps them in memory and passes them to readers.
 //!
-//! Each is a *statement*: a signed entry of the log. A [`Policy`] has all the statements about one policy (not the policy's text).
-//! An [`Index`] is an entry's position in this node's log, where ancestors come first. An entry's *ancestors* are the entries
-//! that its office had received when it wrote it.
+//! Each is a statement in the log. A [`Policy`] has all the statements about one policy (not the policy's text).
 //!
-//! A statement is *open* until a later one *ends* it. It can end only its ancestors:
+//! A statement stays open until a later one *ends* it. It can end only its ancestors:
 //!
 //! | New statement | Ends proposals | Ends rejections | Ends decisions |
 //! |---|---|---|---|
@@ -14,7 +12,7 @@
 //! | *Decision*: an approval, a revocation or a supersession | Yes | Yes | Yes |
 //!
 //! For example, Denver approves a policy, and Boston revokes it. If Boston had received the approval, only the revocation is open.
-//! Otherwise both are, and the policy is *disputed*.
+//! Otherwise both are, and the policy is disputed.
 //!
 //! This file only tracks which statements are open. `state::approvals` adds them as they arrive, and `state::rules::lifecycle` works
 //! out the policy's stage from them.

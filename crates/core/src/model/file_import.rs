@@ -1,7 +1,7 @@
 //! The request that imports one item of a file, and its result.
 //!
-//! A *source* is a list that is imported repeatedly, such as a spreadsheet of policies. The node remembers its rows, so that
-//! the next import recognizes changed and missing ones. A source is stored under a [`Tag`], the hash of its owner and name.
+//! The node remembers the rows of a source, such as a spreadsheet of policies, so that the next import recognizes changed and
+//! missing ones. A source is stored under a [`Tag`], the hash of its owner and name.
 
 use std::collections::{BTreeMap, BTreeSet};
 

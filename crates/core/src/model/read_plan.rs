@@ -1,8 +1,7 @@
 //! What the core knows from memory about a long read, so that another thread can do the reading.
 //!
-//! The *engine* runs the core, and writes wait while it works. So it answers a long read only with a *plan*, which a *reader*
-//! thread executes on a snapshot of the disk: see `query::report::planned`. A plan names log entries, and copies none of their
-//! content. Making one reads no rows.
+//! Writes wait while the engine works. So it answers a long read only with a read plan, which a reader executes: see
+//! `query::report::planned`. A plan names log entries, and copies none of their content. Making one reads no rows.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,9 +3,9 @@
 //! It shows that an admitted key signed for this content at a time that it claims. It has no ancestry, so it shows neither
 //! completeness, nor that the approval was valid and current, nor that the key was still a member.
 //!
-//! A *run* is a sequence of one office's log entries under one signature. A *claim* is an office's statement that it has
-//! received, confirmed or signed off an entry. Verification checks each run's signature, finds the admitted keys
-//! (`admissions`), collects the entries that make up the version, and attaches the claims to them.
+//! Offices claim in those statements that they have received, confirmed or signed off an entry. Verification checks each run's
+//! signature, finds the admitted keys (`admissions`), collects the entries that make up the version, and attaches the claims to
+//! them.
 
 mod admissions;
 

@@ -1,11 +1,11 @@
 //! Starts the attempts that are due. The outbox calls [`Outbox::launch`] at the end of each step.
 //!
-//! An *attempt* is one try to send a queued delivery ([`Owed`]). Its content is built when it starts, so it carries the event's
-//! newest state. While it is under way, the subscription's [`Queue`] keeps a [`Flight`] with the facts to record if the system
-//! confirms. `results` records them.
+//! An attempt sends a queued delivery ([`Owed`]). Its content is built when it starts, so it carries the event's newest state.
+//! While it is under way, the subscription's [`Queue`] keeps a [`Flight`] with the facts to record if the system confirms.
+//! `results` records them.
 //!
-//! A [`Row`] is the stored record of a system's copy of an event. Its *cursor* is the entry before which a policy's starts and
-//! ends need no delivery. A *plan* compares the row with the event, and chooses the delivery's type.
+//! A [`Row`] is the stored record of a system's copy of an event. Its `cursor` limits which of a policy's starts and ends still
+//! need a delivery. `plan` compares the row with the event, and chooses the delivery's type.
 
 use std::sync::Arc;
 

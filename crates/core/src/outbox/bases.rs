@@ -1,7 +1,7 @@
 //! The bases of deliveries, which systems return with their write-backs.
 //!
-//! A *write-back* is a policy's record that a system edited and publishes here. Its *base* is the record that the system had
-//! before, so the difference shows which fields it changed. Each delivery carries a [`DeliveryToken`] that names its base.
+//! A write-back's base is the record that the system had before, so the difference shows which fields it changed. Each delivery
+//! carries a [`DeliveryToken`] that names its base.
 //!
 //! A system can write back several times after one delivery. For example, it changes the title, and later the end date. The
 //! second write-back is compared with the *latest* record, the system's record after the first, so only the date counts as edited.

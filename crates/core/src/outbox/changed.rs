@@ -1,10 +1,9 @@
 //! Finds the events that may need a delivery in a step, and compares each with every subscription's copy.
 //!
-//! An event is marked when it changes, or when its *finality* does. That is *tentative* until all offices hold the event and its
-//! bookings are decided, and then *settled*, or *displaced* if it lost a room. The
-//! [`watch`](super::watch) notices that.
+//! An event is compared when it changes, or when its *finality* does: whether it is tentative, settled, or displaced from a room.
+//! The [`watch`](super::watch) notices the latter.
 //!
-//! A *part* is a policy's meeting or deadline, which is delivered as an event of its own.
+//! A policy's meetings and deadlines are delivered as events of their own.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;

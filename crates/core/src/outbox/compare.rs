@@ -8,9 +8,7 @@
 //!
 //! Without a delivery, a copy that stays outdated gets one of the [`remarks`].
 //!
-//! A delivery ([`Owed`]) replaces the event's waiting one in the subscription's [`Queue`]. It is *dead* once its retries
-//! were given up. An event's *cursor* is the entry before which a policy's starts and ends need no delivery. A *plain* system gets
-//! only the publisher's payload.
+//! A delivery ([`Owed`]) replaces the event's waiting one in the subscription's [`Queue`].
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Decides when this office's external systems have confirmed a policy version, so that the office can sign a receipt for it.
 //!
-//! A version is named by its entries: edits and approvals. A system has a version once it has accepted that content, and none
-//! of the policy's *parts* (its meeting and deadlines) is outstanding. A version is confirmed once one system has it, and no
-//! system without it has a delivery of that policy outstanding.
+//! A version is named by its entries: edits and approvals. A system has a version once it has accepted that content, and none of
+//! the policy's generated events (its meeting and deadlines) is outstanding. A version is confirmed once one system has it, and
+//! no system without it has a delivery of that policy outstanding.
 
 use std::collections::BTreeSet;
 

@@ -8,9 +8,8 @@
 //! - `standing`: whether that version still applies.
 //! - `changes`: the type, office and time of that version's changes, for filters.
 //!
-//! A policy has three versions: the *working copy* with all edits, the *effective* one that calendars show, and the last
-//! *approved* one. A *part* is a policy's meeting or deadline. It has no entries and only one version, which follows the
-//! effective policy. A *tombstone* is a cancellation without content.
+//! A system can get a policy's working copy, its effective version or its last approved one. A policy's meeting or deadline has
+//! no entries and only one version, which follows the effective policy.
 
 mod access;
 mod changes;

@@ -1,10 +1,9 @@
 //! Builds the content of a delivery to an external system. Its event, payload and type all come from one version.
 //!
-//! [`Current`] has the event's versions, and an [`Interest`] chooses the one that a subscription gets. For a policy, the *event*
-//! can have the labels and notes that calendars show, and the *terms* are the same version without them.
+//! [`Current`] has the event's versions, and an [`Interest`] chooses the one that a subscription gets. For a policy, `event_for`
+//! gives the version with the labels and notes that calendars show, and `terms_for` gives it without them.
 //!
-//! A queued delivery ([`Owed`]) has only a version number and a type, so [`build`] runs for each attempt. A *plain* system gets only
-//! the publisher's payload.
+//! A queued delivery ([`Owed`]) has only a version number and a type, so [`build`] runs for each attempt.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::Object;

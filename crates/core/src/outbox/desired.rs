@@ -1,11 +1,10 @@
 //! Reads what one external system should hold of one event, as plain values for `plan`. It follows from the subscription and
 //! the event's record alone.
 //!
-//! A *part* is a policy's meeting or deadline. A *plain* system gets only the publisher's payload, without a CloudEvents
-//! envelope. [`Sent`] is the newest state that was queued for the system before.
+//! [`Sent`] is the newest state that was queued for the system before.
 //!
-//! [`Presence`] says which systems need the event at all. It is *live* for one that may have it, *withheld* from one that may not, as
-//! a draft is, and *gone* if it has no accepted edit. An entry is *discarded* if validation no longer accepts it.
+//! [`Presence`] says which systems need the event at all. The event is `Live` for one that may have it, `Withheld` from one that
+//! may not, as a draft is, and `Gone` if it has no accepted edit. An entry is *discarded* if validation no longer accepts it.
 
 use std::cell::OnceCell;
 

@@ -1,7 +1,7 @@
 //! Decides how final an event is: whether an entry that this node lacks can still be concurrent with its last change.
 //!
-//! An event with bookings follows them: it is *displaced* if one is, *tentative* while one is, and otherwise *settled*. Any
-//! other event is settled once all offices hold its last entry.
+//! An event with bookings takes their state: it is displaced if one is, tentative while one is, and otherwise settled. Any other
+//! event is settled once all offices hold its last entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -19,14 +19,17 @@
 //! even if the attempt failed. Its `holding` is the policy version that the system confirmed, with the types under which it did.
 //! [`Digests`] has two hashes to compare with those: `content` covers the terms, and `revision` all that a delivery shows.
 //!
-//! - A filter with `approved` asks for approved versions only. A *decision* is an approval, a revocation or a supersession.
-//! - An event *has versions* if it is a policy or has approvals.
-//! - A *plain* callback gets only the publisher's payload, and dispatches on its type. Other systems get CloudEvents.
-//! - A *transition* is a start, update, end or cancellation in a policy's history. Those before the *cursor* were delivered.
+//! - A filter with `approved` asks for approved versions only. Their history consists of decisions: approvals, revocations and
+//!   supersessions.
+//! - Only a policy or an event with approvals has versions.
+//! - A plain callback dispatches on the payload's type. Other systems get CloudEvents.
+//! - The transitions are the starts, updates, ends and cancellations in a policy's history. Those before the *cursor* were
+//!   delivered.
 //! - A *ruling* is the facts that a system with a copy must learn whatever its filter, such as a revocation.
 //! - A version is *retyped* if its publication changed only the type, as a `policy_end` that repeats the known last day.
-//! - An event is *withheld* if the system may not have it, as a draft. It is *gone* if it has no accepted edit, as after an erasure.
-//! - A change is *discarded* if validation no longer accepts it, as after its author's removal.
+//! - An event is withheld from a system that may not have it, as a draft is. It is gone after an erasure, or whenever else it has
+//!   no accepted edit.
+//! - Validation can discard a change that it had accepted, as after its author's removal.
 //! - A *recall* makes a system drop an event that is outside its filter's calendars, without sending its content.
 
 mod input;

@@ -1,7 +1,7 @@
 //! One subscription's queue of deliveries, in memory. The outbox stores each delivery as well, and rebuilds the queue at a start.
 //!
-//! A [`Queue`] has at most one delivery (a [`QueuedDelivery`]) for each event. A delivery is *ready* while it waits for its
-//! next attempt, *in flight* during one, and *dead* once its retries were given up.
+//! A [`Queue`] has at most one delivery (a [`QueuedDelivery`]) for each event. A delivery waits for its next attempt, is *in
+//! flight* during one, or is dead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

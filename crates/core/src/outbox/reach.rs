@@ -4,7 +4,7 @@
 //! of its oldest unconfirmed events, the entries that the office had then, and a [`Flag`] for each outdated policy.
 //!
 //! A [`Concern`] has the facts about one event, and infers each system's [`Coverage`]: whether it is sent the newest change or an
-//! earlier one, or has missed the event because it subscribed later. An office signs a *receipt* once its systems have a version.
+//! earlier one, or has missed the event because it subscribed later. An office signs a receipt once its systems have a version.
 
 use std::collections::{BTreeMap, BTreeSet};
 

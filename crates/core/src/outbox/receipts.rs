@@ -1,7 +1,7 @@
 //! Stores connectors' receipts, and lets erasure remove their content.
 //!
-//! A *connector* is the code that syncs one kind of external system. Its *receipt* is its own record of the system's copy of an
-//! event, such as its location and text. It is stored as an [`Agreed`], and is unrelated to the receipts that offices sign.
+//! A connector's receipt is its own record of the system's copy of an event, such as its location and text. It is stored as an
+//! [`Agreed`], and is unrelated to the receipts that offices sign.
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::ids::EntryHash;

@@ -1,11 +1,11 @@
-//! Sends events to an external system again, although they have not changed. That is a *replay*.
+//! Replays events: sends them to an external system again, although they have not changed.
 //!
 //! An operator can replay one event, the failed deliveries of a period, or everything since a time. For example, a payroll
 //! system is restored from Monday's backup, and needs all changes since then. An import also replays an event if the system's
 //! copy differs from the result.
 //!
-//! A subscription's [`Queue`](super::Queue) has one [`QueuedDelivery`] for each unconfirmed event, with its stored delivery ([`Owed`]). A
-//! delivery is *dead* once its retries were given up.
+//! A subscription's [`Queue`](super::Queue) has one [`QueuedDelivery`] for each unconfirmed event, with its stored delivery
+//! ([`Owed`]).
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,10 +1,8 @@
 //! The events that an external system may hold after this node was restored from a backup.
 //!
-//! The node has no record of deliveries after its backup. For example, a policy is published, delivered and erased after it.
-//! The system still needs the cancellation, so this file infers from the log what it may have received. To *catch up* is to
-//! fetch the lost entries from other offices. Each subscription stores their range as [`CATCH_UP`].
-//!
-//! A *part* is a policy's meeting or deadline. An event is *gone* if it has no accepted edit, as after an erasure.
+//! The node has no record of deliveries after its backup. For example, a policy is published, delivered and erased after it. The
+//! system still needs the cancellation, so this file infers from the log what it may have received. The node fetches the lost
+//! entries from other offices while it catches up. Each subscription stores their range as [`CATCH_UP`].
 
 use std::collections::BTreeSet;
 

@@ -1,11 +1,11 @@
 //! Records the result of an attempt to deliver an event, and completes the delivery or schedules its retry.
 //!
-//! A subscription's [`Queue`] has one [`QueuedDelivery`] for each unconfirmed event. The slot has the stored delivery ([`Owed`]) and, during
-//! an attempt, a [`Flight`] with the facts to record if the system confirms. The two can differ. For example, an event is edited
-//! while version 7 is in flight. The delivery then has version 8, and stays queued when 7 is confirmed.
+//! A subscription's [`Queue`] has one [`QueuedDelivery`] for each unconfirmed event. That has the stored delivery ([`Owed`]) and,
+//! during an attempt, a [`Flight`] with the facts to record if the system confirms. The two can differ. For example, an event is
+//! edited while version 7 is in flight. The delivery then has version 8, and stays queued when 7 is confirmed.
 //!
-//! A failed delivery is retried with growing pauses until [`GIVE_UP_AFTER`], and is then *dead*. After many consecutive
-//! failures, the subscription's circuit *breaker* opens, which delays all its attempts.
+//! A failed delivery is retried with growing pauses until [`GIVE_UP_AFTER`], and is then dead. After many consecutive failures, the
+//! subscription's circuit *breaker* opens, which delays all its attempts.
 
 use fasti_base::mutation::{Mutation, is};
 use fasti_base::time::{Instant, MILLISECOND, Now, Rng};

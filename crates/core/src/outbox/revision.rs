@@ -1,17 +1,16 @@
 //! The digests and facts that tell whether an external system's copy of an event is current. Each is computed for the version
 //! that the system gets (its [`Interest`]), and compared with the stored one.
 //!
-//! - The *content* digest covers a policy's terms. It decides whether the system has confirmed a version.
+//! - The content digest covers a policy's terms. It decides whether the system has confirmed a version.
 //! - The [`Ruling`] has the facts that a system must learn whatever its filter, such as a revocation.
-//! - The *revision* covers both, and everything else that a delivery shows. It decides whether a change is sent.
+//! - The `revision` digest covers both, and everything else that a delivery shows. It decides whether a change is sent.
 //!
 //! For example, a published policy is approved as it is. Its content digest stays, so a system that confirmed it still has those
 //! terms. Its revision changes for a system that sees approvals, so that system gets a delivery.
 //!
 //! These values are stored, so any change to their inputs makes systems' copies look outdated.
 //!
-//! A *plain* system gets only the publisher's payload. An event *has versions* if it is a policy or has approvals: the *working
-//! copy* has all its edits, and the *effective* version, which calendars show, lacks those that await approval.
+//! An event *has versions*, such as a working copy and an effective one, if it is a policy or has approvals.
 //!
 //! [`Current`] is the event as this node has it. Its methods that take an interest answer for that system's version: `event_for` is the
 //! event that it gets, `terms_for` is the same without the labels and notes for calendars, and `is_ended` says that it must drop

@@ -1,7 +1,5 @@
 //! The one stored row about an external system's copy of an event: what may have arrived, and what was confirmed.
 //!
-//! A *part* is a policy's meeting or deadline. A *transition* is a start, update, end or cancellation in a policy's history.
-//!
 //! ```text
 //! Table::Confirmed   subscription (8) uid  ->  0, version (1), Row
 //! ```

@@ -1,7 +1,7 @@
 //! Finds, adds, edits and removes subscriptions, at an operator's request.
 //!
 //! A request names a subscription as `system`. The outbox keeps each subscription in a [`Queue`], along with its unconfirmed
-//! deliveries. A subscription's *target* is the URL and the options of its external system, and its *filter* selects events.
+//! deliveries.
 
 use std::sync::Arc;
 

@@ -5,8 +5,8 @@
 //!
 //! For example, a policy is started and then updated while a system is down. A filter for `policy_start` must still select it.
 //!
-//! Each version has its own history. The *working copy* changes with every edit, the *approved* version with approvers'
-//! decisions, and the *effective* version, which calendars show, with both.
+//! Each version has its own history. The working copy changes with every edit, the approved version with approvers' decisions,
+//! and the effective version with both.
 
 use std::collections::BTreeSet;
 

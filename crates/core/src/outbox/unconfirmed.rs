@@ -1,8 +1,8 @@
 //! Lists and counts, for operators, the deliveries that external systems have not confirmed.
 //!
-//! A subscription's [`Queue`] has one [`QueuedDelivery`] for each such event, with its stored delivery ([`Owed`]). A delivery is *pending*
-//! while it is retried, and *dead* once its retries were given up. A pending one is *behind* if the receiver reported that it
-//! holds an older version. So is a copy that a filter has left outdated, although it has no slot.
+//! A subscription's [`Queue`] has one [`QueuedDelivery`] for each such event, with its stored delivery ([`Owed`]). Such a delivery
+//! is either still retried or dead. One that is still retried is *behind* if the receiver reported that it holds an older version.
+//! So is a copy that a filter has left outdated, although it has no queued delivery.
 
 use std::ops::Bound;
 use std::sync::Arc;

@@ -1,12 +1,12 @@
 //! Checks, once and in batches, the delivery state that older releases stored.
 //!
 //! - Up to store format 8, a revision covered less of a delivery. Only its digest changes, so nothing is sent again.
-//! - Releases up to 0.3.0 left erased events' text in receipts.
+//! - Releases up to 0.3.0 left erased events' text in connectors' records of their copies.
 //! - Releases 0.1 and 0.2 did not record which content a system accepted, and 0.1 wrote no receipts. A system gets a
 //!   policy again only if those releases left it with the wrong status or text.
 //!
-//! A [`Row`] is the stored record of one external system's copy of an event. Its *revision* is a digest of the last state that was
-//! queued, and its *holding* is the version that the system confirmed. A connector's *receipt* is its own record of that copy.
+//! A [`Row`] is the stored record of one external system's copy of an event. Its `revision` is a digest of the last state that was
+//! queued, and its *holding* is the version that the system confirmed.
 
 use fasti_base::disk::Table;
 use fasti_base::time::Now;

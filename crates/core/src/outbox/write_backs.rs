@@ -1,6 +1,6 @@
-//! The outbox's part in a *write-back*: a policy's record that an external system edited and publishes here.
+//! The outbox's part in a write-back.
 //!
-//! The node compares a write-back with its *base*, the record that the system was delivered, to find the edited fields. If the
+//! The node compares a write-back with its base, the record that the system was delivered, to find the edited fields. If the
 //! system's record needs a correction afterward, the policy is sent to it again.
 
 use fasti_base::time::{MILLISECOND, Now};

@@ -1,8 +1,8 @@
 //! Lends the engine's decoded state for long histories to a reader.
 //!
-//! The *engine* runs the core. For a long read, it only makes a *plan*, which a *reader* carries out on another thread. A
-//! reader starts from a snapshot of the disk, with nothing in memory. Without this head start, each read of a policy with
-//! 3,000 edits would decode 3,000 entry headers, the field paths that they set, and all sign-offs again.
+//! For a long read, the engine only makes a read plan, which a reader carries out. A reader starts from a snapshot of the disk,
+//! with nothing in memory. Without this head start, each read of a policy with 3,000 edits would decode 3,000 entry headers, the
+//! field paths that they set, and all sign-offs again.
 
 use fasti_replication::log::graph::SharedBlocks;
 use fasti_replication::replica::Replica;

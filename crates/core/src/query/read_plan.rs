@@ -1,10 +1,9 @@
 //! Makes a [`ReadPlan`] from the engine's state.
 //!
-//! The *engine* runs the core, and writes wait while it works. So it answers a long read only with a *plan*: the list of the log
-//! entries that the read needs. A *reader* on another thread replays them on a snapshot of the disk, in `report::planned`.
+//! Writes wait while the engine works. So it answers a long read only with a read plan, which lists the log entries that the read
+//! needs. A reader reapplies them in `report::planned`.
 //!
-//! A *statement* is the decoded content of an entry. Every plan lists the statements about membership and settings, and adds the
-//! proposals and decisions about its own policies.
+//! Every plan lists the statements about membership and settings, and adds the proposals and decisions about its own policies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,10 +1,10 @@
 //! Reads events from the disk, on any thread and without the core. With a snapshot, each response shows one consistent state.
 //!
-//! After each step, the core stores every changed event's *working copy*, which has all edits. A policy can also have an
-//! *effective version*, the one that calendars show. A [`Version`] chooses between them.
+//! After each step, the core stores every changed event's working copy. A policy can also have an effective version. A
+//! [`Version`] chooses between them.
 //!
-//! The *viewer* is the user for whom a [`Reader`] reads, and the *outlet* is where the result goes, such as an agenda or a
-//! feed. Both decide which details of an event are shown. Every event passes through `Reader::presented`, which applies them.
+//! A [`Reader`]'s viewer and the outlet of the result both decide which details of an event are shown. Every event passes through
+//! `Reader::presented`, which applies them.
 //!
 //! This file reads single events and lists them by UID. Each submodule adds the methods for one other kind of read.
 

@@ -1,8 +1,8 @@
 //! The compliance report: which version of each policy was approved, by whom and when, who wrote it, and which offices held it.
 //!
 //! A report is as of now, of a time, or of given log entries. Its [`Cut`] selects the entries that it covers. It follows only from
-//! those and from offices' signed acknowledgments, so any node with the same inputs builds the same report. A *bundle* is a report
-//! with those inputs, which [`proof`] verifies offline.
+//! those and from offices' signed acknowledgments, so any node with the same inputs builds the same report. A report bundle adds
+//! those inputs, so that [`proof`] can verify the report offline.
 
 mod authors;
 pub(crate) mod cached;

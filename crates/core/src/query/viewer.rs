@@ -1,6 +1,6 @@
 //! The party for whom a read is made. There is no default, so that no read shows private events by accident.
 //!
-//! Other crates name that party with a [`Viewer`]. Inside the core, a query gets a [`Context`], whose *actor* is the same party.
+//! Other crates name that party with a [`Viewer`]. Inside the core, a query gets a [`Context`], whose actor is the same party.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;

@@ -1,13 +1,14 @@
 //! Handles the requests that import an edit of an event's copy in an external system.
 //!
-//! A *copy* is the event as a synced calendar or a feed stores it. The system's connector reports each changed copy as an
-//! [`ImportEdit`], with the version before and after. An [`ImportCopy`] adds the facts that only the connector knows.
+//! The connector of a synced calendar or a feed reports each changed copy as an [`ImportEdit`], with the version before and
+//! after. An [`ImportCopy`] adds the facts that only the connector knows.
 //!
 //! An import has these steps:
 //!
 //! 1. Defer it if its result could not be trusted yet.
-//! 2. Apply the changes that the system may make ([`Sender`]), and leave a *note* on the copy if its user must know something.
-//! 3. Record which version the system has, as the event's *heads*: its latest edits.
+//! 2. Apply the changes that the system may make ([`Sender`]), and leave an edit note on the copy if its user must know
+//!    something.
+//! 3. Record which version the system has, as the event's heads.
 //! 4. Deliver the event to the system again if its copy differs from the result.
 //!
 //! For example, Ana moves a meeting in her synced calendar, while Boston has renamed it in Fasti. The import writes the new time.

@@ -1,10 +1,10 @@
-//! Runs the *wrappers*: commands that contain other commands, and change how those run.
+//! Runs the wrappers, which contain other commands and change how those run.
 //!
 //! | Wrapper | Runs the inner command |
 //! |---|---|
 //! | `By` | as a user, if that user's role allows it |
 //! | `Once` | at most once for an idempotency key. A retry gets the first result. |
-//! | `WithEffects` | and reports its effects on policies, and the *outcome* of each field |
+//! | `WithEffects` | and reports its effects on policies, and the outcome of each field |
 //! | `WithReason` | and stores its author's reason in its entries |
 //! | `DryRun` | on a copy of the state |
 //!

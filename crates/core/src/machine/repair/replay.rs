@@ -1,8 +1,7 @@
 //! Reads a damaged log as signed bundles, the form in which a peer would send it.
 //!
-//! A *branch* is a sequence of one office's consecutive entries, and the stored log interleaves the branches. Only some
-//! entries have a signature, which also covers the earlier ones in their branch. A *run* is the entries of a branch up to the
-//! next signature, and a *bundle* is a list of runs that is accepted at once.
+//! The stored log interleaves the offices' branches. Only some entries have a signature, which also covers the earlier ones in
+//! their branch. So each branch is divided into runs at its signatures, and those are grouped into bundles.
 
 use std::collections::BTreeMap;
 

@@ -12,7 +12,7 @@
 //! `$( .. )*` repeats for each row, and `$($( .. )*)*` for each request of each row. `type_of!` gives a request's type, which by
 //! default has the request's name. `RIGHT`, `IS_QUERY` and `DESCRIPTION` come from the request's own `requests!` block.
 //!
-//! The *wrappers*, which contain other commands, are not in the table. They are written out here and in `wrapping`.
+//! The commands that contain other commands are not in the table. They are written out here and in `wrapping`.
 
 macro_rules! commands {
     ($(

@@ -1,7 +1,7 @@
 //! Finds the keys that a proof shows to be admitted, trusting only the network's ID.
 //!
-//! That ID identifies the founder's key. An admin's *invitation* admits the key that proves that it has the invitation's
-//! *ticket*. An office can *rotate* to a new key itself, and an admin can *replace* an office's lost or stolen key.
+//! That ID identifies the founder's key. An admin's invitation admits the key that proves that it has the invitation's ticket. An
+//! office can rotate to a new key itself, and an admin can replace an office's lost or stolen key.
 
 use std::collections::{BTreeMap, BTreeSet};
 

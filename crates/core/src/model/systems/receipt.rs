@@ -1,6 +1,6 @@
 //! A connector's receipt for one event, with its content apart from its state. Erasure removes the content.
 //!
-//! A *connector* syncs one kind of external system, and its *receipt* is its own record of that system's copy of an event.
+//! A *connector* syncs one kind of external system, and keeps its own record of that system's copy in such a receipt.
 //!
 //! ```text
 //! JSON   [1, state, content or null]

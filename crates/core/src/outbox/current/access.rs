@@ -2,11 +2,11 @@
 //!
 //! | The event is | Example | The system gets |
 //! |---|---|---|
-//! | *withheld* | A draft, or a policy for other offices | A *tombstone*: a cancellation without content |
-//! | *masked* | A user's private event | A *stand-in* with only the busy time, or a tombstone if the event is secret |
+//! | *withheld* | A draft, or a policy for other offices | A tombstone: a cancellation without content |
+//! | *masked* | A user's private event | A stand-in with only the busy time, or a tombstone if the event is secret |
 //! | neither | A published policy | The version that its subscription asks for |
 //!
-//! An event for which a system gets a tombstone is *absent* there. A *part* is a policy's meeting or deadline.
+//! An event for which a system gets a tombstone is *absent* there.
 
 use fasti_base::ids::OfficeIdentity;
 use fasti_events::parsed::Event;

@@ -1,8 +1,7 @@
 //! Builds the versions of an event that external systems get. Each is built at most once, and shared by all subscriptions.
 //!
-//! A policy has three: the *working copy* with all edits, the *effective* one that calendars show, and the last *approved* one.
-//! Each has *today's terms*, which include the amendments that have begun. A *part* is a policy's meeting or deadline, and
-//! has only one version. A *tombstone* is a cancellation without content.
+//! A policy has three: the working copy, the effective version and the last approved one. Each has *today's terms*, which include
+//! the amendments that have begun. A policy's meeting or deadline has only one version.
 
 use fasti_base::error::Object;
 use fasti_events::parsed::Event;

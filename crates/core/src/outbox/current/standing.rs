@@ -3,8 +3,6 @@
 //! An [`Interest`] describes that system, including its version of a policy: the working copy, the effective one that calendars
 //! show, or the approved one. A version's [`Timeline`] has its days, audience, amendments and successors. The result can differ
 //! between systems. For example, an unapproved cancellation ends the working copy, but not the approved version.
-//!
-//! A *part* is a policy's meeting or deadline. The *plain* format has only the publisher's payload.
 
 use fasti_policy as policy;
 use fasti_policy::timeline::Timeline;

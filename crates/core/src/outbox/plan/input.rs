@@ -1,8 +1,7 @@
 //! The input of a plan: plain values that `outbox::desired` reads from the log and the tables beforehand.
 //!
-//! A plan decides whether an external system needs a delivery of an event, and under which type. A *transition* is a start,
-//! update, end or cancellation in a policy's history. An entry is *discarded* if validation no longer accepts it, as after
-//! its author's removal.
+//! A plan decides whether an external system needs a delivery of an event, and under which type. The input includes the policy's
+//! history: see `outbox::transitions`. Validation can discard an entry that it had accepted, as after its author's removal.
 
 use fasti_replication::log::graph::Index;
 use jiff::civil::Date;

@@ -1,6 +1,6 @@
 //! The occurrences in a range of time, with as many of their events as fit in a response.
 //!
-//! An *occurrence* is one date of an event, and an *override* changes a single occurrence of a series. A read has three steps:
+//! A read has three steps:
 //!
 //! 1. `fill_agenda` expands the events near the range, up to the query's limit on occurrences.
 //! 2. `select` chooses the events whose text fits in the response.

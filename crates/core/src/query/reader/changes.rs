@@ -1,7 +1,8 @@
 //! The change feed: the events that have changed on this node, in order.
 //!
-//! A *change* is a log entry that took effect here, or a local change without one, such as a user's new reminder. Each has a
-//! rising *number*. The *numbering* identifies that sequence: after a restore it is a new one, and earlier numbers are invalid.
+//! The feed lists each log entry that took effect here, and each local change without one, such as a user's new reminder. Each
+//! has a rising number. The *numbering* identifies that sequence: after a restore it is a new one, and earlier numbers are
+//! invalid.
 
 use std::ops::Range;
 

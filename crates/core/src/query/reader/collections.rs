@@ -1,8 +1,7 @@
 //! Calendars as calendar apps see them: their properties, and their events by name.
 //!
-//! An *item* is an event in a calendar, and its *place* is that calendar and its name there. A calendar's *properties*, such
-//! as its title, are stored like an event, under a UID that starts with [`CALENDAR_UIDS`]. A *stand-in* is the "Busy" version
-//! of a private event. `news` lists a calendar's changes.
+//! An app finds an event by its calendar and its name there. A calendar's *properties*, such as its title, are stored like an
+//! event, under a UID that starts with [`CALENDAR_UIDS`]. `news` lists a calendar's changes.
 
 mod news;
 

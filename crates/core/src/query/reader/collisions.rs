@@ -1,7 +1,7 @@
 //! Selects the occurrences of an agenda that can collide. The engine checks them, because it has the bookings.
 //!
-//! An occurrence *collides* if its room is taken, or if it overlaps a meeting that a policy requires. A *candidate* is a future
-//! occurrence for which that is possible. The *engine* is the thread that runs the core.
+//! An occurrence collides if its room is taken, or if it overlaps a meeting that a policy requires. Each future occurrence for
+//! which that is possible is a candidate.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
-//! Finds the policies that name documents, in any version.
+//! Finds the policies that name attached documents, such as a signed PDF, in any version.
 //!
-//! A *document* is a file that is attached to a policy, such as a signed PDF. The log has only its hash, and nodes fetch the
-//! file separately. The references tell a node which files to fetch, to serve and to keep.
+//! The log has only a document's hash, and nodes fetch the file separately. The references tell a node which files to fetch, to
+//! serve and to keep.
 
 use fasti_base::disk::{DiskError, Table, decoded, key_text, read, scan};
 use fasti_events::event::Flat;

@@ -1,8 +1,8 @@
 //! Finds events by time, without reading the others.
 //!
-//! The index in [`Table::Times`] has each event's *span*, from the start of its first occurrence to the end of its last. Spans
-//! are sorted by a *class* of length, and then by start. One of class `n` lasts at most 2^n seconds, so it can overlap a range
-//! only if it starts at most that long before it. Each class therefore needs one short scan.
+//! The index in [`Table::Times`] has each event's span of time, from the start of its first occurrence to the end of its last.
+//! Spans are sorted by a *class* of length, and then by start. One of class `n` lasts at most 2^n seconds, so it can overlap a
+//! range only if it starts at most that long before it. Each class therefore needs one short scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

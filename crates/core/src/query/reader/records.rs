@@ -1,9 +1,9 @@
 //! Finds the data that a node holds about a person, for legal requests for access and for erasure.
 //!
-//! A *record* is a log entry that the person wrote, or an entry or a private event that mentions them. Its *content* is readable
-//! JSON from [`describe`], in `RecordView::said`. The *subject* is the person in question. A report takes three steps:
+//! A *record* is a log entry that the person wrote, or an entry or a private event that mentions them. Its content is readable
+//! JSON from [`describe`], in `RecordView::said`. A report takes three steps:
 //!
-//! 1. `subject` works out the *terms*: the normalized names and addresses to search for.
+//! 1. `subject` works out the search terms: the person's normalized names and addresses.
 //! 2. `matching` finds the records. `index` narrows that search with the Bloom filters of `word_filter`, and `quotes` avoids
 //!    repeated work on a policy's amendments.
 //! 3. `redaction` hides other people's names.

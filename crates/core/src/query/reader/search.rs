@@ -2,7 +2,7 @@
 //!
 //! An event passes three tests, from the cheapest to the exact one:
 //!
-//! 1. `index` has a small filter of each event's words in memory, and yields the *candidates* in the order of the results.
+//! 1. `index` has a small filter of each event's words in memory, and yields the candidates in the order of the results.
 //! 2. `prefilter` looks for the words in a candidate's stored JSON, without parsing it.
 //! 3. `text` searches the event as the viewer sees it, so another user's private details never match.
 

@@ -1,10 +1,9 @@
 //! Reading as one user: with their personal data, and without other users' private events.
 //!
-//! A user's *personal data* is their own reminders and settings for an event. [`EventPeople`] records who created, owns and
-//! attends an event, each as a [`Tag`]: the hash of a name or an address. An event *concerns* a user who owns it or is invited.
+//! [`EventPeople`] records who created, owns and attends an event, each as a [`Tag`]: the hash of a name or an address.
 //!
 //! The viewer's [`Access`] to an event has three degrees. They see it in full, only as "Busy" if it is another user's private
-//! event, or not at all if it is another user's *secret* one. Draft policies are hidden from users below the editor role.
+//! event, or not at all if it is another user's secret one. Draft policies are hidden from users below the editor role.
 
 use fasti_base::disk::{Disk, DiskError, Viewer};
 use fasti_base::error::Object;

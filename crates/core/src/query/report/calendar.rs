@@ -1,7 +1,7 @@
 //! Reads the adopted policies in this office's calendars as JSON, for a copy that follows the change feed, such as an Automerge document.
 //!
-//! Each policy has today's *terms* (its fields, with the amendments that have begun), its *standing* at this office (such as "in
-//! force"), and the meetings and deadlines that derive from it. Of a change that awaits approval, it has only the fields' names.
+//! Each policy has today's terms (with the amendments that have begun), its standing at this office, and the meetings and deadlines
+//! that derive from it. Of a change that awaits approval, it has only the fields' names.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,8 +1,6 @@
 //! Builds a policy's [`Compliance`]: where it binds on the report's day, and which sign-offs are due.
 //!
-//! - The *standing* says whether a policy binds an office on a day, such as "in force" or "suspended".
-//! - The *terms* are its fields on one day. An *amendment* changes some of them from a given day.
-//! - The *stated* content is the one that the report describes: the adopted version if there is one, and else the proposal or draft.
+//! The *stated* content is the one that the report describes: the adopted version if there is one, and else the proposal or draft.
 //!
 //! The [`ReportDetail`] selects the parts, because each has a cost:
 //!

@@ -1,7 +1,6 @@
 //! Whether a receipt that names an edit confirms that edit's own result.
 //!
-//! A *receipt* is an office's signed claim that a delivery reached its systems. A version's [`VersionSource`] is a set of log entries that
-//! together give its content.
+//! A version's [`VersionSource`] is a set of log entries that together give its content.
 //!
 //! A delivery carries the merge of concurrent edits, and its receipt names them all. So an office that confirmed a
 //! concurrent edit no later than this one was sent the merge, in which this edit may have lost.

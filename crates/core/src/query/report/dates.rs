@@ -8,8 +8,6 @@
 //!
 //! For example, Denver backdates an edit to March 1, but it descends from Boston's entry of June 1. One witness for March and one
 //! against are no majority, so the edit is not in a report as of March. Moving a date takes more offices than contradict it.
-//!
-//! A *branch* is a run of one key's entries, and a [`Clock`] selects entries by giving a count for each branch.
 
 use std::collections::BTreeMap;
 

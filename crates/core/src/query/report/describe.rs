@@ -1,8 +1,8 @@
 //! Builds a report from its policies' records.
 //!
-//! Each policy gets a *section* with up to three parts:
-//! - its *subject*: the adopted version, with the edits that wrote it and the offices that hold it;
-//! - its *versions*, each with every office's receipt, confirmation and sign-off;
+//! Each policy gets a section with up to three parts:
+//! - the reported version: the adopted one, with the edits that wrote it and the offices that hold it;
+//! - its versions, each with every office's receipt, confirmation and sign-off;
 //! - its *compliance*: where it binds on the report's day, and which sign-offs are due.
 //!
 //! The [`ReportDetail`] leaves out what the caller does not show. A bundle of an older release lacks the parts that its

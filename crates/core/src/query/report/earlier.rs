@@ -1,7 +1,7 @@
 //! Reads an event as it was at a point in its history, for a request with `as_of`.
 //!
-//! The result is the *working copy* of that point: the merge of all edits up to it, whether or not they were approved. It must not
-//! disclose what the viewer cannot see today, so a draft and the past of a private event are refused.
+//! The result is the working copy of that point, so it includes edits that were not approved. It must not disclose what the viewer
+//! cannot see today, so a draft and the past of a private event are refused.
 
 use std::sync::Arc;
 

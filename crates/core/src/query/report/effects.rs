@@ -1,8 +1,8 @@
 //! The effects of a policy's versions and changes, as they were on their day, and the comparison of two versions.
 //!
-//! An *effect* says what differs between two states of a policy, on which days and at which offices. For example, "the limit is
-//! 200 instead of 100 at Denver from July 1". A state is given as [`Facts`], which *has applied* unless it is only a draft or a first
-//! proposal. A [`Snapshot`] has two: the adopted state, and the *pending* one that an approval would give.
+//! An effect is a difference between two states of a policy. For example, "the limit is 200 instead of 100 at Denver from July 1".
+//! A state is given as [`Facts`], which *has applied* unless it is only a draft or a first proposal. A [`Snapshot`] has two: the
+//! adopted state, and the one that approving the pending change would give.
 
 mod history_page;
 mod states;

@@ -1,10 +1,10 @@
 //! Selects the signed entries for a short proof of receipt.
 //!
 //! The proof shows which offices received, confirmed and signed off one version of a policy. Each office's log is a hash chain in
-//! which only some entries are signed. So the proof has *runs*: consecutive entries, up to one with a signature that covers them.
+//! which only some entries are signed. So the proof has whole runs, each up to the signature that covers it.
 //!
-//! A version's *sources* are the entries that give its content. A *receipt* is an office's entry that names those which it has
-//! stored, or delivered to its systems. A [`Link`] is an entry in the form that a run carries.
+//! It needs the entries that give the version's content, and the receipts that name them. A [`Link`] is an entry in the form that
+//! a run carries.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,6 @@
-//! Collects the inputs of a report or bundle that is built off the core's thread.
+//! Collects the inputs of a report or report bundle that is built off the core's thread.
 //!
-//! A *bundle* is a report with the signed log entries that verify it. The [`Cut`] has the entries that it covers. An entry's *body* is its
-//! content, which an erasure destroys. An *acknowledgment* is an office's signed notice, outside the log, of the entries that it has.
+//! The [`Cut`] has the entries that the report covers. An erasure may have destroyed some of their bodies.
 
 use std::collections::{BTreeMap, BTreeSet};
 

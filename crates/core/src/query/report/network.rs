@@ -1,10 +1,10 @@
-//! Reads the log for the *network's document*: the Automerge document of adopted policies that every office derives for itself.
+//! Reads the log for the network's document, which every office derives for itself.
 //!
 //! Entries about policies become Automerge changes, and all offices must derive the same ones. So every fact that a [`NetworkLog`]
 //! gives about an entry depends only on that entry's ancestors and on the document's [`Generation`].
 //!
-//! A [`NetworkPlan`] names the entries that another thread needs for this, on a snapshot of the disk. A *planned* policy is one that
-//! the plan was made for. A *fork* is a log in which one office signed different entries under the same number.
+//! A [`NetworkPlan`] names the entries that another thread needs for this, on a snapshot of the disk. A planned policy is one that
+//! the plan was made for.
 
 mod content;
 mod generation;

@@ -1,10 +1,10 @@
 //! Each office's evidence for a policy version: when it received it, confirmed it and signed it off.
 //!
-//! The evidence is signed log entries. An office has *received* an entry if it wrote a descendant, such as a *receipt*. It has
-//! *confirmed* it if a receipt says that its systems got it, and it *signs off* when it has implemented the policy.
+//! The evidence is signed log entries. An office has *received* an entry if it wrote a descendant, such as a receipt. It has
+//! confirmed it if a receipt says that its systems got it, and it signs off when it has implemented the policy.
 //!
-//! A version's [`VersionSource`] is a set of entries that together give its content, so an office needs evidence for each of them. The
-//! [`Cut`] has the entries that the report covers. An entry is *cut off* if its author's removal made it void.
+//! A version's [`VersionSource`] is a set of entries that together give its content, so an office needs evidence for each of them.
+//! The [`Cut`] has the entries that the report covers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

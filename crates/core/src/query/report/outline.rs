@@ -1,7 +1,7 @@
 //! Reads policies' days and duties at this office, for an index that follows the change feed.
 //!
-//! A *duty* is a sign-off that a policy requests from an office. An outline also lists the work that users lost: to a rejection, to
-//! another user's discard or retraction (*ended*), or to another user's edit (*overruled*).
+//! An outline also lists the work that users lost: to a rejection, to another user's discard or retraction, or to another user's
+//! edit that overruled it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Builds a report about a time before a removal, in time that does not depend on unrelated entries.
 //!
-//! Removing an office can *cut off* its last entries, which then no longer count. A report about an earlier time must still show
+//! Removing an office can cut off its last entries, which then no longer count. A report about an earlier time must still show
 //! them. So this loads a second replica with only the entries up to that time, the [`Cut`], and validates the relevant ones again.
 
 use std::collections::BTreeSet;

@@ -1,8 +1,8 @@
 //! Executes a [`ReadPlan`] on a snapshot of the disk: reads policies, a part of the report, or an event's history.
 //!
-//! A *plan* names the log entries that a read needs, so that another thread can do it. That thread applies the core's own rules
-//! to a replica with only those entries. The cost follows the number of policies in scope and of membership changes, and not the
-//! length of the log. The plan's *scope* is one event, or a range of policies that is read in [batches](batch).
+//! A reader applies the core's own rules to a replica with only the entries that the plan names. The cost follows the number of
+//! policies in scope and of membership changes, and not the length of the log. The plan's scope is one event, or a range of
+//! policies that is read in [batches](batch).
 //!
 //! A read about the past covers the entries inside a [`Cut`]. Later membership changes can distort it: if Denver approved a policy
 //! in March, and its removal in June voided that approval, a report as of April must still show it. Such a read opens the snapshot a

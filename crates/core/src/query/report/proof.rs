@@ -1,11 +1,11 @@
-//! Exports and verifies a *bundle*: a report that a non-member can check offline.
+//! Exports and verifies a report bundle, which a non-member can check offline.
 //!
-//! A bundle has the signed [`Question`] that the report answers, the log entries up to its *heads*, their signatures, and offices'
+//! A bundle has the signed [`Question`] that the report answers, the log entries up to its heads, their signatures, and offices'
 //! signed acknowledgments. The exporter and the verifier do the same: they load the entries into an empty replica, validate them
 //! as a starting node does, and build the report from that. So nothing else on the exporting node can affect it.
 //!
-//! Each office's log is a hash chain in which only some entries are signed. A *run* is a piece of that chain that ends with a
-//! signature. An entry's *body* is its content. The store crate defines the file that holds the [`Record`]s.
+//! Each office's log is a hash chain in which only some entries are signed. So a bundle holds it as runs. The store crate defines
+//! the file that holds the [`Record`]s.
 
 mod error;
 mod export;

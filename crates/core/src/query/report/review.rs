@@ -1,7 +1,7 @@
 //! Reads what an approver sees before deciding: a policy's earlier versions, and the effects of approving it today.
 //!
-//! Those effects include the *sign-offs* that the approval would request: each office's record that it has implemented the policy.
-//! A [`ReadPlan`] names the log entries that these reads need, and its *scope* must be one policy.
+//! Those effects include the sign-offs that the approval would request. A [`ReadPlan`] names the log entries that these reads
+//! need, and its scope must be one policy.
 
 use std::sync::Arc;
 

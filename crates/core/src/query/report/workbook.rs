@@ -1,7 +1,7 @@
 //! Reads the rows of the *policy workbook*, the spreadsheet in which users export, edit and import policies.
 //!
-//! A row is a *payload*, which has a policy's or an amendment's fields by name. Rows come from the *working copy*, which includes
-//! the changes that await approval. So two more columns *mark* the rows that are not in force as they stand, such as with "Draft".
+//! Each row is the payload of a policy or an amendment. Rows come from the working copy, which includes the changes that await
+//! approval. So two status columns label the rows that are not in force as they stand, such as with "Draft".
 //!
 //! Most status cells follow from the stored approval status. Only the others need the policy's record, which costs a read of the log.
 

@@ -1,9 +1,9 @@
 //! The responses about bookings. They follow from the entries that this node holds.
 //!
-//! A resource's *register* ([`ResourceBookings`]) has all its bookings. A booking entry, which the register calls a *book*, makes
-//! one *claim* for each occurrence's time (its *slot*), and a [`Key`] names a claim. A [`BookingView`] describes one claim.
+//! A booking entry (a `book` in [`ResourceBookings`]) makes one claim for each occurrence, and a [`Key`] names a claim. A
+//! [`BookingView`] describes one claim.
 //!
-//! If Denver and Boston book one room for 10:00 during a partition, only one claim can *hold* that time. The other is *displaced*.
+//! If Denver and Boston book one room for 10:00 during a partition, only one claim can hold that time. The other is displaced.
 
 mod conflict;
 mod pages;

@@ -1,4 +1,4 @@
-//! Builds a conflict's *card*: the form in which a user compares its choices, each with its author and its result.
+//! Builds a conflict's card, on which a user compares its choices, each with its author and its result.
 //!
 //! A card extends the [`ConflictView`] that lists return. It starts with that view's sentences, and a module for the conflict's
 //! kind then completes each choice. A choice's `keep` is the value that a client sends to make it. A choice is `shown` if calendars

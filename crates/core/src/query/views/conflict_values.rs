@@ -1,7 +1,7 @@
 //! The values in a policy's conflicts that anyone who may read its adopted terms may also see.
 //!
-//! A conflict's *sides* are the concurrent edits that clash. A *published* edit took effect without an approval, so its value is
-//! no secret. Any other may be a draft or a pending change.
+//! The value of a published edit took effect without an approval, so it is no secret. Any other side of a conflict may be a draft
+//! or a pending change.
 //!
 //! For example, Denver publishes a budget of 100 while Boston publishes 200, and the policy shows 200. The result is then
 //! `{"budget": [100]}`, which a client can display beside the shown value.

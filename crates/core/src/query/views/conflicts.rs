@@ -1,10 +1,11 @@
 //! The list of open conflicts, each with its values, their authors, and the choices.
 //!
-//! A page is built in short steps, so that writes can run in between. The first steps each scan a *slice* of all conflicts, and
-//! keep those with the lowest IDs. The last steps describe them.
+//! A page is built in short batches, so that writes can run in between. The first batches each scan a slice of all conflicts, and
+//! keep those with the lowest IDs. The last ones describe them.
 //!
-//! A [`Conflict`] only names its subject, such as an event and a field. [`view`] passes each kind to the module that words it. A
-//! conflict's ID is a hash of its event's UID and of a path, or else of a [`ConflictHint`], which names a conflict that has no single field.
+//! A [`Conflict`] only names its topic, such as an event and a field. [`view`] passes each kind to the module that words it. A
+//! conflict's ID is a hash of its event's UID and of a path, or else of a [`ConflictHint`], which names a conflict that has no
+//! single field.
 
 mod of_events;
 mod of_policies;

@@ -1,7 +1,7 @@
 //! The progress of erasures across the network.
 //!
-//! An *erasure* is an entry that removes events. It is *open* until every office is known to have it, and only then is their
-//! content destroyed. A *person erasure* asks each office to remove a person from its private events, and to report the result.
+//! An erasure is in progress until every office is known to have it, and only then is the content of its events destroyed. A
+//! *person erasure* asks each office to remove a person from its private events, and to report the result.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

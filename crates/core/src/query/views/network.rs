@@ -1,8 +1,7 @@
 //! The responses about the network: its members and former members, its tickets, and this node's status.
 //!
-//! Membership comes from the log. The rest comes from [`Gossip`], which has each office's latest signed *notices*. Its *presence*
-//! notice gives its version and addresses. Its *acknowledgment* names the latest entries (*heads*) that it holds, which shows how
-//! far behind it is.
+//! Membership comes from the log. The rest comes from [`Gossip`], which has each office's latest notices. An office's presence
+//! notice gives its version and addresses, and its acknowledgment shows how far behind it is.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,9 @@
-//! Words the values that an edit overruled, for their authors' notices and for a policy's history.
+//! Words the values that lost to another user's edit, for their authors' notices and for a policy's history.
 //!
-//! An edit *overrules* another user's value if it ends a conflict against that value, or replaces it while it awaits approval.
-//! A [`Candidate`] is an edit that may have done so, and a [`Loser`] is such a value. `rules::conflicts::overruled` finds both.
+//! A [`Candidate`] is an edit that may have overruled such a value, and a [`Loser`] is the value. `rules::conflicts::overruled`
+//! finds both.
 //!
-//! For example, Alice proposes a budget of 100, and Bob changes it to 200 before anyone approves. Alice then gets a *notice* with
+//! For example, Alice proposes a budget of 100, and Bob changes it to 200 before anyone approves. Alice then gets a notice with
 //! both values, until she edits the policy again or the notice expires.
 
 use std::collections::BTreeMap;

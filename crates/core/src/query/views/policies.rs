@@ -1,7 +1,7 @@
 //! Policies with their approval state, and the actions that the user can take, such as approving or signing off.
 //!
-//! A [`PolicyRecord`] has a policy's history and its *working copy*, which includes the changes that await approval. The *actor*
-//! is the party that reads. The node itself is also an actor, which sees everything and is offered no actions.
+//! A [`PolicyRecord`] has a policy's history and its working copy. The node itself can be the actor that reads, and then sees
+//! everything and is offered no actions.
 //!
 //! Actions are found in two steps. [`openings`] reads the policy's history for the facts that decide them, and lists cache its
 //! result for all users. [`actions`] then applies one actor's roles to those facts.

@@ -1,7 +1,7 @@
 //! The reasons that authors gave for their changes and decisions.
 //!
-//! From feature level 4, a log entry can have a reason in its [`Annotation`]. A policy's entries are its edits and its *statements*,
-//! such as proposals, approvals and rejections.
+//! From feature level 4, a log entry can have a reason in its [`Annotation`]. A policy's entries are its edits and its other
+//! statements, such as proposals, approvals and rejections.
 
 use std::collections::BTreeSet;
 

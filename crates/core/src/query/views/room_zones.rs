@@ -1,7 +1,7 @@
 //! The time zones of resources, and the bookings that were made in another zone.
 //!
-//! An all-day event has no zone of its own. If Boston books a Denver room for June 17 from midnight in Boston, the booking starts and
-//! ends two hours early there. A *claim* is the part of a booking for one occurrence.
+//! An all-day event has no zone of its own. If Boston books a Denver room for June 17 from midnight in Boston, the booking starts
+//! and ends two hours early there.
 
 use std::collections::BTreeMap;
 

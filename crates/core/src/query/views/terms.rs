@@ -1,9 +1,4 @@
 //! A policy's terms and timeline for one office, and the network's settings for policies.
-//!
-//! The *terms* are a policy's fields on one day, with the amendments that have begun by then. The *timeline* divides its days
-//! into periods, each with one *standing*, such as in force or suspended. The *working copy* has all edits, and the *adopted*
-//! version only those that were published or approved. A *payload* has the terms under the names that a publisher uses, such as
-//! `start_date`.
 
 use std::borrow::Cow;
 

@@ -1,7 +1,7 @@
-//! Recognizes and records the external systems that have an event's *original*, as opposed to a copy that Fasti wrote.
+//! Recognizes and records the external systems that have an event's original, as opposed to a copy that Fasti wrote.
 //!
-//! Such a system is a *source* of the event. For example, Ana creates an appointment in her synced calendar, and later makes it
-//! private. Other calendars then get only a *stand-in*, which says "Busy". Hers is a source, and so keeps the details.
+//! Such a system keeps details that others lose. For example, Ana creates an appointment in her synced calendar, and later makes
+//! it private. Other calendars then get only a stand-in, which says "Busy". Hers has the original, and so keeps the details.
 
 use fasti_base::actor::Actor;
 use fasti_base::person::Tag;

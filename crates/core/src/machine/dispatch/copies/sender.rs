@@ -1,14 +1,13 @@
 //! Applies an edit from an external system, as far as that system may change the event.
 //!
-//! An [`ImportEdit`] has the system's *copy* of an event twice: `before` is the last version that both sides shared, and `event`
-//! is the new one. Not every difference is a user's edit. For example, Denver and Boston sync the same calendar. When Boston
-//! writes a new title there, Denver sees a changed copy, but must not record that title as another edit.
+//! An [`ImportEdit`] has the system's copy of an event twice: `before` is the last version that both sides shared, and `event` is
+//! the new one. Not every difference is a user's edit. For example, Denver and Boston sync the same calendar. When Boston writes
+//! a new title there, Denver sees a changed copy, but must not record that title as another edit.
 //!
 //! The caller runs [`Sender::prepare`], [`Sender::apply`] and [`Sender::leave_notes`] in that order, in one transaction. The
 //! rules for each field are in the `import` handler.
 //!
-//! A *stand-in* is the "Busy" version that a system gets of a private event. A *note* is a text that Fasti adds to one copy,
-//! because a calendar's user sees no response. An event's *heads* are its latest edits.
+//! Edit notes are needed because a calendar's user sees no response.
 
 use std::sync::Arc;
 

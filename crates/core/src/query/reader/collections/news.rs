@@ -1,7 +1,7 @@
 //! A calendar's changes since a calendar app last synced it.
 //!
-//! Every change on this node has a rising *number*, from which apps' sync tokens are made. An app knows each event by its
-//! *name* in the calendar. A *departure* records that an event has left a name, because it was moved or removed.
+//! Apps' sync tokens are made from the rising numbers of the change feed. An app knows each event by its name in the calendar.
+//! When an event leaves a name, because it was moved or removed, a row records that departure.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! An in-memory index of the people in the log and in private events. Each report updates it, so writes do not pay for it.
 //!
-//! The log is divided into *groups* of consecutive entries. Each group has a time range and a Bloom filter of its words, so a
+//! The log is divided into groups of consecutive entries. Each group has a time range and a Bloom filter of its words, so a
 //! search reads only the groups that may match. Each private event has a filter of its own.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
 //! Finds the log entries and private events that are by or about one person.
 //!
-//! The *subject* is that person, and the *terms* are their normalized names and addresses. A *record* is one match, with its
-//! content as JSON. A *bookable* person is a resource, whose bookings match too.
+//! The search terms are that person's normalized names and addresses. Each match becomes a record, with its content as JSON. If
+//! the person is also a resource, their bookings match too.
 //!
 //! An entry passes three tests, from the cheapest to the exact one: the index's filter for its group of entries, a search of
 //! its raw bytes, and a search of its decoded content.

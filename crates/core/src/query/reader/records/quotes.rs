@@ -1,6 +1,6 @@
 //! Avoids searching and showing the same amendment many times.
 //!
-//! Each proposal and decision *quotes* the whole policy: its entry has a copy, with all amendments so far. The number of copies
+//! Each proposal and decision has a copy of the whole policy in its entry, with all amendments so far. The number of copies
 //! therefore grows with the square of the number of amendments. A search reads each distinct amendment once, and a page of
 //! records shows it once.
 

@@ -1,11 +1,10 @@
 //! The person whom a report or an erasure is about, and the names under which a node's data may know them.
 //!
-//! The *terms* are the normalized names and addresses to search for. They grow from the given names: if an event lists
-//! "Kim Lee <kim@example.com>", a search for Kim Lee also looks for that address. `people` is always the result of
+//! The search terms are normalized names and addresses. They grow from the given names: if an event lists "Kim Lee
+//! <kim@example.com>", a search for Kim Lee also looks for that address. `people` is always the result of
 //! [`RecordsIndex::people`], with one such group of names and addresses for each participant.
 //!
-//! An *author name* is the user name in an entry. A *bookable* person is a resource of the kind `person`, which is booked like
-//! a room.
+//! A *bookable* person is a resource of the kind `person`, which is booked like a room.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! An index in memory of each event's start and word signature. It follows the change numbers, so writes do not pay for it.
 //!
-//! A [`Signature`] is a small Bloom filter of an event's words. Every change on this node has a rising *number*, and the
-//! *numbering* identifies that sequence: when it changes, earlier numbers are invalid.
+//! A [`Signature`] is a small Bloom filter of an event's words. The change numbers rise, but earlier ones become invalid when the
+//! change feed's numbering changes, as after a restore.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,8 @@
-//! Finds the edit that introduced each part of a value. An edit stores a whole value, which can have other authors' parts.
+//! Finds the edit that introduced each sentence of a text, or each item of a list. An edit stores a whole value, which can have
+//! other authors' sentences or items.
 //!
-//! A *part* is a text's sentence or a list's item. For example, Boston writes two sentences, and Denver changes the second. Denver's
-//! edit stores both, but *inherits* the first, so both edits are the text's *origins*.
+//! For example, Boston writes two sentences, and Denver changes the second. Denver's edit stores both, but only repeats the first,
+//! so both edits count as having written the text.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

@@ -1,7 +1,6 @@
 //! Lists the decisions on a policy that a full report shows to an auditor: refusals, and approvals without the four-eyes rule.
 //!
-//! The *four-eyes rule* keeps authors from approving their own changes. An admin turns it on and off with a *setting*, which is
-//! a log entry.
+//! An admin turns that rule on and off with a log entry.
 
 use fasti_policy::effects::Effects;
 use fasti_replication::log::graph::Index;

@@ -1,7 +1,7 @@
 //! Lists each office's standing, duties and sign-offs for one policy.
 //!
-//! A policy can have several *requests* for a sign-off, each with a due day. A *duty* is one request at one office, and a
-//! *sign-off* is the office's record that it has implemented the policy. A *period* is a run of days with the same standing.
+//! A policy can have several sign-off requests, each with a due day. Each request is a separate duty at each office. An office's
+//! standing is given as periods: spans of days on which it stays the same.
 
 use fasti_base::ids::OfficeIdentity;
 use fasti_policy::duties::{DutyState, Request};

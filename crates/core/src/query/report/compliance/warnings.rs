@@ -3,7 +3,7 @@
 //! A *flag* is an edit that took effect without an approval, although it may have needed one. There are two kinds:
 //! - The edit is concurrent with a *requirement*, the setting that makes all policies need approval. Denver publishes a change
 //!   during a partition, while an admin in Boston turns that setting on.
-//! - An *outsider*, an office that neither created the policy nor is an approver, changed which offices it binds, or when.
+//! - An office that neither created the policy nor is an approver changed which offices it binds, or when.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,6 @@
 //! Reads a page of an event's history, with each entry's reason and, for a policy, its effects.
 //!
-//! An entry's *effects* say which terms it changed, on which days and at which offices. An entry *overruled* the values that lost a
-//! conflict which it ended.
+//! An entry that ended a conflict also lists the values that lost, as overruled.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Reads a policy's earlier states, as the author of an entry knew them just before or after writing it.
 //!
-//! A [`Scope`] selects the log entries that make up a state: here, an entry's ancestors. The *working copy* is the merge of the edits
-//! among them, and a [`Snapshot`] adds which of its terms were adopted.
+//! A state's [`Scope`] is here an entry's ancestors. The working copy is the merge of the edits among them, and a [`Snapshot`] adds
+//! which of its terms were adopted.
 
 use fasti_base::error::Object;
 use fasti_base::ids::EntryHash;

@@ -2,8 +2,8 @@
 //!
 //! Nothing here depends on the office or the day, and offices keep the names under which the policy stores them.
 //!
-//! Only a policy that was published without approvals can have conflicts here. For each *side* of one, this builds the policy as it
-//! would be if that side won. The values in which it then differs from the shown policy are the *rivals*.
+//! Only a policy that was published without approvals can have conflicts here. For each side of one, this builds the policy as it
+//! would be if that side won. The values in which it then differs from the shown policy become the rivals.
 
 use std::collections::BTreeSet;
 

@@ -2,9 +2,6 @@
 //!
 //! A removal can reject an edit that already has a change, and an erasure destroys one. Automerge cannot forget a change,
 //! so the document starts again under a new ID. Offices with the same entries have the same generation.
-//!
-//! A *receipt* is an entry in which an office names the policy entries that it has stored. A *subject* is the digest by which
-//! entries and erasures name an event. A *fork* is a log in which one office signed different entries under the same number.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,9 @@
 //! Opens a snapshot of the disk for a [`ReadPlan`].
 //!
-//! A *statement* is the decoded content of a log entry. Statements about membership, settings and approvals make up the state
-//! that a node keeps in memory. A starting node replays all of them, and a reader replays only those that its plan lists.
+//! Statements about membership, settings and approvals make up the state that a node keeps in memory. A starting node reapplies
+//! all of them, and a reader only those that its plan lists.
 //!
-//! The snapshot is taken after the plan, so it can have newer statements. If it has none, the plan is *current*, and the reader
+//! The snapshot is taken after the plan, so it can have newer statements. If it has none, the plan is current, and the reader
 //! borrows the *engine state*: the approvals and histories that the node had already decoded when it made the plan.
 
 use std::collections::BTreeSet;

@@ -1,7 +1,6 @@
-//! The reasons for which verifying a *bundle*, a report with the signed log entries behind it, can fail.
+//! The reasons for which verifying a report bundle can fail.
 //!
-//! A bundle's *question* is the signed query that its report answers, and its *heads* are the latest entries that the report covers.
-//! A *run* is a piece of one office's log that ends with a signature.
+//! A bundle's *question* is the signed query that its report answers, and the report covers the entries up to the bundle's heads.
 
 use fasti_base::disk::DiskError;
 use fasti_base::error::CommandError;

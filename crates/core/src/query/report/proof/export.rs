@@ -1,10 +1,10 @@
-//! Reads the log entries of a *bundle*, a report that a non-member can check offline, from the exporting node's disk.
+//! Reads the log entries of a report bundle from the exporting node's disk.
 //!
-//! Each office's log is a hash chain in which only some entries are signed. A *run* is a piece of that chain that ends with a
-//! signature. If a report covers Denver's entries up to number 7, and Denver next signed number 9, the bundle also needs 8 and 9.
-//! Those are *beyond* the report, and only lead to the signature.
+//! Each office's log is a hash chain in which only some entries are signed. So a bundle needs whole runs. If a report covers
+//! Denver's entries up to number 7, and Denver next signed number 9, the bundle also needs 8 and 9. Those are *beyond* the
+//! report, and only lead to the signature.
 //!
-//! A bundle for one policy has only the hashes of the *bodies* (the content) of entries about other events.
+//! A bundle for one policy has only the hashes of the bodies of entries about other events.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,7 @@
 //! Loads a bundle's records into an empty replica, and builds the report that follows from them.
 //!
-//! A *bundle* is a report with its inputs: the signed [`Question`] that it answers, the log entries up to its *heads*, and offices'
-//! signed *acknowledgments* of the entries that they hold. Entries come in *runs*, each of which ends with a signature. A bundle for
-//! one policy omits the *bodies* (the content) of entries about other events.
+//! A report bundle has the report's inputs: the signed [`Question`] that it answers, the runs of log entries up to its heads, and
+//! offices' acknowledgments. A bundle for one policy omits the bodies of entries about other events.
 //!
 //! A bundle is untrusted. So the memory for it is bounded, and it must have every entry and body that its question calls for.
 

@@ -1,7 +1,7 @@
 //! Describes a displaced booking as a conflict, which a user resolves by moving the event or canceling the booking.
 //!
-//! A booking makes one *claim* for each occurrence's time, and a [`Key`] names a claim in its resource's *register*. If Denver and
-//! Boston book one room for 10:00 during a partition, only one claim can *hold* that time. The other is *displaced*.
+//! A booking makes one claim for each occurrence, and a [`Key`] names a claim in its resource's register. If Denver and Boston
+//! book one room for 10:00 during a partition, only one claim can hold that time. The other is displaced.
 
 use fasti_base::person::PUBLIC;
 use fasti_booking::{Key, ResourceBookings};

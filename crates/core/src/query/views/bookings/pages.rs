@@ -1,10 +1,10 @@
 //! Lists bookings page by page, by resource and then by time.
 //!
-//! A resource's *register* ([`ResourceBookings`]) has all its bookings. A booking entry, which the register calls a *book*, makes
-//! one *claim* for each occurrence's time (its *slot*), and a [`Key`] names a claim. Each claim is one item of the list.
+//! A booking entry (a `book` in [`ResourceBookings`]) makes one claim for each occurrence, and a [`Key`] names a claim. Each claim
+//! is one item of the list.
 //!
-//! A page is built in short steps, so that writes can run in between. A step reads whole resources, and returns either the request
-//! for the next step or the end of the page.
+//! A page is built in short batches, so that writes can run in between. A batch reads whole resources, and returns either the
+//! request for the next batch or the end of the page.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Describes resources, such as rooms: each one's owner, its address for invitations, and the actions that the user can take.
 //!
-//! A resource's *register* ([`ResourceBookings`]) has its description, its owner and its bookings.
+//! A resource's description and owner come from its register ([`ResourceBookings`]).
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,10 @@
 //! The parts of a card that relate a policy's conflicts to its approval.
 //!
-//! A *card* shows a conflict's choices to a user. The conflict's [`ConflictTopic`] is the part of the policy that it is about, and its
-//! *sides* are the edits that clash. The first side is shown until the conflict is resolved.
+//! A conflict's [`ConflictTopic`] is the part of the policy that it is about. The conflict's first side is shown until it is
+//! resolved.
 //!
-//! Under the four-eyes rule, the authors of a change cannot approve it. A card therefore says whether a choice would make the user
-//! an author, and whether its result is already adopted.
+//! Because of the four-eyes rule, a card says whether a choice would make the user an author. It also says whether the choice's
+//! result is already adopted.
 
 use fasti_base::error::Object;
 use fasti_events::event;

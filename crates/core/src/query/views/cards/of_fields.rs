@@ -1,8 +1,7 @@
 //! Completes the card of a conflict between values: for each choice, its author and its result.
 //!
-//! A *card* shows a conflict's choices to a user, and a choice is `shown` if calendars have its result for now. An *amendment*
-//! changes a policy's terms from a day on. It is [`Outdated`] if it lacks a concurrent change to an earlier period. Its choices
-//! are then words, such as [`AS_WRITTEN`] and [`EARLIER`], instead of values.
+//! A choice is `shown` if calendars have its result for now. The choices for an [`Outdated`] amendment are words, such as
+//! [`AS_WRITTEN`] and [`EARLIER`], instead of values.
 
 use fasti_events::event::{self, AMENDMENTS, Flat};
 use fasti_events::time_fields::{EXCLUDED_RULES, OF_OCCURRENCE, RULES};

@@ -1,8 +1,7 @@
 //! Completes the card of a conflict about times. Each choice gets its result in a form that a client can convert to its own zone.
 //!
-//! A *card* shows a conflict's choices to a user, and a choice is `shown` if calendars have its result for now. An *override* is
-//! a change to one occurrence, stored under its recurrence ID. An empty ID stands for the event itself. A series is *split* by "this
-//! and following": it ends early, and a new event *continues* it.
+//! A choice is `shown` if calendars have its result for now. A recurrence ID names the occurrence in question, and an empty one
+//! stands for the event itself.
 
 use fasti_base::error::Object;
 use fasti_calendar::Zone;

@@ -3,8 +3,7 @@
 //! A card shows only where the choices differ. If two authors clashed over meals and one also raised the hotel limit, every
 //! choice has the new limit, so the card omits it. An approver must still see that change before approving the choice.
 //!
-//! A [`Passage`] is one place at which texts or lists differ, with each choice's wording of it. The *adopted* value is the one that
-//! was last published or approved.
+//! A [`Passage`] is one place at which texts or lists differ, with each choice's wording of it.
 
 use fasti_events::merge::{self, Passage};
 use fasti_policy::{carry, text};

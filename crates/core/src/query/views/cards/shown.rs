@@ -1,7 +1,6 @@
-//! The fields of a conflict's subject that its card shows. A change to any other must be listed before it is approved.
+//! The fields of a conflict's topic that its card shows. A change to any other must be listed before it is approved.
 //!
-//! A *card* shows a conflict's choices to an approver. Its *subject* is the part of the policy that is approved with a choice,
-//! which can be more than the card shows.
+//! The topic is the part of the policy that is approved with a choice, which can be more than the card shows.
 
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::policy_terms::Policy;

@@ -1,7 +1,6 @@
 //! Describes the conflicts of policies: a dispute between approvers, a change that awaits approval, and clashes of amendments.
 //!
-//! The *working copy* has all edits. An *amendment* changes the terms from a given day. Each view has the `values` that clash,
-//! with their entries, and the `choices` that a user has.
+//! Each view has the `values` that clash, with their entries, and the `choices` that a user has.
 
 use std::collections::BTreeSet;
 

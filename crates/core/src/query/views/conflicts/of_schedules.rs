@@ -1,7 +1,6 @@
 //! Describes conflicts about an event's schedule. The caller adds their IDs.
 //!
-//! Each view has the `values` that clash, with their entries, and the `choices` that a user has. A series is *split* by "this and
-//! following": it ends early, and a new event *continues* it.
+//! Each view has the `values` that clash, with their entries, and the `choices` that a user has.
 
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat};
