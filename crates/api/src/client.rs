@@ -1,8 +1,8 @@
-//! Reads and commands on behalf of one *viewer*: the user, token or office whose rights apply. Chooses the thread for each read.
+//! Reads and commands on behalf of one viewer. Chooses the thread for each read.
 //!
 //! A command runs on the engine's single thread, where it delays writes. A read runs on a database snapshot in a pool of reader
-//! threads, after waiting for its *turn*. A *planned* read does both: the engine returns a [`ReadPlan`] with the facts that
-//! only it has, and a reader thread does the slow part.
+//! threads, after waiting for its turn. A long read can do both: the engine returns a [`ReadPlan`], and a reader thread does the
+//! slow part.
 
 mod stream;
 

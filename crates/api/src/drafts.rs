@@ -1,11 +1,12 @@
 //! Writes a draft of the network's Automerge document to the log, as one ordinary edit for each policy.
 //!
-//! A *draft* is an app's edited fork of that document. The app submits its changes with a secret name, and may submit the
-//! same draft again, after a timeout or with further changes, at any office.
+//! An app submits its draft's changes with a secret name, and may submit the same draft again, after a timeout or with
+//! further changes, at any office.
 //!
-//! The node keeps nothing about a draft. Instead, each change has a *salt* for each policy: a hash of the secret, the policy
-//! ID and the change. A log entry carries the salt of the last change that it includes, so the log shows how much is written.
-//! If Denver wrote changes 1 and 2, and Boston then gets changes 1 to 3, Boston finds the salt of 2 and writes only 3.
+//! The node keeps nothing about a draft. Instead, it computes a salt for each change and policy, by hashing the secret, the
+//! policy ID and the change. A log entry carries the salt of the last change that it includes, so the log shows how much is
+//! written. If Denver wrote changes 1 and 2, and Boston then gets changes 1 to 3, Boston finds the salt of 2 and writes only
+//! change 3.
 
 mod outcome;
 mod writer;

@@ -1,11 +1,11 @@
-//! The list of things that a user must act on. The API, the web UI, the CLI and mail all read it.
+//! The list of a user's duties. The API, the web UI, the CLI and mail all read it.
 //!
-//! A *duty* is one such thing. The [`Assignee`] is the user or office whose list it is. A list has five sections, in this order:
+//! The [`Assignee`] is the user or office whose list it is. A list has five sections, in this order:
 //!
 //! | Section | Duty | Least role |
 //! |---|---|---|
 //! | Sign-offs | Record that this office has implemented a policy | Editor |
-//! | Revisions | Revise own work that another user rejected, overruled, or *ended* (retracted or discarded) | Editor |
+//! | Revisions | Revise own work that another user rejected, overruled, retracted or discarded | Editor |
 //! | Repairs | Fix a failing subscription, or replace an API token that expires | Operator |
 //! | Proposals | Approve, reject or send back a policy's first proposal | Approver |
 //! | Conflicts | Resolve a conflict, or decide on a pending change | Staff |

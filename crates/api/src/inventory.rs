@@ -1,7 +1,7 @@
 //! Compares the stored documents with the policies that name them: finds the missing ones and deletes the unused ones.
 //!
-//! A *document* is a file that is attached to a policy, and a *reference* is one mention of it in a policy version. An upload
-//! that no policy names yet has a marker file, which keeps it for a grace period.
+//! A *reference* is one mention of an attached document in a policy version. An upload that no policy names yet has a marker
+//! file, which keeps it for a grace period.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,7 +1,7 @@
 //! A Fasti node's HTTP server: the JSON API, the event stream, CalDAV and the web UI.
 //!
 //! The node creates a [`Handle`] from its [`services`], and passes it to [`serve`]. A [`Client`] pairs that handle with
-//! a *viewer*, on whose behalf it reads and writes.
+//! a viewer, on whose behalf it reads and writes.
 //!
 //! Requests of all protocols take the same path:
 //!

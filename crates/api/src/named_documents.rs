@@ -1,4 +1,4 @@
-//! The files that a policy's terms attach as its *documents*. The core cannot see files, so the server checks that they exist.
+//! The files that a policy's terms attach as documents. The core cannot see files, so the server checks that they exist.
 //!
 //! A client uploads a file first, and then names its hash in the terms. Every write of terms calls [`check`] before, and
 //! [`finish`] after. Until a policy names it, an upload is kept only for a grace period.

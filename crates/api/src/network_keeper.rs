@@ -1,11 +1,11 @@
 //! The thread that derives the network's Automerge document from the log, and runs clients' jobs on it.
 //!
-//! An *update* reads the log up to its current end, in short rounds. Jobs are answered between rounds, so even a long
+//! Each update reads the log up to its current end, in short rounds. Jobs are answered between rounds, so even a long
 //! rebuild delays no write and no shutdown.
 //!
-//! The derivation stores Automerge changes, and *releases* them to clients. It *holds back* some for a while: if Denver and
-//! Boston edit a policy concurrently, clients would see Automerge's mix of both until a later entry merges them. An erasure
-//! can give the document a new ID, under which it is *built* again from the start of the log.
+//! The derivation stores Automerge changes, and releases them to clients. It delays some for a while: if Denver and Boston
+//! edit a policy concurrently, clients would see Automerge's mix of both until a later entry merges them. An erasure can
+//! give the document a new ID, under which it is *built* again from the start of the log.
 //!
 //! | Module | Job |
 //! |---|---|

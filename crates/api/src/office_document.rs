@@ -1,7 +1,7 @@
 //! The office's Automerge documents, which URLs without `network` open.
 //!
-//! The *shared* document has the policy calendar, and only the node writes it. Each user who edits has a copy of their own.
-//! The node writes the changes in that copy to the log, and then *answers* them there with the outcomes. All documents are
+//! One shared document has the policy calendar, and only the node writes it. Each user who edits has a copy of their own.
+//! The node writes the changes in that copy to the log, and then answers them there with the outcomes. All documents are
 //! derived from the log and can always be rebuilt, apart from unanswered changes.
 //!
 //! | Module | Job |

@@ -1,7 +1,7 @@
 //! `fasti demo`: a core platform and its offices, as real processes on this machine. It follows one policy from its publication,
 //! through a partition and a crash, to the compliance report. `--all` adds a system's outage, meetings and approvals.
 //!
-//! The *core platform* is the founding office, and always `cluster.nodes[0]`. Each step of the story is an *act*, which checks its own
+//! The *core platform* is the founding office, and always `cluster.nodes[0]`. Each step of the story is an act, which checks its own
 //! result and prints through [`Show`]. `--keep` leaves the nodes running, with sample data and a menu.
 
 mod acts;

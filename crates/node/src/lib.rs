@@ -1,7 +1,7 @@
 //! The `fasti` program: its command line, its daemon and its demo.
 //!
-//! Fasti replicates calendars between the *offices* of a network. Each office runs a *node*, which stores its key and
-//! database in a *data directory*, syncs with its peers, and delivers changes to external systems. To run one in your
+//! Fasti replicates calendars between the offices of a network. Each office runs a node, which stores its key and
+//! database in a data directory, syncs with its peers, and delivers changes to external systems. To run one in your
 //! program, depend on the smaller crate [`fasti_runtime`]. This crate re-exports its [`embed`] and [`NodeFile`].
 //!
 //! | Module | Job |

@@ -1,6 +1,6 @@
 //! A Fasti node as a library, without the command line and the demo.
 //!
-//! Fasti replicates calendars between the *offices* of a network. Each office runs a *node*, which stores its key and
+//! Fasti replicates calendars between the offices of a network. Each office runs a node, which stores its key and
 //! database in a *data directory*, syncs with its peers, and delivers changes to external systems. To run one in your
 //! program, start with [`embed`]. To find a node that runs in another process, read its [`NodeFile`].
 //!

@@ -1,8 +1,8 @@
 //! Remembers, in memory only, two facts about the Automerge clients that sync over WebSockets.
 //!
 //! - The address of each user who edits. Their edits are written to the log later, and the audit record needs it then.
-//! - *Stray edits*: a client has changed its copy although its URL is read-only. Those changes are never saved, so the URL
-//!   is reported for a day.
+//! - Each read-only URL whose client has changed its copy anyway. Those changes are never saved, so the URL is reported
+//!   for a day.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,8 @@
 //! The office's users: finds, adds, edits and removes them, and provides their accounts to the core.
 //!
-//! A user has two kinds of name. They sign in with their *sign-in name*, which can pass to another user after a removal.
-//! Their changes are attributed to an *author name*, which never passes to another. Methods identify a user by their
-//! author name, as in [`Account::author`], unless they say otherwise.
+//! A user has two kinds of name. They sign in with their *sign-in name*, which can pass to another user after a removal,
+//! but their changes carry an author name. Methods identify a user by their author name, as in [`Account::author`],
+//! unless they say otherwise.
 //!
 //! A change edits a copy of all users, stores that copy, and only then replaces the users in memory.
 

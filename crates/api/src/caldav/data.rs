@@ -1,7 +1,6 @@
 //! `calendar-data` (RFC 4791, section 9.6): an event's whole, expanded or partial iCalendar text.
 //!
-//! A recurring event has one main component, and an *override* for each changed occurrence. An override names its
-//! occurrence in `RECURRENCE-ID`.
+//! A recurring event has one main component, and one for each override, which names its occurrence in `RECURRENCE-ID`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

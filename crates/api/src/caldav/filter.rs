@@ -1,8 +1,8 @@
 //! Parses and evaluates the filter of a `calendar-query` (RFC 4791, sections 9.7 to 9.9).
 //!
 //! A filter mirrors the iCalendar tree: a [`CompFilter`] matches a component, a [`PropFilter`] one of its lines, and a
-//! [`ParamFilter`] a line's parameter. All conditions of a filter must hold. In a recurring event, an *override* is a
-//! component with a `RECURRENCE-ID`, which replaces one occurrence.
+//! [`ParamFilter`] a line's parameter. All conditions of a filter must hold. A recurring event's override is a
+//! component with a `RECURRENCE-ID`.
 
 use std::ops::Range;
 

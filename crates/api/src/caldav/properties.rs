@@ -1,7 +1,8 @@
 //! The properties of resources under `/dav/`: those of RFC 4918 (section 15), 3744, 4791, 5397, 6578 and 6638, and the
 //! Apple extensions that apps request.
 //!
-//! A *live* property is computed by the server. A *dead* one is only stored for a client, and only calendars have any.
+//! The server computes most of them (the RFC's "live properties"). Only calendars have "dead properties", which it merely
+//! stores for a client.
 //!
 //! PROPFIND and the reports call these methods of [`View`], which is one snapshot as the caller sees it. A [`Resource`] is a
 //! parsed path ([`DavPath`]) with its loaded data. Its accessors, such as `calendar()` and `event()`, return `None` for another

@@ -3,7 +3,8 @@
 //! A [`DavPath`] is a parsed path. A [`View`] resolves it to a [`Resource`], if that exists and the caller may see it.
 //! Handlers get a view from their request's [`Context`], either once (`read`) or for each piece of a long response (`stream`).
 //!
-//! A *principal* is a user or a bookable resource, such as a room. Each local user has an inbox and an outbox for scheduling.
+//! Users and bookable resources, such as rooms, appear as WebDAV principals. Each local user has an inbox and an outbox for
+//! scheduling.
 
 use std::time::Instant;
 

@@ -1,7 +1,7 @@
 //! The checks of `fasti doctor` for this office's place in the network: membership, peers, clocks and versions.
 //!
-//! Each reads the core's status, and reports the first problem that applies. A *member* there is one key, so an office appears
-//! twice during a key rotation. `member.this` marks the key that this node runs with.
+//! Each reads the core's status, and reports the first problem that applies. The status lists each key as a member, so an
+//! office appears twice during a key rotation. `member.this` marks the key that this node runs with.
 
 use std::collections::{BTreeMap, BTreeSet};
 

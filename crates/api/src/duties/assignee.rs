@@ -1,8 +1,8 @@
 //! The user or office whose duties are listed, and the rules for whose work they answer for.
 //!
 //! To *answer for* an edit is to get the duties that follow from it, for example when it is rejected. Users answer for their
-//! own edits, and operators for those whose authors cannot act. An *author name* is the name in a user's edits. `own_keys` are
-//! this office's current and former signing keys: "ana" at another office is a different person.
+//! own edits, and operators for those whose authors cannot act. `own_keys` are this office's current and former signing keys:
+//! "ana" at another office is a different person.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

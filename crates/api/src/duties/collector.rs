@@ -1,6 +1,6 @@
 //! Pages a list of duties, whose sections come from different sources.
 //!
-//! Each duty has a *cursor*: its section's digit, followed by a *position* that sorts it within the section. For example,
+//! A duty's paging cursor is its section's digit, followed by a text that sorts it within the section. For example,
 //! `4policy-YSP` is the proposal of the policy YSP. Cursors sort as text, and a page has the duties after a given one.
 
 use fasti_core::query::Page;

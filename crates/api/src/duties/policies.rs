@@ -1,8 +1,8 @@
 //! A cache of the facts about every policy that lists of duties need: its days in force, its open sign-offs and its notices.
 //! It rereads only the policies that change.
 //!
-//! A policy's *outline* is the core's summary of it for this office. Its *notices* tell authors that another user rejected their
-//! work, overruled it, or *ended* it by retracting or discarding it.
+//! A policy's *outline* is the core's summary of it for this office. The notices tell authors that another user rejected,
+//! overruled, retracted or discarded their work.
 //!
 //! All requests share the index, so its update reads only current states. A policy's history is read later, without the
 //! index's lock, and only for the users whom it may concern.

@@ -1,6 +1,6 @@
 //! Audits the use of the node's token on users' private events, all of which it can read and change.
 //!
-//! The *node's token* is the operator's credential in the data directory. These functions only word the action, such as
+//! That token is in the data directory, for the operator. These functions only word the action, such as
 //! `read private events ["a1"]`. The `audit_log` middleware writes the record.
 
 use axum::extract::Request;

@@ -1,9 +1,9 @@
 //! Refuses a write that asks for a dry run in a place where its route does not read that flag, and warns of any other
 //! member that it does not read.
 //!
-//! A client that sends `?dry_run=true` to a route without dry runs would otherwise make a real change. The *places* are the
-//! query, the headers and the body. The parameters that a route reads in each come from the JSON schemas of its handler's
-//! signature, so the rule covers every new route.
+//! A client that sends `?dry_run=true` to a route without dry runs would otherwise make a real change. The flag can be in
+//! the query, the headers or the body. The parameters that a route reads in each come from the JSON schemas of its
+//! handler's signature, so the rule covers every new route.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};

@@ -3,12 +3,11 @@
 //!
 //! This file does a round's input and output:
 //!
-//! 1. It asks the engine for a *plan*: the facts about the log and some policies that a snapshot lacks.
+//! 1. It asks the engine for the facts about the log and some policies that a snapshot lacks.
 //! 2. It runs the round on a snapshot.
-//! 3. It stores the new *rows*, which hold the Automerge changes and their indexes, with a [`DerivationProgress`] to continue from.
+//! 3. It stores the new rows with the Automerge changes and their indexes, and a [`DerivationProgress`] to continue from.
 //!
-//! A *receipt* is a log entry by which an office acknowledges others. Because it follows them, it also merges their
-//! concurrent edits in the document.
+//! A receipt descends from the entries that it acknowledges, so it also merges their concurrent edits in the document.
 
 use std::collections::BTreeSet;
 use std::io;

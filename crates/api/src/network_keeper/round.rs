@@ -1,15 +1,15 @@
 //! One round of deriving the network's Automerge document: reads some entries from one snapshot of the log, and returns the
 //! Automerge changes that they yield. It stores nothing; `derivation` calls it and stores its [`Outcome`].
 //!
-//! - The *plan* comes from the engine, and has the decisions about only some policies. So a round ends at the first entry that
-//!   needs another policy, and names the policies for the next plan.
-//! - The [`Deriver`] turns entries into *rows*: the stored changes and their indexes.
-//! - An entry *joins* a policy if it follows concurrent edits of it. It then yields the change that merges them.
+//! - The engine supplies a plan with the decisions about only some policies. So a round ends at the first entry that needs
+//!   another policy, and names the policies for the next plan.
+//! - The [`Deriver`] turns entries into the rows that store the changes and their indexes.
+//! - An entry that descends from concurrent edits of a policy yields the change that merges them.
 //! - The [`Generation`] lists the entries that rewrite history, such as erasures and removals of offices. The document's ID is
 //!   its hash, so a new generation starts a new document.
 //!
-//! An erasure counts toward the generation only with a *receipt*, an entry by which an office acknowledges others. Until
-//! then, the old document is destroyed and there is no new one.
+//! An erasure counts toward the generation only with a receipt. Until then, the old document is destroyed and there is no new
+//! one.
 
 use std::collections::BTreeSet;
 

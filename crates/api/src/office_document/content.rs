@@ -1,8 +1,7 @@
 //! The Automerge documents in memory ([`Content`]), and how they are saved and loaded. Only the keeper's thread uses them.
 //!
-//! The store has *chunks*, which are pieces of the documents' histories, and one [`DocumentProgress`]. Its *catalog* lists the
-//! stored documents, and its position says how far they reflect the *change feed*, the database's numbered list of changes.
-//! An erasure or a restore replaces all documents.
+//! The store has the documents' histories, in chunks, and one [`DocumentProgress`]. That record's *catalog* lists the stored
+//! documents, and its position says how far they reflect the change feed. An erasure or a restore replaces all documents.
 
 use std::collections::BTreeSet;
 

@@ -2,9 +2,9 @@
 //!
 //! Each user who edits has a document of their own, and is its [`Owner`]. Suppose that Ann's app changes a policy's title:
 //!
-//! 1. Her document *admits* the Automerge change. It is now *unanswered*.
+//! 1. Her document accepts the Automerge change. It is now *unanswered*.
 //! 2. [`answer_next`] reads her unanswered changes as a batch of [`Edit`]s, and writes each like any other request.
-//! 3. Her document *answers* the change: it records the outcome, such as "awaits approval", where her app can read it.
+//! 3. Her document answers the change by recording the outcome, such as "awaits approval", where her app can read it.
 //!
 //! For a WebSocket's clients, a background task does the last two steps. [`apply_automerge`] does all three for a program
 //! that embeds the node.

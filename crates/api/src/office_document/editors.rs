@@ -1,7 +1,7 @@
 //! The task that answers editors' changes, as their users and with a record in the audit log.
 //!
-//! An *editor* is a user whose Automerge client can edit policies. To *answer* their changes is to write them to the log,
-//! and to put the outcomes into that user's document. The documents' thread says when each user is *due*.
+//! An *editor* is a user whose Automerge client can edit policies. The task answers an editor's changes by writing them
+//! to the log, and putting the outcomes into that user's document. The documents' thread says when each user is *due*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -1,7 +1,7 @@
 //! The checks of `fasti doctor` and the metric for the office's Automerge document. There are none if it is disabled.
 //!
-//! They report failed updates, and *stray edits*: changes that a client has made to its copy of a read-only URL's document.
-//! Such a URL is stored as a [`Feed`], and identified here by the hash of its secret.
+//! They report failed updates, and clients that edit their copy although their URL is read-only. Such a URL is stored as a
+//! [`Feed`], and identified here by the hash of its secret.
 
 use crate::access::attempts::ClientNetwork;
 use crate::access::feeds::Feed;

@@ -3,13 +3,13 @@
 //!
 //! Each pass of its loop has three steps:
 //!
-//! 1. *Update*, if a job needs it or the time has come: copy the changed policies from the database to the shared document.
+//! 1. Update, if a job needs it or the time has come: copy the changed policies from the database to the shared document.
 //! 2. Run the queued jobs, such as applying a client's sync message.
-//! 3. *Commit*: store the changes of both steps, and only then reply to the jobs and wake the connections. Otherwise a crash
+//! 3. Commit: store the changes of both steps, and only then reply to the jobs and wake the connections. Otherwise a crash
 //!    would leave clients with changes that the node's document lacks.
 //!
-//! The thread polls the *change feed*, which is the database's numbered list of changes. So a write neither wakes it nor
-//! waits for it. After an error it drops the documents from memory, and the next update loads or rebuilds them.
+//! The thread polls the change feed, so a write neither wakes it nor waits for it. After an error it drops the documents
+//! from memory, and the next update loads or rebuilds them.
 //!
 //! | Module | Job |
 //! |---|---|

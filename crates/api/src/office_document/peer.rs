@@ -1,8 +1,8 @@
 //! One client's sync with one of the office's documents, apart from the WebSocket that carries it.
 //!
-//! A read-only URL opens the *shared* document, and its client is a *reader*. An editing URL opens its user's own document, which
-//! has an [`Owner`], and its client is an *editor*. A reader can still change its local copy. The node ignores such *stray edits*,
-//! and sends that client a notice.
+//! A read-only URL opens the document that all such clients share. An editing URL opens its user's own document, which has an
+//! [`Owner`]. A read-only client can still change its local copy. The node ignores such *stray edits*, and sends that client a
+//! notice.
 //!
 //! All documents live on one thread, which runs *jobs*. A `Job::Current` first waits for the document to reflect all earlier
 //! writes, and a `Job::Immediate` does not. The client's sync state moves into each job and comes back with its result.

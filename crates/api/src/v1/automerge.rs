@@ -4,9 +4,9 @@
 //!
 //! | URL | Document | A client's changes |
 //! |---|---|---|
-//! | plain | The office's *shared* document, with the adopted policies that its calendars show | Are ignored |
+//! | plain | The office's shared document, with the adopted policies that its calendars show | Are ignored |
 //! | `edit` | The user's own copy of that | Become edits of policies |
-//! | `network` | The *network's* document, which every office derives alike | Are ignored. With `edit`, they can be posted as a draft. |
+//! | `network` | The network's document | Are ignored. With `edit`, they can be posted as a draft. |
 //!
 //! The URLs are stored like calendar feeds, so each is a [`Feed`] whose calendar is [`AUTOMERGE`].
 

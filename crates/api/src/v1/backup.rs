@@ -1,7 +1,6 @@
 //! Streams a backup, in the format of `fasti-store`, and ends a restored node's wait for its peers.
 //!
-//! A restored node is *catching up* until it has synced with another office. Meanwhile it delivers nothing and grants no bookings,
-//! because its data may be outdated.
+//! While a restored node is catching up, it delivers nothing and grants no bookings, because its data may be outdated.
 
 use std::io;
 

@@ -1,7 +1,5 @@
-//! Adds cards and the authors' times to conflicts, whose public type has no fields for them.
-//!
-//! A *card* presents a conflict's choices to the user who decides it. An *author's time* is when a value was written,
-//! according to its sender. Both are added to the conflict's JSON after it is serialized.
+//! Adds cards and the authors' times to conflicts, whose public type has no fields for them. Both are added to the
+//! conflict's JSON after it is serialized.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,7 @@
 //! Lists and resolves conflicts of all kinds.
 //!
-//! A *conflict* is a merge result that needs a user's decision, such as two offices' concurrent edits of one field. Each competing
-//! value is a *side*. A conflict offers *choices*, and a request selects one by its `keep` value. For a policy, an approver can
-//! select a side and approve it in one step.
+//! A conflict, such as two offices' concurrent edits of one field, offers *choices*, and a request selects one by its `keep`
+//! value. For a policy, an approver can select a side and approve it in one step.
 
 use axum::extract::{FromRequest, Request};
 use axum::{Extension, Json};

@@ -1,8 +1,8 @@
 //! Lists and revokes everything that gives a user access: app passwords, the password for the web UI, sessions, open event
 //! streams, secret feed URLs, and unused tickets, each of which admits an office to the network.
 //!
-//! Each kind has its own store, and this module presents them as one list. A credential belongs to an *author name*, the unique name
-//! in a user's changes. A renamed user has several.
+//! Each kind has its own store, and this module presents them as one list. A credential belongs to an author name, of which a
+//! renamed user has several.
 
 use std::sync::Arc;
 use std::time::Instant;

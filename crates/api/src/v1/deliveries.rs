@@ -1,5 +1,4 @@
-//! Lists and previews deliveries. A *delivery* sends one event to the external system of one subscription, and is *confirmed*
-//! once that system has accepted it.
+//! Lists and previews the deliveries to subscriptions.
 
 use std::collections::BTreeMap;
 

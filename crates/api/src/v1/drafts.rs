@@ -1,7 +1,7 @@
 //! The route to which apps submit drafts of the network's Automerge document.
 //!
-//! A *draft* is an app's edited clone of that document, and is unrelated to a policy's stage "draft". The request's only credential
-//! is the secret of an Automerge URL, so this route authenticates it itself. `crate::drafts` turns the changes into edits of policies.
+//! The request's only credential is the secret of an Automerge URL, so this route authenticates it itself. `crate::drafts` turns the
+//! draft's changes into edits of policies.
 
 use std::sync::Arc;
 

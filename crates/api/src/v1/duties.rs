@@ -1,4 +1,4 @@
-//! The routes that list and dismiss *duties*: the things that a user must act on, such as a proposal to approve.
+//! The routes that list and dismiss a user's duties, such as a proposal to approve.
 //!
 //! `crate::duties` derives them for an *assignee*, which is one user or the whole office. The node's token has no user, so it gets
 //! the office's duties, or those of the user whom it names.

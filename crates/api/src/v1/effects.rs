@@ -1,5 +1,4 @@
-//! Sends the writes that can change a policy, for real or as a dry run, and returns their *effects*: a description of how
-//! they change the policy's terms and the offices that it binds.
+//! Sends the writes that can change a policy, for real or as a dry run, and returns their policy effects.
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;

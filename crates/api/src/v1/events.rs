@@ -1,7 +1,7 @@
 //! Lists, searches, reads and writes events: JSCalendar (RFC 8984) over HTTP, with entity tags against lost updates.
 //!
-//! A policy has two versions: its *working copy* includes changes that await approval, and its *effective version* is the one
-//! that calendars show. The node's token can read every user's private events, so such reads go into the audit log.
+//! A policy can be read as its working copy or as its effective version. The node's token can read every user's private
+//! events, so such reads go into the audit log.
 
 mod bodies;
 

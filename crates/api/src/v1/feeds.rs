@@ -2,7 +2,7 @@
 //! the URLs.
 //!
 //! A [`Feed`] is one secret URL, of which only the hash is stored. There are three kinds: a calendar's feed, which has no user; a
-//! *personal* feed, with one user's events from all calendars; and a URL for Automerge clients, which `automerge` serves.
+//! user's own feed, with their events from all calendars; and a URL for Automerge clients, which `automerge` serves.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! Gives a departing user's meetings to another user, the *successor*, who becomes their organizer.
+//! Gives a departing user's meetings to another user, who becomes their organizer (`NewOrganizer`).
 //!
-//! This module finds both users and the events that have not ended. The core hands over each event, or *keeps* it as it is. The
+//! This module finds both users and the events that have not ended. The core hands over each event, or keeps it as it is. The
 //! result can reveal private events to the operator, so the audit log names those.
 
 use axum::{Extension, Json};

@@ -1,10 +1,10 @@
 //! Imports events and policies from files: iCalendar, CSV, xlsx and zip.
 //!
-//! `fasti-import` reads a file into *items*, one for each event or row. This module sends them to the core in batches, and
-//! adds up the results in a report. A client can also read a file itself, send its [`items`], and then call [`finish`].
+//! `fasti-import` reads a file's events or rows into items. This module sends them to the core in batches, and adds up the
+//! results in a report. A client can also read a file itself, send its [`items`], and then call [`finish`].
 //!
-//! A *source* is a named list that is imported repeatedly. The node remembers its rows and its *mapping*, which says how to
-//! read its columns. A remembered row that a later file lacks is *missing*, and can be canceled.
+//! If the import names a source, the node remembers its rows and its mapping. A remembered row that is missing from a later
+//! file can be canceled.
 //!
 //! This file has the routes. `file` reads an upload, `write` sends its items to the core, and `source` reads what the node
 //! remembers.

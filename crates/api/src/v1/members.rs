@@ -1,7 +1,7 @@
 //! The network's current and former members, this node's status, and invitations.
 //!
-//! A *member* is an office, identified by its public signing key. An admin office invites one with a *ticket*, a single-use secret.
-//! An office rotates its key by naming a new one that *succeeds* it.
+//! Each member office is identified by its public signing key. An admin office invites another with a ticket. An office rotates its
+//! key by naming a successor.
 
 use axum::{Extension, Json};
 use fasti_core::UserRole;

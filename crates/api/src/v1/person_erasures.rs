@@ -4,13 +4,13 @@
 //!
 //! 1. Finds the person's names and addresses, and the events that mention them.
 //! 2. Removes the person from those events and erases the events' history, in batches.
-//! 3. Writes a *request* to the log. This node cannot search other offices' private events, so each office carries out the
-//!    request itself.
+//! 3. Writes an erasure request to the log. This node cannot search other offices' private events, so each office carries
+//!    out the request itself.
 //! 4. Deletes the person's account, if they are a removed user of this office and no event had to be kept.
 //!
-//! The *plan* reports the events that were changed, and those that were *kept* with the person's data, for example under a
-//! legal hold. A real erasure returns one too. A *dry run* returns the plan and changes nothing. A *replay* is a retry of a
-//! finished erasure with the same `Idempotency-Key`, and erases nothing more.
+//! The erasure's plan reports the events that were changed, and those that were kept with the person's data, for example
+//! under a legal hold. A real erasure returns one too. A *dry run* returns the plan and changes nothing. A retry of a
+//! finished erasure with the same `Idempotency-Key` erases nothing more.
 //!
 //! `docs/reference/erasure.md` describes what is erased and what remains.
 

@@ -1,7 +1,7 @@
 //! Lists every event that a retention change or an erasure would affect, in pages or as CSV.
 //!
-//! A *plan* has a row for each such event, which says whether it would be erased or kept, and why. Each route takes the body of the
-//! request that makes the change, and changes nothing.
+//! This erasure plan has a row for each such event, which says whether it would be erased or kept, and why. Each route takes the
+//! body of the request that makes the change, and changes nothing.
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};

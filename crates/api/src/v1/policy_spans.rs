@@ -1,5 +1,5 @@
-//! The days on which policies are in force at this office, for calendars. A *span* is a run of consecutive days. A policy has
-//! several if a stay suspends it in between.
+//! The days on which policies are in force at this office, for calendars. A policy has several ranges of days if a stay
+//! suspends it in between.
 
 use std::ops::RangeInclusive;
 

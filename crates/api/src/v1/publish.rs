@@ -1,6 +1,6 @@
 //! `POST /v1/publish`: publishes policy events, one or a batch, as plain JSON or as CloudEvents.
 //!
-//! A *publication* starts, updates, ends or cancels one policy. The HTTP binding of CloudEvents 1.0 has three modes: *structured* has
+//! Each publication starts, updates, ends or cancels one policy. The HTTP binding of CloudEvents 1.0 has three modes: *structured* has
 //! the whole event in the body, *batched* has an array of those, and *binary* has the attributes in `ce-` headers and only the payload
 //! in the body.
 //!

@@ -1,6 +1,5 @@
-//! A policy's *reach*: the offices and external systems that have its current version, and the systems that need a replay.
-//!
-//! A delivery is *dead* once the node has given up retrying it. A *replay* sends it again.
+//! A policy's *reach*: the offices and external systems that have its current version, and the systems that need a replay
+//! because a delivery is dead.
 
 use fasti_core::OfficeId;
 use fasti_core::command::{

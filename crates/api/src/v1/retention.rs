@@ -1,8 +1,7 @@
 //! Sets retention periods and legal holds. The status lists the current ones.
 //!
-//! A calendar's *retention period* is how long its events are kept after they end. A *legal hold* blocks the erasure of a
-//! calendar's events, or of one event. In the core, [`Kept`] names that calendar or event, and a [`KeepEdit`] changes its rules.
-//! An edit's `months` and `hold` are `None` to leave them, and `Some(None)` to remove the period or release the holds.
+//! In the core, [`Kept`] names the calendar or event that a period or hold covers, and a [`KeepEdit`] changes its rules. An
+//! edit's `months` and `hold` are `None` to leave them, and `Some(None)` to remove the period or release the holds.
 
 use axum::{Extension, Json};
 use fasti_core::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};

@@ -1,6 +1,6 @@
 //! The routes by which a user or an office's system records that a policy version is implemented, or retracts that.
 //!
-//! Such a *sign-off* answers one or more *requests*: the policy's `original` one, or that of an amendment, which is named by its day.
+//! Such a sign-off answers one or more requests: the policy's `original` one, or that of an amendment, which is named by its day.
 
 use axum::{Extension, Json};
 use fasti_core::EntryHash;

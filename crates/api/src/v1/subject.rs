@@ -1,11 +1,10 @@
 //! Matches the person in a report or an erasure with a user at this or another office.
 //!
-//! The result has a [`Subject`]: the names and addresses to search for. A name can mean several people, so a name that is
-//! shared is not searched for, or causes a warning. A *namesake* is another person with the same name. A user's *author name* is
-//! the unique name in their changes, such as `dana (2)` for the second user called `dana`.
+//! The result has a [`Subject`]: the names and addresses to search for. A name can mean several people, so such a name is not
+//! searched for, or causes a warning. Author names are unique: the second user called `dana` has `dana (2)`.
 //!
-//! A user's addresses are their mail addresses, and an *internal* one that is built from the user's name and the office's. In this
-//! file, `office` is this office's name in those addresses, and `users` are its current and removed users.
+//! A user's addresses are their mail addresses, and one that Fasti builds from the user's name and the office's. In this file,
+//! `office` is this office's name in those addresses, and `users` are its current and removed users.
 
 use std::collections::BTreeSet;
 

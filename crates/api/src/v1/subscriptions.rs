@@ -1,8 +1,7 @@
 //! Manages the subscriptions of external systems.
 //!
-//! A subscription has a *target*, which is a URL with JSON options, and a *filter*, which selects the changes to deliver. A
-//! target is a webhook, a broker or a mail server that gets deliveries, a feed that is only read, or a *synced calendar* such
-//! as Google's, which is both read and written. A delivery is *dead* once the node has given up retrying it.
+//! A subscription's target is a webhook, a broker or a mail server that gets deliveries, a feed that is only read, or a
+//! *synced calendar* such as Google's, which is both read and written.
 //!
 //! This file lists, adds, removes and tests subscriptions, and rotates their secrets. `edit` changes them, and `replay` sends
 //! events again. `system` is a subscription's name or ID. The core stores subscriptions, and `services().targets` talks to the

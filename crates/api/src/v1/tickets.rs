@@ -1,4 +1,4 @@
-//! Lists and revokes the tickets that can still admit an office. A *ticket* is a single-use secret for joining the network.
+//! Lists and revokes the tickets that can still admit an office.
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};

@@ -1,7 +1,7 @@
 //! Creates, lists and revokes named API tokens.
 //!
-//! A named token is one program's credential, and its *scope* limits the routes that it may use. The node stores only the hash of
-//! its secret. A *publisher* token bypasses the *four-eyes rule*, which otherwise requires a second person to approve a policy.
+//! A named token is one program's credential, and is limited to its scope. The node stores only the hash of its secret. A
+//! *publisher* token bypasses the four-eyes rule.
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};

@@ -1,7 +1,7 @@
 //! The office's users, as operators manage them: adding, editing, disabling and removing them, and resetting their passwords.
 //!
-//! `app.people` stores the users of this node. A user's *author name* is the unique name in their changes, such as `dana (2)` for the
-//! second user called `dana`. A user who is disabled or removed *departs*: [`depart`] revokes their credentials.
+//! `app.people` stores the users of this node. Author names are unique: the second user called `dana` has `dana (2)`. A user who is
+//! disabled or removed *departs*: [`depart`] revokes their credentials.
 
 use axum::{Extension, Json};
 use fasti_core::UserRole;

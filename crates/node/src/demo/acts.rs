@@ -1,6 +1,7 @@
 //! The demo's basic acts: start the network, publish a policy, kill a node during writes, and compare all nodes at the end.
 //!
-//! The *core platform* is the founding office, `cluster.nodes[0]`. [`Show`] prints the narration, and collects the facts for `--json`.
+//! The founding office, `cluster.nodes[0]`, plays the core platform. [`Show`] prints the narration, and collects the facts for
+//! `--json`.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};

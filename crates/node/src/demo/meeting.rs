@@ -1,7 +1,8 @@
 //! A policy with a weekly meeting is approved, changed during a partition, approved again and reported. One office moves a
 //! single meeting of another policy.
 //!
-//! The *core platform* is the first node, and the only approver. Until it approves a change, calendars keep the approved meeting.
+//! The first node plays the core platform, and is the only approver. Until it approves a change, calendars keep the approved
+//! meeting.
 
 use anyhow::{Context as _, ensure};
 use fasti_core::command::DatedPolicy;

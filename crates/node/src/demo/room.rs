@@ -1,6 +1,6 @@
 //! Two offices ask for the same room and hour during a partition. The room's owner decides.
 //!
-//! A booking is *settled* once the owning office has granted it, *tentative* until then, and *displaced* if another one got the time.
+//! A booking is tentative until the owning office decides. The one that gets the time is then settled, and the other is displaced.
 //! The menu after the demo repeats these steps.
 
 use anyhow::ensure;

@@ -1,7 +1,7 @@
 //! The offices' scheduling systems, each of which gets deliveries from its office's node.
 //!
-//! Each [`System`] is a mock webhook receiver in the demo's process. The first node is the *core platform*, which publishes the policy
-//! and has no system. A system *confirms* a delivery by answering it, and all offices learn of that.
+//! Each [`System`] is a mock webhook receiver in the demo's process. The first node plays the core platform, which publishes the
+//! policy and has no system. A system confirms a delivery by answering it, and all offices learn of that.
 
 use std::time::Instant;
 

@@ -1,6 +1,7 @@
 //! Sample events for the current week, so that the demo's web UI has content and open decisions.
 //!
-//! `fasti demo --keep` calls [`fill`] after its last act. The *core platform* is the first node, which approves policies.
+//! `fasti demo --keep` calls [`fill`] after its last act. The first node plays the core platform, which approves
+//! policies.
 
 use std::sync::LazyLock;
 

@@ -1,7 +1,7 @@
 //! Policies' documents in backups and repairs. In a backup, each is an attachment that is named by its hash.
 //!
-//! A *document* is a file that a policy refers to by its SHA-256. It is *damaged* if its content no longer has that hash. Such a file is
-//! *set aside*: renamed to `HASH.damaged`, so that the node fetches the document from a peer again.
+//! A policy refers to an attached document by its SHA-256. The file is *damaged* if its content no longer has that hash. Such a file
+//! is *set aside*: renamed to `HASH.damaged`, so that the node fetches the document from a peer again.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};

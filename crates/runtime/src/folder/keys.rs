@@ -1,7 +1,7 @@
 //! The files with the office's secret key and the API token. Only their owner can read them.
 //!
 //! A key file holds a 32-byte seed in hex. Functions that end in `_as` take the file's name, and the others use `office.key`. To
-//! *draw* a key is to generate a random one, and to *keep* it is to write it durably.
+//! *draw* a key is to generate a random one. The functions that keep a key write it durably.
 
 use std::fs;
 use std::io;

@@ -1,7 +1,7 @@
 //! Serves the log entries that a peer lacks: reads them from disk and sends them in chunks, with backpressure. Each
 //! peer has at most one fetch, and a new one replaces it.
 //!
-//! A *fetch* is a peer's numbered request for entries. The engine calls [`ChunkServer`] for the core's effects, and must never wait,
+//! Each fetch is a request that the peer has numbered. The engine calls [`ChunkServer`] for the core's effects, and must never wait,
 //! so each method only starts a task. Besides fetches, it sends the other bulk traffic: comparison frames and previews.
 
 use std::collections::BTreeMap;

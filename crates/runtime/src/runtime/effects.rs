@@ -1,7 +1,7 @@
 //! Runs the effects of a committed step, such as replies, pushes, chunks and changes to the admitted peers.
 //!
-//! The core sends nothing itself. It returns *effects*, and the engine passes them to [`EffectRunner::run`] once the step's writes are durable.
-//! A *push* sends new log entries to peers at once. *Chunks* carry the older entries that a peer has asked for.
+//! The core sends nothing itself. It returns effects, and the engine passes them to [`EffectRunner::run`] once the step's writes are
+//! durable. A *push* sends new log entries to peers at once. Chunks carry the older entries that a peer has asked for.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

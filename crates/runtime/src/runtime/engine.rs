@@ -1,8 +1,8 @@
-//! The engine: the thread that owns the core and writes to the database. The *core* is the node's deterministic state machine.
+//! The engine: the thread that owns the core and writes to the database.
 //!
-//! Each *step* passes the pending requests, network events and deadlines to the core, commits the result, and then runs
-//! its effects. Inputs that arrive during a commit share the next step. *Queries*, the requests that only read, are set aside
-//! for a step of their own.
+//! Each step passes the pending requests, network events and deadlines to the core, commits the result, and then runs its
+//! effects. Inputs that arrive during a commit share the next step. *Queries*, the requests that only read, are set aside for
+//! a step of their own.
 //!
 //! If a step fails, as on a full disk, the engine reloads the core from the database, and answers only queries until the disk
 //! takes writes again. See [`Engine::recover`].

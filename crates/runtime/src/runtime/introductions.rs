@@ -1,7 +1,8 @@
 //! Carries introductions between nodes that do not know each other's keys. The core writes and checks them.
 //!
-//! The transport refuses a key that is not a known member's. If Austin joined while Boston was offline, Boston would refuse
-//! Austin, which may be the only peer that can tell it so. An *introduction* has the signed entries that prove the sender's membership.
+//! The transport refuses a key that is not a known member's. If Austin joined while Boston was offline, Boston would refuse Austin,
+//! which may be the only peer that can tell it so. Austin therefore introduces itself with the signed entries that prove its
+//! membership.
 //!
 //! Introductions use the join protocol, with a key that follows from the network's ID in place of a ticket's. The transport
 //! therefore allows one request and response on such a connection, and still refuses all other strangers.

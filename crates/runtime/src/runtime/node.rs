@@ -3,7 +3,7 @@
 //! [`spawn`] creates the node's thread, which has its own Tokio runtime and goes through these phases:
 //!
 //! 1. [`start`] checks the configuration, opens the database and binds the HTTP port.
-//! 2. [`Components::start`] starts the peer-to-peer network, the API's services and the *engine*, the thread that runs all writes.
+//! 2. [`Components::start`] starts the peer-to-peer network, the API's services and the engine.
 //! 3. [`Components::become_ready`] publishes the node's addresses and starts the background tasks. The caller then gets [`Started`].
 //! 4. [`Components::serve`] runs until a stop or a failure, and [`Components::stop`] closes everything, the database last.
 

@@ -1,7 +1,7 @@
-//! Mails duties to users and to the `notices` recipients of mail subscriptions. Each item is sent once, also across restarts.
+//! Mails duties, such as conflicts, sign-offs and failing integrations, to users and to the `notices` recipients of mail
+//! subscriptions. Each one is sent once, also across restarts.
 //!
-//! A *duty* is something that needs a person's action, such as a conflict, a sign-off or a failing integration. An
-//! [`Assignee`] selects one recipient's duties, and a [`NoticeDuty`] is a duty in the words of the mail.
+//! An [`Assignee`] selects one recipient's duties, and a [`NoticeDuty`] is a duty in the words of the mail.
 //!
 //! A background task lists each recipient's duties every [`INTERVAL`], and mails those that the recipient's [`Sent`] record lacks.
 //! The records are stored in the database.

@@ -1,7 +1,7 @@
 //! The database of the office's own Automerge documents. It is a file of its own, so that it never delays a write and is in no backup.
 //!
-//! The API's document thread uses it through [`DocumentStore`]. Each document is a number and a sequence of opaque *chunks*. The
-//! *checkpoint* describes them all, and each write replaces it.
+//! The API's document thread uses it through [`DocumentStore`]. Each document is a number and a sequence of opaque chunks. The row
+//! `"checkpoint"` describes them all, and each write replaces it.
 //!
 //! ```text
 //! "checkpoint"                   the list of documents, and their position in the change feed

@@ -1,7 +1,6 @@
 //! Opens a node's database and core.
 //!
-//! The *core* is the node's state machine, which is loaded from the database. [`open`] runs once at the start. The engine calls
-//! [`core`] again after a failed commit.
+//! [`open`] runs once at the start. The engine calls [`core`] again to reload the core after a failed commit.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -3,8 +3,8 @@
 //! Those are an operator's bare addresses, and the addresses of removed offices, which may have returned with a new key. An address
 //! is *entered* if an operator gave it, as with `fasti member address hub.example.org:8378`.
 //!
-//! The search is a background task. It connects to each address, notes the key that answers, and exchanges *introductions*
-//! (evidence of membership) if that key is unknown. The address book, `services.peers`, then has the network dial the key there.
+//! The search is a background task. It connects to each address, notes the key that answers, and exchanges proofs of membership
+//! (see `introductions`) if that key is unknown. The address book, `services.peers`, then has the network dial the key there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Completes the key change that `fasti key rotate` or `fasti key replace` began.
 //!
-//! The new key, the *successor*, waits in a file until the next start. The node then records the old key as its
-//! *predecessor*, and removes that from the network.
+//! The new key waits in a file until the next start. The node then records the old key as its predecessor, and removes
+//! that from the network.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

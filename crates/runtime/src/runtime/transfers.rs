@@ -3,7 +3,7 @@
 //! An office asks its peers for each document that it lacks. Chunks travel on the sync lane, and a window limits the
 //! queue that they build in front of log entries.
 //!
-//! A *document* is a file that a policy refers to by its hash. The *sync lane* is a link's queue for bulk data. The engine passes
+//! A policy refers to an attached document by the file's hash. The *sync lane* is a link's queue for bulk data. The engine passes
 //! each transfer frame to [`Transfers`], which routes requests to `serve`, and replies to `fetch`.
 //!
 //! The same frames carry the `heads` of the network's Automerge document, which offices only compare.

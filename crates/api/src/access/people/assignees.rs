@@ -1,5 +1,4 @@
-//! Users as the assignees of duties and the recipients of notices. A *duty* is something that awaits a user's action, such
-//! as a sign-off or an approval.
+//! Users as the assignees of duties, such as sign-offs and approvals, and as the recipients of user notices.
 
 use std::collections::BTreeMap;
 use std::io;

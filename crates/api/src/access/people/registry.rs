@@ -1,7 +1,7 @@
 //! The stored users, and the rules that keep their names and addresses apart.
 //!
-//! A user signs in with a name that may later pass to another user. Their changes and private events belong to an *author
-//! name*, which never does. A new user called Sam therefore gets a numbered author name if there was a Sam before.
+//! A user signs in with a name that may later pass to another user. Their changes and private events belong to their
+//! author name, which never does. A new user called Sam therefore gets a numbered author name if there was a Sam before.
 //!
 //! Each author name implies a *derived address*, such as `sam@denver.fasti.invalid`. An operator can also assign real mail
 //! addresses. An address gives access to its meetings, so it passes to another user only on request.

@@ -1,9 +1,9 @@
 //! Users who come from single sign-on, and the lapse of their access.
 //!
-//! The identity provider or proxy identifies a user by a *subject*. The node learns of changes there only when the user signs
-//! on, so access *lapses* after a configured time without a sign-on.
+//! The identity provider or proxy identifies a user by a subject, as in OpenID Connect. The node learns of changes there only
+//! when the user signs on, so access lapses after a configured time without a sign-on.
 //!
-//! Users are identified here by their *author name*, to which their changes are attributed, and which never passes to another.
+//! This module identifies users by their author names.
 
 use std::time::Duration;
 

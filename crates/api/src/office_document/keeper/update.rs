@@ -1,8 +1,8 @@
 //! One update of this office's Automerge documents: copies the policies that have changed from the database to the shared
 //! document. The keeper's thread runs it, and stores the result.
 //!
-//! The documents' [`DocumentProgress`] says how far they reflect the *change feed*, which is the database's numbered list of
-//! changes. A *plan* has the facts that only the engine knows, such as the network's day and the number of erasures.
+//! The documents' [`DocumentProgress`] says how far they reflect the change feed. The engine supplies a plan with the facts
+//! that only it knows, such as the network's day and the number of erasures.
 //!
 //! The documents are rebuilt from nothing after a restore, and after an erasure that may concern them, because Automerge's
 //! history would keep the erased text.

@@ -1,8 +1,8 @@
-//! Imports an uploaded file: a *reader* on a blocking thread parses it into items, while a *writer* sends those to the core.
+//! Imports an uploaded file: a blocking thread parses it into items, while a *writer* sends those to the core.
 //!
-//! An *item* is one event or row. The two are joined by a bounded queue, so the items of a large file are never all in memory. If
-//! the import names a *source*, the reader also gets what the node remembers of that list: its rows, and its *mapping* of
-//! columns. Afterward the mapping is saved, and the remembered rows that the file lacks are reported as *missing*.
+//! The two are joined by a bounded queue, so the items of a large file are never all in memory. If the import names a source, the
+//! parsing thread also gets that source's remembered rows and mapping. Afterward the mapping is saved, and the remembered rows
+//! that the file lacks are reported as missing.
 
 use axum::http::StatusCode;
 use fasti_import::{Item, Options, Report, Subject, Summary};

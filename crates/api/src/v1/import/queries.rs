@@ -1,8 +1,7 @@
 //! The query parameters of imports.
 //!
-//! A route that takes a file has a [`FileQuery`], with options for reading the file and for writing its *items*, the events or rows
-//! in it. A client that reads the file itself sends only the latter, as an [`ItemsQuery`]. A *source* is a named list that is
-//! imported repeatedly, and its *mapping* says how to read its columns.
+//! A route that takes a file has a [`FileQuery`], with options for reading the file and for writing its items. A client that reads
+//! the file itself sends only the latter, as an [`ItemsQuery`].
 
 use fasti_calendar::Zone;
 use fasti_core::command::{ImportSource, Reason};

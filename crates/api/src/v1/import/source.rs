@@ -1,5 +1,5 @@
-//! Reads the node's records about a *source*: a named list that is imported repeatedly. The node remembers its rows and its
-//! *mapping*, which says how to read its columns. Samples of other sources' rows let an import recognize a renamed file.
+//! Reads what the node remembers of an import's source: its rows and its mapping. Samples of other sources' rows let an
+//! import recognize a renamed file.
 
 use std::cmp::Reverse;
 

@@ -1,7 +1,8 @@
-//! Sends an import's *items*, one for each event or row, to the core in batches, and adds up their outcomes in its report.
+//! Sends an import's items to the core in batches, and adds up their outcomes in its report.
 //!
-//! An invalid item becomes a problem in the report, and the import goes on. A failure of the node *stops* it. An item's *place*
-//! is a message without a text that locates it in the file, and is the template for each message about it.
+//! An invalid item becomes a problem in the report, and the import goes on. A failure of the node stops it. Each item comes
+//! with a `place`, a message without a text. That message locates the item in the file, and is the template for each message
+//! about it.
 
 use fasti_calendar::merge::Incoming;
 use fasti_core::command::{Outcome, Predictions, SourceItem, SourceOutcome};

@@ -1,8 +1,8 @@
 //! Lists the policies that are in force or scheduled in a range of days, for `GET /v1/policies` with `from` and `to`.
 //!
-//! A policy is *in force* according to its adopted terms at the viewpoint's office. It is *scheduled* if its working copy, which
-//! includes the changes that await approval, takes place in the range. So a first proposal for March is listed for March, although
-//! it binds no office. All policies are read in batches, and filtered.
+//! The adopted terms decide whether a policy is in force at the viewpoint's office. A policy is *scheduled* if its working copy
+//! takes place in the range. So a first proposal for March is listed for March, although it binds no office. All policies are read
+//! in batches, and filtered.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

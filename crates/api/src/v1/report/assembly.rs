@@ -1,7 +1,7 @@
 //! Reads a compliance report: as a stream of JSON, or whole for the other formats.
 //!
-//! The core reads policies in batches, and writes can run in between. The first batch returns its *heads*, the latest log entries
-//! that it covers. Later batches are given those, so that all describe the same state.
+//! The core reads policies in batches, and writes can run in between. The first batch returns the heads of the log that it
+//! covers. Later batches are given those, so that all describe the same state.
 
 use axum::Json;
 use fasti_core::CommandError;

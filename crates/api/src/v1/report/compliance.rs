@@ -1,8 +1,7 @@
 //! Phrases for a policy's standing, timeline and sign-off duties, which the text, CSV and HTML reports share.
 //!
-//! A [`Compliance`] has a policy's facts on the report's day. Its *standing* says whether it binds an office, and its
-//! *timeline* lists its periods. A *duty* is a request that an office sign off, which records that it has implemented
-//! the policy. A [`Section`] is one policy in the report, and a [`Naming`] writes an author's name in the style of a format.
+//! A [`Compliance`] has a policy's facts on the report's day. A [`Section`] is one policy in the report, and a [`Naming`]
+//! writes an author's name in the style of a format.
 
 use fasti_core::command::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, ReasonView, SignOffRecord,

@@ -1,8 +1,7 @@
 //! Renders the report as CSV for spreadsheets.
 //!
-//! A *holder* is an office that should have the policy's current state. An office's *evidence* for a version is its
-//! signed statements that it received the version, that its systems confirmed it, and that it signed off. A version's
-//! *position* is its index in the policy's `versions`, from the oldest.
+//! A *holder* is an office that should have the policy's current state. A `position` is an index in the policy's `versions`,
+//! from the oldest.
 //!
 //! A row describes one version at one office. If Denver and Boston have versions 1 and 2 of a policy, the rows are: 2 at each
 //! office, with `holds` set, and then 1 at each office. Cells are built in groups of adjacent columns, and

@@ -1,10 +1,7 @@
 //! Phrases for a policy's versions and each office's evidence, shared by the text and HTML reports.
 //!
-//! An office's *evidence* for a version is its signed statements that it received the version, that its systems confirmed
-//! it, and that it signed off. A statement is *cut off* if the office's removal voided it.
-//!
-//! A sign-off answers a *request*: the `original` one, or one for an amendment, which is named by its day. A *bundle* is an
-//! exported report. An older one lacks some facts, and must keep the text that its release gave it.
+//! Evidence can be cut off by its office's removal. A sign-off answers the `original` request, or the one for an amendment,
+//! which is named by its day. An older report bundle lacks some facts, and must keep the text that its release gave it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,7 @@
 //! Renders the compliance report as a printable HTML page. It opens with the schedule, which has a row for each adopted policy.
 //!
-//! Each policy is a [`Section`], with its terms, its decisions, each office's sign-off duties, and its versions from the newest. A
-//! *holder* is an office that should have the policy's current state. An office's *evidence* for a version is its signed statements
-//! that it received the version, that its systems confirmed it, and that it signed off.
+//! Each policy is a [`Section`], with its terms, its decisions, each office's sign-off duties, and its versions from the newest.
+//! Each version shows the offices' evidence. `holders` are the offices that should have the policy's current state.
 //!
 //! This module only lays out phrases. They come from `wording`, `compliance` and `evidence`, which the other formats share. Any text
 //! that users wrote must pass through [`escaped`].

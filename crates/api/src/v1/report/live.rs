@@ -1,7 +1,7 @@
 //! What a schedule knows about offices' systems, besides the receipts for each policy.
 //!
-//! The *schedule* is the report's table of adopted policies. The log shows only that Denver's systems once confirmed a policy, so
-//! the present state corrects a row if one of them lacks it today. That state is not signed, and a schedule of the past never uses it.
+//! The schedule is the report's table of adopted policies. The log shows only that Denver's systems once confirmed a policy, so the
+//! present state corrects a row if one of them lacks it today. That state is not signed, and a schedule of the past never uses it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,10 @@
 //! A compact, paged summary of the report: one row for each policy, with each office's progress.
 //!
-//! An office *receives* a policy, its external systems *confirm* it, and a user *signs off* that it is implemented. A *duty* is
-//! a request for such a sign-off, and an office *owes* one until it has answered.
+//! An office receives a policy, its external systems confirm it, and a user signs off. An office *owes* a sign-off until it has
+//! answered the duty.
 //!
-//! A page is read in batches. The first batch fixes the *heads*, the latest log entries that the report covers. Later
-//! batches and the cursor reuse them, so that all pages describe the same state.
+//! A page is read in batches. The first batch fixes the heads of the log that the report covers. Later batches and the cursor
+//! reuse them, so that all pages describe the same state.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Each office's progress with a policy, as the report's overview and its schedule count it.
 //!
-//! An office takes three steps, and signs *evidence* of each: it *receives* a version, its external systems *confirm* it, and a user
-//! *signs off* that it is implemented. Evidence is *cut off*, and does not count, if the office's removal voided it.
+//! An office signs evidence of three steps: its receipt of a version, its external systems' confirmation, and a user's sign-off.
+//! Evidence does not count if the office's removal cut it off.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

@@ -1,11 +1,10 @@
 //! The approved schedule: one row for each adopted policy, as text or CSV. The HTML report opens with it.
 //!
-//! A row has the policy's days, its approval, and its *audience*, the offices that it applies to. It counts how many of them have
-//! received it, have had it confirmed by their external systems, and have signed off.
+//! A row has the policy's days, its approval, and its audience. It counts how many of those offices have received it, have had it
+//! confirmed by their external systems, and have signed off.
 //!
-//! A policy's *standing* says whether it binds an office on a day, and its *timeline* lists the periods with one standing. Standings
-//! sort from the most binding: in force, upcoming, suspended, and then those that bind no office. A schedule for a range of days
-//! takes the most binding one, so a policy that was in force until March 10 is "in force" in the schedule for March.
+//! Standings sort from the most binding: in force, upcoming, suspended, and then those that bind no office. A schedule for a range
+//! of days takes the most binding one, so a policy that was in force until March 10 is "in force" in the schedule for March.
 
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! Streams the *schedule*, the report's table of adopted policies, as text or CSV, with one batch of policies in memory at a time.
+//! Streams the report's schedule of adopted policies as text or CSV, with one batch of policies in memory at a time.
 //!
 //! For each batch, [`next_piece`] reads the rows, adds the present state of systems and rooms, and lays them out. The core caches
 //! a row as text, so rows pass through it as JSON.

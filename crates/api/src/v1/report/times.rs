@@ -1,6 +1,6 @@
 //! Describes the times in a policy's content for the report: the event's own, its meetings and its deadlines.
 //!
-//! The content is a JSCalendar event (RFC 8984), whose member `fasti:policy` has the policy's *terms*.
+//! The content is a JSCalendar event (RFC 8984), whose member `fasti:policy` has the policy's terms.
 
 use fasti_core::command::Object;
 use fasti_core::domain::describe_term;

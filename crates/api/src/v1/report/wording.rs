@@ -1,11 +1,11 @@
 //! Phrases and values that the text, CSV and HTML reports share.
 //!
-//! They also render *bundles*: reports that a release exported with their signed entries. An older bundle lacks newer
-//! facts, and its text must stay as it was.
+//! They also render the report bundles that earlier releases exported. An older bundle lacks newer facts, and its text must
+//! stay as it was.
 //!
-//! A version is named by its number and by a *digest* of its content, and its *position* is its index in the policy's
-//! `versions`. A *holder* is an office that should have the policy's current state. A [`SignatureView`], usually called `by`,
-//! has the user, office and time of a log entry.
+//! A version is named by its number and by a digest of its content, and a `position` is its index in the policy's `versions`.
+//! `holders` are the offices that should have the policy's current state. A [`SignatureView`], usually called `by`, has the
+//! user, office and time of a log entry.
 
 use std::collections::BTreeSet;
 

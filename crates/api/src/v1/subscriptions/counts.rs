@@ -1,7 +1,7 @@
 //! Counts the policies that a subscription is missing, and the events of a replay.
 //!
-//! By default, a new subscription gets only later changes, so it is *missing* the policies that already apply. A *replay* sends
-//! them. The core counts in batches, and a large count is only a lower bound.
+//! By default, a new subscription gets only later changes, so it lacks the policies that already apply. A replay sends them.
+//! The core counts in batches, and a large count is only a lower bound.
 
 use fasti_core::CommandError;
 use fasti_core::command::SubscriptionView;

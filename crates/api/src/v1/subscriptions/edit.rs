@@ -1,8 +1,8 @@
 //! Edits, pauses or resumes a subscription. Absent fields keep their values.
 //!
-//! A subscription's *target* is a URL with JSON options, and its *filter* selects the changes to deliver. The core replaces each
-//! as a whole, so this module merges the request into the stored ones. An HTTP target's *kind* is webhook or feed. To *probe* a
-//! URL is to fetch it and see whether it serves a calendar. It stays *unchecked* if it did not answer.
+//! The core replaces a target or a filter as a whole, so this module merges the request into the stored ones. An HTTP target is
+//! a webhook or a feed, so a probe fetches its URL to see whether it serves a calendar. The target's kind stays *unchecked* if
+//! the URL did not answer.
 
 use std::collections::BTreeSet;
 

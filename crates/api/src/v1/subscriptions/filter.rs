@@ -1,8 +1,7 @@
 //! Resolves and checks the names in a subscription's filter and options.
 //!
-//! A *filter* selects the changes to deliver, by type, calendar and office, and matches only IDs. Users may type a calendar's title
-//! instead, such as "Board Meetings", which is replaced with its ID when the subscription is saved. A name that matches nothing
-//! is kept, with a warning.
+//! A filter matches types, calendars and offices, but only by their IDs. Users may type a calendar's title instead, such as "Board
+//! Meetings", which is replaced with its ID when the subscription is saved. A name that matches nothing is kept, with a warning.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,5 @@
-//! Limits a named token to its own webhook and broker subscriptions, which have its name in the option `token`.
-//!
-//! A *named token* is an API token that an operator created for one program. These checks pass for every other caller.
+//! Limits a program's named API token to its own webhook and broker subscriptions, which have its name in the option
+//! `token`. These checks pass for every other caller.
 
 use fasti_core::CommandError;
 use fasti_core::command;

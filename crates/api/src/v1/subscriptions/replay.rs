@@ -1,8 +1,7 @@
 //! Sends events to an external system again, and decides on the held changes of a synced calendar.
 //!
-//! A *replay* queues deliveries again: those of one event, of every event since a time, or the *dead* ones, which the node has
-//! given up retrying. A *held change* is an edit in a synced calendar that looks like an accident, and waits for an operator.
-//! Rejecting it replays Fasti's version. `system` is a subscription's name or ID.
+//! A replay queues the deliveries of one event, those of every event since a time, or the dead ones. Rejecting a held change
+//! replays Fasti's version. `system` is a subscription's name or ID.
 
 use axum::{Extension, Json};
 use fasti_core::command::{self, Replay, Replayed};

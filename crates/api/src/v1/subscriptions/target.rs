@@ -1,4 +1,4 @@
-//! Builds a subscription's *target* from the fields of a request that adds or edits one.
+//! Builds a subscription's target from the fields of a request that adds or edits one.
 //!
 //! The core stores a target as a URL and one JSON object of options. The API has separate fields for its format, kind and
 //! direction, which are folded into those options here. So is the name of the API token that owns it.

@@ -1,6 +1,7 @@
 //! `fasti booking`: books a resource, such as a room, for an event.
 //!
-//! A booking is *tentative* until the office that owns the resource has *settled* it. It is *displaced* if another one got the time.
+//! The office that owns the resource decides each tentative booking, which is then settled, or displaced if another one got the
+//! time.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,7 +1,7 @@
-//! `fasti conflicts`: lists and resolves conflicts, the merge results that need a user's decision.
+//! `fasti conflicts`: lists and resolves conflicts, such as two titles that two offices wrote.
 //!
-//! A conflict has *sides*, such as the two titles that two offices wrote. A user resolves it with one of its *choices*, which
-//! `--keep` names by its value, and `--side` by the entry that wrote it. A *card* is a conflict as the node prepares it for display.
+//! A user resolves one by a choice, which `--keep` names by its value, and `--side` by the entry that wrote it. The node prepares
+//! each conflict for display as a card.
 
 mod approve;
 mod card;

@@ -1,7 +1,7 @@
 //! `fasti event import` and `fasti policy import`: reads a file and sends its items to the node in batches.
 //!
-//! An *item* is one event, or one row of a spreadsheet. A *source* is the name under which the node remembers a file's rows and the
-//! meaning of its columns, so that importing it again updates the same events, and finds the rows that are missing.
+//! The node remembers a file's rows and the meaning of its columns as a source, so that importing it again updates the same events,
+//! and finds the rows that are missing.
 
 mod output;
 mod reading;

@@ -1,7 +1,7 @@
 //! `fasti retention`: retention periods and legal holds.
 //!
-//! A *retention period* says how long a calendar's events are kept after they end. A *legal hold* blocks their erasure until it is
-//! *released*. Setting a period or releasing a hold can erase events at once, so both need a confirmation.
+//! A legal hold lasts until it is *released*. Setting a period or releasing a hold can erase events at once, so both need a
+//! confirmation.
 
 use anyhow::bail;
 use fasti_core::command::{KeptView, RetentionPreview};

@@ -1,6 +1,6 @@
 //! The `fasti member` commands that are about an office across its keys.
 //!
-//! An office keeps its ID, which is its first key, when it *rotates* its key or an admin *replaces* a lost one.
+//! An office keeps its ID, which is its first key, when it rotates its key or an admin replaces a lost one.
 
 use std::fmt::Write as _;
 

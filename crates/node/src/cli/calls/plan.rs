@@ -1,4 +1,4 @@
-//! Prints the *plan* of a retention change or an erasure: the events that it erases, and those that it keeps, by reason.
+//! Prints the plan of a retention change or an erasure: the events that it erases, and those that it keeps, by reason.
 //!
 //! A dry run's response has counts and a few examples. The route `plan` lists every event.
 

@@ -1,7 +1,4 @@
 //! `fasti policy`: publishes, decides on and shows policies.
-//!
-//! A policy's *terms* are its fields, such as its days and its audience. Its *stage* is what approvers have decided, and its
-//! *standing* is whether it binds an office on a day. The *working copy* is its latest edit, even if that awaits approval.
 
 mod facts;
 mod publish;

@@ -1,7 +1,7 @@
 //! `fasti policy sign-off`: records that this office has implemented a policy, which answers the open requests to do so.
 //!
-//! A *request* asks offices to implement the policy's original terms, or one amendment, by a due date. A sign-off is *repeated* if the
-//! office had already made it, and then nothing is written.
+//! Each request is about the policy's original terms or one amendment, and has a due date. A sign-off is *repeated* if the office had
+//! already made it, and then nothing is written.
 
 use fasti_api::path_segment;
 use fasti_core::command::{AnsweredRequests, SignOffView};

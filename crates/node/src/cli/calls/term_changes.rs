@@ -1,6 +1,4 @@
-//! The differences between two versions of a policy, as lines of text.
-//!
-//! A *term* is one of a policy's fields, and a *pending change* is an edit that awaits approval.
+//! The differences between two versions of a policy's terms, such as a pending change, as lines of text.
 
 use fasti_core::command::{ChangedTerm, DatedPolicy};
 

@@ -1,5 +1,5 @@
-//! `fasti report verify`: verifies a report bundle without a node. A *bundle* is a report with the signed log entries that it was
-//! computed from. The command also accepts a short proof of receipt, which it recognizes by its first bytes.
+//! `fasti report verify`: verifies a report bundle without a node. The command also accepts a short proof of receipt, which it
+//! recognizes by its first bytes.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};

@@ -1,8 +1,8 @@
 //! `fasti report verify` for a short proof of receipt.
 //!
-//! The file comes from `fasti report --format receipts`. It has the signed entries that wrote or approved one policy's current version,
-//! and each office's *claims* about them: that it received the entry, that its systems confirmed it, or that it signed off.
-//! *Withdrawals* are the entries that revoked the policy.
+//! The file comes from `fasti report --format receipts`. It has the signed entries that wrote or approved one policy's current
+//! version, and each office's claims about them: that it received the entry, that its systems confirmed it, or that it signed off.
+//! `withdrawals` are the entries that revoked the policy.
 
 use std::io::Read;
 

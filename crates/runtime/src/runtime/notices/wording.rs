@@ -1,4 +1,4 @@
-//! The text of a mail about *duties*: things that need a person's action, such as a conflict or a sign-off.
+//! The text of a mail about duties, such as a conflict or a sign-off.
 
 use std::fmt::Write as _;
 

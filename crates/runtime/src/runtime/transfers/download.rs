@@ -1,6 +1,6 @@
 //! Receives one document from one peer, from where any earlier attempt ended.
 //!
-//! The download requests consecutive byte ranges, and keeps several requests *open* (unanswered) at once. A [`Window`]
+//! The download requests consecutive byte ranges, and can have several unanswered requests at once. A [`Window`]
 //! decides how many bytes that may be. A reply that is shorter than its range ends the document.
 
 use std::collections::VecDeque;

@@ -1,7 +1,8 @@
 //! The task that keeps the directory of documents in line with the log: it fetches, smallest first, deletes and verifies.
 //!
-//! A *document* is a file that a policy refers to by its hash. A *plan* compares the directory with the log, and queues
-//! the missing documents. One that no peer had is tried again after *news*: a new link, or a peer's changed inventory.
+//! A policy refers to an attached document by the file's hash. The task plans by comparing the directory with the log,
+//! and queues the missing documents. One that no peer had is tried again after a new link, or a change in a peer's
+//! inventory.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;

@@ -1,6 +1,6 @@
 //! Prints a conflict's choices: the argument that selects each one, its author and its result.
 //!
-//! The node prepares each conflict for display as a *card*. A *passage* is a part of a long text in which the choices differ, with
+//! The node prepares each conflict for display as a card. A *passage* is a part of a long text in which the choices differ, with
 //! the text around it.
 
 use std::collections::BTreeSet;

@@ -1,6 +1,5 @@
-//! The terms that result from each choice in a conflict about a policy's approval.
-//!
-//! A *pending change* is an edit that awaits a decision. In a *dispute*, approvers decided differently at the same time.
+//! The terms that result from each choice in a conflict about a policy's approval. Such a conflict is a pending change,
+//! or a dispute between approvers.
 
 use std::collections::BTreeSet;
 

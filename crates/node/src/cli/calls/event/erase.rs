@@ -1,6 +1,6 @@
 //! `fasti event erase`: destroys events, or only their history, at every office. Without arguments, it lists earlier erasures.
 //!
-//! An erasure is *pending* until every office has received it. Its text can then stay on a disk until the next compaction.
+//! An erasure remains pending until every office has received it. Its text can then stay on a disk until the next compaction.
 
 use fasti_api::path_segment;
 use fasti_core::command::{ErasurePlan, ErasureState, ErasureView, PersonErasureView};

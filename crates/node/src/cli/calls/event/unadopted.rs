@@ -1,6 +1,6 @@
 //! Marks the policies whose working copy does not apply, for the event commands that show working copies.
 //!
-//! A policy is an event. Its *working copy* is its latest edit, which applies only once it is *adopted*: published or approved.
+//! A policy is an event, but its working copy applies only once it is adopted.
 
 use std::collections::BTreeMap;
 

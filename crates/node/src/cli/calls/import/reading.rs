@@ -1,7 +1,7 @@
 //! The lines of an import's output that say how the file was read, and what that does to policies.
 //!
-//! A *source* is the name under which the node remembers an earlier import, which a file *continues* if it is a later version of the
-//! same list. A policy's *standing* is whether it binds an office today, such as "in force" or "ended".
+//! If the file is a later version of an earlier import's list, it continues that source. The lines also give policies' standings
+//! today, such as "in force" or "ended".
 
 use std::collections::BTreeMap;
 

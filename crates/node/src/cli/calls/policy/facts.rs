@@ -1,7 +1,6 @@
 //! One policy as a card of labeled facts, for `fasti policy show` and for the result of a decision.
 //!
-//! A policy's *stage* is what approvers have decided, and its *standing* is whether it binds this office on a day. Its *terms* are its
-//! fields. They are *adopted* once they are published or approved, and a later edit is *pending* until an approver decides.
+//! The facts include its stage, its standing at this office, and any pending change.
 
 use fasti_core::command::{
     DatedPolicy, PolicyStage, PolicyView, SignatureView, StageView, TermsView,

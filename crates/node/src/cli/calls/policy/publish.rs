@@ -1,6 +1,6 @@
 //! `fasti policy publish`: turns the options into a publication, and names the option in the node's error about a field.
 //!
-//! A publication's *payload* has the policy's *terms*: its fields, such as its days and its audience. Terms that it omits stay as they are.
+//! Terms that the payload omits, such as the policy's days or its audience, stay as they are.
 
 use fasti_core::command::Object;
 use fasti_core::policy::{Term, fields};

@@ -1,6 +1,6 @@
 //! Builds a database from an incomplete salvage, and records the losses.
 //!
-//! The *salvage* is a store with the rows that were still readable. The calendar is derived again from the log entries among them.
+//! The salvaged store has the rows that were still readable. The calendar is derived again from the log entries among them.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -1,7 +1,7 @@
 //! The result of `fasti repair`, as text and as JSON: the damage, what was lost, and what the operator should do next.
 //!
-//! A repair *salvages* the readable rows of a damaged database. *Shared* changes are in the log that all offices replicate, so they can
-//! be fetched again. Everything else existed only at this office.
+//! A repair salvages the readable rows of a damaged database. Changes in the log are shared with all offices, so they can be fetched
+//! again. Everything else existed only at this office.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! `fasti status --policy`: how far a policy's latest version has reached. Each office *receives* it, and delivers it to its own
-//! external systems, which *confirm* it.
+//! `fasti status --policy`: how far a policy's latest version has reached. Each office receives it, and delivers it to its own
+//! external systems, which confirm it.
 
 use std::fmt::Write as _;
 

@@ -1,7 +1,5 @@
-//! `fasti subscription deliveries` and `fasti subscription replay`.
-//!
-//! A delivery sends one event to one external system. It is *dead* once the node has stopped retrying it, and a replay sends it
-//! again.
+//! `fasti subscription deliveries` and `fasti subscription replay`: list deliveries, and send them again, for example dead
+//! ones.
 
 use std::fmt::Write as _;
 

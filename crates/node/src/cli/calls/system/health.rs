@@ -1,6 +1,6 @@
 //! The state of an external system and of its queue of deliveries, for `fasti subscription` and `fasti status`.
 //!
-//! A delivery is *pending* until the system confirms it, and *dead* once the node has stopped retrying it.
+//! A delivery counts as pending until it is confirmed or dead.
 
 use fasti_core::OfficeId;
 use fasti_core::outbox::SystemState;
