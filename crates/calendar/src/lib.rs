@@ -1,9 +1,8 @@
 //! Recurrence, time zones and iCalendar (RFC 5545) conversion for JSCalendar (RFC 8984) events.
 //!
-//! An event is a JSON [`Object`]. A recurrence [`Rule`] expands to local date-times, each of which is the *recurrence
-//! ID* of one occurrence. An *override* is a patch that changes, adds or excludes the occurrence with a given
-//! recurrence ID. A [`Series`] combines an event's rules and overrides with its [`Zone`] to compute each
-//! [`Occurrence`]. An event without a zone is *floating*, and uses a default zone that the caller supplies.
+//! An event is a JSON [`Object`]. A recurrence [`Rule`] expands to local date-times, each of which is the recurrence ID
+//! of one occurrence. A [`Series`] combines an event's rules and overrides with its [`Zone`] to compute each
+//! [`Occurrence`]. A floating event uses a default zone that the caller supplies.
 //!
 //! Invariants:
 //!

@@ -1,10 +1,10 @@
 //! Merges an imported event into the stored one, and applies scheduling messages (RFC 5546).
 //!
-//! An import records a hash of each part that the file had. The next import compares three versions: a part
-//! that changed on one side takes that side's value, and a part that changed on both takes the later one.
+//! An import records a hash of each part of the file's event. Each JSON member is a part, as are each override, each
+//! participant, and the time fields as a whole. The next import compares three versions: a part that changed on one
+//! side takes that side's value, and a part that changed on both takes the later one.
 //!
-//! A *part* is a member of the event, a single override or participant, or the whole schedule. The recorded hashes are
-//! the *baseline*. "Ours" is the stored event, and "theirs" is the file's.
+//! The recorded hashes form the baseline. "Ours" is the stored event, and "theirs" is the file's.
 
 mod baseline;
 mod occurrences;

@@ -1,8 +1,7 @@
 //! Computes an event's occurrences from its rules, exclusions, overrides and time zone (RFC 8984, 4.3). `recurrence`
 //! expands single rules, and `agenda` combines many events.
 //!
-//! A *recurrence ID* is the local start that the rules give an occurrence. An *override* is a patch that changes, adds or
-//! excludes the occurrence with that ID. A *regular* occurrence comes from the rules and has no override of its own.
+//! `regular` lists the occurrences that come from the rules and have no override of their own.
 //!
 //! An invalid part of an event is ignored and reported in [`Series::problems`], so that the event stays visible.
 

@@ -1,8 +1,8 @@
 //! Checks that a change refers only to what its ancestors contain. Automerge assumes that, and otherwise panics or
 //! corrupts its document.
 //!
-//! A change is a list of *operations*. Each has an ID, made of a counter and its actor. By such IDs, it names the object
-//! that it edits (`obj`), the list element (`key`), and the values that it replaces (`pred`).
+//! An Automerge change is a list of operations. Each has an ID, made of a counter and its actor. By such IDs, it names
+//! the object that it edits (`obj`), the list element (`key`), and the values that it replaces (`pred`).
 
 use std::sync::Arc;
 

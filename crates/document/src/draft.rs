@@ -1,7 +1,7 @@
 //! Drafts of the network's document.
 //!
-//! A *draft* is a client's fork of that document. Its *base* is the heads at which it forked, and its *head* is its last change. A
-//! node turns the draft's changes into one edit for each policy, and keeps none of them:
+//! A client clones that document at some heads, the draft's base, and edits the clone. The last of its changes is the draft's
+//! head. A node turns the draft's changes into one edit for each policy, and keeps none of them:
 //!
 //! 1. [`Draft::scan`] checks the bytes.
 //! 2. [`Draft::check`] finds the base, and checks each operation against its ancestors.

@@ -1,6 +1,4 @@
-//! Reads an Automerge document's values as JSON.
-//!
-//! A version of a document is named by its *heads*: the hashes of its latest changes.
+//! Reads an Automerge document's values as JSON. A version of a document is named by the hashes of its heads.
 
 use automerge::{Automerge, ChangeHash, ObjId, ObjType, ROOT, ReadDoc, ScalarValue, Value};
 use serde::{Deserialize, Serialize};

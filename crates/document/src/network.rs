@@ -5,7 +5,7 @@
 //! - An entry that alters a policy's adopted content yields an *edit change*. A pending edit yields none; its approval does.
 //! - The first entry that descends from concurrent edits of a policy also yields a *merge change*, which replaces
 //!   Automerge's mix of those edits with Fasti's result. It is named by its inputs, so all such entries yield the same one.
-//! - Until that entry exists, new changes are *held back*, because clients would see the mix.
+//! - Until that entry exists, new changes are delayed, because clients would see the mix.
 //!
 //! A change depends only on its entry's ancestors. Automerge's own transactions also depend on the order in which changes
 //! arrived, so changes are encoded by hand, from a table of each policy's operations. "The network's Automerge document"

@@ -1,7 +1,7 @@
 //! The operations of a decoded Automerge change, and the keys of the document that they touch.
 //!
-//! An Automerge change is a list of *operations*, each of which edits one map, list or text. Its *path* is cut off at
-//! the unit that the node writes: a keystroke anywhere in a policy's title touches `policies/P-1/terms/title`.
+//! Each operation edits one map, list or text. Its path is shortened to the value that the node writes as a whole: a
+//! keystroke anywhere in a policy's title touches `policies/P-1/terms/title`.
 //!
 //! Automerge exposes operations only in its undocumented `legacy` module. The rest of this crate gets those types from here.
 

@@ -3,9 +3,9 @@
 //! Calendar apps accept only mail addresses there, so these have that form, in a domain that never receives mail (RFC
 //! 2606).
 //!
-//! An *internal* address has that domain. A user's addresses are *derived* from their *author names*, which are all names
-//! that they have had, or are *assigned* by an operator. An earlier release could derive one address for several users. Their
-//! accounts are *ambiguous*, and the address is *shared* until an operator assigns it. A [`Tag`] is a hash for local indexes.
+//! An *internal* address has that domain. A user's addresses are derived from all author names that they have had, or are
+//! *assigned* by an operator. An earlier release could derive one address for several users. Their accounts are *ambiguous*,
+//! and the address stays shared until an operator assigns it. A [`Tag`] is a hash for local indexes.
 
 use fasti_base::account::Account;
 use fasti_base::error::Object;

@@ -1,10 +1,10 @@
 //! Replaces inline attachments that would make an event too large with a short note.
 //!
-//! A calendar app cannot show a warning, so the note takes the attachment's place where users look for it.
-//! A *copy* is the version of an event that another calendar server stores. It keeps its real attachments.
+//! A calendar app cannot show a warning, so the note takes the attachment's place where users look for it. An event's copy
+//! on another calendar server keeps its real attachments.
 //!
 //! The first half of the module works on iCalendar text, before it is parsed. The second half works on JSCalendar events, in
-//! which an attachment is a *link* whose `href` is a `data:` URI.
+//! which an attachment is an entry of `links` whose `href` is a `data:` URI.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 //! Calendar apps cannot show warnings, so the note is a line before the event's description. Only the calendar in which
 //! the edit was made shows it, and Fasti removes it from each event that it receives.
 //!
-//! A note must disappear when it is out of date. It stores a digest of the event, its *version*, and is shown only while that
+//! A note must disappear when it is out of date. It stores a digest of the event in `version`, and is shown only while that
 //! matches. A note on an edit that awaits approval stays until the decision.
 
 use fasti_base::error::Object;

@@ -1,17 +1,15 @@
 //! Calendar events as conflict-free replicated data types (CRDTs), and the merge of their values.
 //!
-//! Fasti replicates calendars between *offices*, each of which appends its edits to a signed log. An event is a
-//! JSCalendar object (RFC 8984), which [`event`] flattens into *fields* such as `locations/1/name`. An edit sets or
-//! removes fields. A [`document::Document`] applies the edits, and keeps all concurrent values of a field. [`merge`]
-//! then combines concurrent texts, lists and sets, given the value of their common ancestor.
+//! Each office appends its edits to a signed log. An event is a JSCalendar object (RFC 8984), which [`event`] flattens
+//! into fields such as `locations/1/name`. A [`document::Document`] applies the edits, and keeps all concurrent values
+//! of a field. [`merge`] then combines concurrent texts, lists and sets, given the value of their common ancestor.
 //!
 //! Invariants:
 //!
-//! - A value is *live* until a descendant edit sets or removes its field. The live values depend only on the set of
-//!   edits, in whichever causal order they are applied.
+//! - The live values of a field depend only on the set of edits, in whichever causal order they are applied.
 //! - No bytes from a peer reach Automerge. Each node derives the Automerge changes from the field edits.
 //! - The results of [`merge`] and [`text`] are part of the protocol, so every node must compute the same ones.
-//!   `docs/protocol.md` specifies them, and the network's *feature level* selects between them.
+//!   `docs/protocol.md` specifies them, and the network's feature level selects between them.
 //! - The crate has no clock, thread or storage, and does not read the log. The caller supplies ancestry, and chooses
 //!   the value that users see in a conflict.
 //!

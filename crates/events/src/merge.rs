@@ -1,8 +1,7 @@
 //! The three-way merge of one field's values, from feature level 4 on.
 //!
-//! The *sides* are the values that concurrent edits wrote, and the *base* is the value of their common ancestor. Changes
-//! that cannot both apply *clash*. The result has one *variant* for each side, in which that side wins its clashes. If
-//! the sides cannot be combined at all, they *clash whole*. A network's *feature level* selects the rules.
+//! Given the base and the sides, the merge returns one variant for each side. If the sides cannot be combined at all,
+//! they *clash whole*. The network's feature level selects the rules.
 //!
 //! Texts merge by block and then by sentence, and lists by item. Offices, documents and skipped days merge as sets.
 //! The result is part of the protocol: "Merging values" in `docs/protocol.md` specifies it.

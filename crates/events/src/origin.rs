@@ -1,6 +1,6 @@
 //! The members of an event that record that it is a meeting organized in another calendar system.
 //!
-//! Fasti imports such a meeting from connected calendars. Each has its own *copy*: the organizer's, an attendee's or a
+//! Fasti imports such a meeting from synced calendars. Each has its own copy: the organizer's, an attendee's or a
 //! room's. Only the organizer's copy is authoritative, and Fasti may see it late or never.
 
 use fasti_base::error::Object;

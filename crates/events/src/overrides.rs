@@ -1,8 +1,7 @@
-//! *Overrides*: changes to single occurrences of a recurring event (RFC 8984, section 4.3.5).
+//! Overrides of a recurring event's occurrences (RFC 8984, section 4.3.5).
 //!
-//! An override is a patch, stored under its occurrence's original start, the *recurrence ID*. It is *orphaned* when its
-//! occurrence no longer exists: a concurrent edit moved the series, or an edit removed that day. It is hidden until a
-//! user decides, because the occurrence would otherwise take place twice.
+//! An override becomes an orphan if a concurrent edit moved the series, or an edit removed that day. It is then hidden
+//! until a user decides, because the occurrence would otherwise take place twice.
 
 use std::collections::BTreeSet;
 

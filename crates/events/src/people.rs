@@ -1,8 +1,7 @@
 //! Finds a person in an event, and removes them from it when their data is erased.
 //!
-//! The person is removed from the participants and from the *preserved lines*: iCalendar lines that the event stores, in
-//! groups, as another program wrote them. An *override* is the patch for one occurrence. Its keys can be paths, such as
-//! `participants/1/name`.
+//! The person is removed from the participants and from the preserved lines, which the event stores in groups. An
+//! override's keys can be paths, such as `participants/1/name`.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::names::Names;

@@ -3,8 +3,7 @@
 //! The shared values of these fields are defaults, which apply until a user sets their own.
 //!
 //! The fields are grouped into [`Aspect`]s, such as reminders. [`Aspect::take`] cuts an aspect out of an event, and [`put`]
-//! adds it to another. An aspect can be in three places: the event's own members, its *overrides* (the patches for single
-//! occurrences, by recurrence ID), and its *preserved lines* (iCalendar lines that are stored as an app wrote them).
+//! adds it to another. An aspect can be in three places: the event's own members, its overrides, and its preserved lines.
 //!
 //! The preserved lines are the member [`KEPT`]. It maps `PLACE#PROPERTY` to a pair: the lines as received, and the lines that
 //! Fasti generates for them. The place is empty for the series, a recurrence ID for an occurrence, `calendar` for the enclosing

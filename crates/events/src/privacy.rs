@@ -1,7 +1,7 @@
 //! How much of an event other offices may see.
 //!
-//! An *office* is one member of the network. Of a private event, other offices see only the *shared* fields, which say
-//! when it takes place. A *mark* is the privacy setting of a single occurrence.
+//! Of a private event, other offices see only the shared fields, which say when it takes place. A single occurrence can
+//! have its own privacy setting.
 
 use fasti_base::error::Object;
 use fasti_calendar::ADDED;

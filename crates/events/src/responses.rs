@@ -1,11 +1,11 @@
 //! The response layer: each attendee's answer to a series or to one occurrence.
 //!
 //! A response is the field `participationStatus`, and a [`Slot`] identifies one. An edit that reschedules a meeting [`reset`]s
-//! the responses that its author saw. To catch concurrent ones, each response also has a *stamp* that names the time it was
+//! the responses that its author saw. To catch concurrent ones, each response also has a stamp that names the time it was
 //! given for: see `stamping`.
 //!
-//! The functions work on an event's flat fields, by path. An *override* is the patch for one occurrence. Its keys are
-//! paths themselves, so they appear escaped, with `~1` for `/`. Participant 1's response can therefore be in four places:
+//! The functions work on an event's flat fields, by path. An override's keys are paths themselves, so they appear escaped,
+//! with `~1` for `/`. Participant 1's response can therefore be in four places:
 //!
 //! | Path | Response to |
 //! |---|---|

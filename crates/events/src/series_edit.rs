@@ -1,8 +1,7 @@
 //! The changes to overrides that an edit of their series implies.
 //!
-//! An *override* is the patch for one occurrence of a recurring event, stored under that occurrence's original start. If
-//! the series moves from 9:00 to 10:00, the overrides for 9:00 must move too. One that is left behind is an *orphan*,
-//! which is hidden until a user keeps or discards it.
+//! Overrides are stored under their recurrence IDs, so if the series moves from 9:00 to 10:00, those for 9:00 must move too. One
+//! that is left behind becomes an orphan, and is hidden until a user keeps or discards it.
 //!
 //! An event is a [`Flat`] map from field paths to values, and [`FieldEdits`] maps paths to new values, or to `None` for a removal.
 //! The mark [`ADDED`] tells an override that deliberately adds an occurrence from an orphan.

@@ -1,11 +1,10 @@
 //! Keeps changed and dropped occurrences with their series when it moves.
 //!
-//! An *override* is the patch for one occurrence. It is stored under the occurrence's original start, its *recurrence ID*,
-//! so it would stop matching after a move. For example, if a weekly meeting moves from 9:00 to 10:00, the override for
-//! `2026-03-02T09:00:00` must become the one for `2026-03-02T10:00:00`.
+//! An override is stored under its recurrence ID, so it would stop matching after a move. For example, if a weekly meeting moves
+//! from 9:00 to 10:00, the override for `2026-03-02T09:00:00` must become the one for `2026-03-02T10:00:00`.
 //!
 //! [`Move`] maps old recurrence IDs to new ones, and renames the fields of an event or an edit accordingly. An occurrence has
-//! fields under two prefixes: its override's, and that of its *preserved lines*, the iCalendar lines stored as an app wrote them.
+//! fields under two prefixes: its override's, and that of its preserved lines.
 
 use std::collections::BTreeSet;
 

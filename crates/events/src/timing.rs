@@ -3,8 +3,8 @@
 //! An `occurrence` argument is a recurrence ID, and `None` stands for the series. Apps write the same time in many ways,
 //! so most functions compare its meaning: 9:00 in Denver is the same time as 11:00 in New York.
 //!
-//! A series' *pattern* is its recurrence rules without their ends. Its *exceptions* are the single occurrences that are added,
-//! changed or excluded.
+//! A series' *pattern* is its recurrence rules without their ends. Single occurrences can also be added, changed or excluded,
+//! as exceptions to it.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,7 +1,6 @@
 //! The mark by which an edit of a text leaves that text's conflict open, from feature level 5 on.
 //!
-//! A *conflict* is a field with concurrent values, of which a user must choose one. An ordinary edit of the field settles
-//! it, but an edit with this mark does not.
+//! An ordinary edit of a field settles its conflict, but an edit with this mark does not.
 //!
 //! The mark names the conflict's *origins*: the two edits whose values clash, or the one edit of an amendment that conflicts
 //! with an earlier period. Like an [overwrite mark](crate::overwrite), it is the removal of a field that never exists:

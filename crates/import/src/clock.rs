@@ -1,7 +1,7 @@
 //! Times of day, ranges, durations and zone names in cells whose column says that they hold one.
 //!
 //! [`Written`] reads any cell, so it takes only unmistakable forms. Under a header such as Start Time, looser ones are safe too, such
-//! as `14.30` or `9-11`. A *half* is AM or PM.
+//! as `14.30` or `9-11`. In this file, `half` means AM or PM.
 
 use fasti_calendar::{Object, Zone};
 use jiff::civil::Time;

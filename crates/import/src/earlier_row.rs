@@ -1,7 +1,7 @@
-//! A row of an earlier import, as its *source* (a list that is imported repeatedly under one name) remembers it.
+//! A row of an earlier import, as its source remembers it.
 //!
-//! The node passes each row as three texts, in [`Options::earlier_rows`](crate::Options::earlier_rows). They hold *fingerprints*,
-//! which are hashes of a text.
+//! The node passes each row as three texts, in [`Options::earlier_rows`](crate::Options::earlier_rows). They hold hashes of
+//! texts, called fingerprints in the code.
 
 use fasti_calendar::ical::NO_UID;
 

@@ -1,7 +1,7 @@
 //! Turns spreadsheet rows into events. The columns are those of Outlook's export and Google Calendar's import.
 //!
-//! Most files have no UID column. An event's *identity* is then the hash of its title and start, so that the next import of the
-//! same row updates it. Different events with one identity are *twins*, and their UIDs are numbered.
+//! Most files have no UID column. A hash of an event's title and start then identifies it, so that the next import of the same
+//! row updates it. Different events with the same hash get numbered UIDs: see `twins`.
 
 mod times;
 

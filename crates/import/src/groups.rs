@@ -1,7 +1,7 @@
 //! Brings together the items about one event or policy, because a dry run predicts each from the one before.
 //!
-//! An item's *key* is its UID or policy ID. A policy and its amendments share one, although their rows can be far apart. Before any
-//! item is passed on, [`recognize`] finds the earlier import that the file continues, whose choices then apply.
+//! A policy and its amendments share one row key, although their rows can be far apart. Before any item is passed on, [`recognize`]
+//! finds the earlier import that the file continues, whose choices then apply.
 
 use std::collections::BTreeMap;
 

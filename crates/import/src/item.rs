@@ -1,7 +1,7 @@
 //! One event or policy from a file, in the form that is sent to the node.
 //!
-//! A *source* is a list that is imported repeatedly under one name. Beside its content, an item has the facts that the node needs
-//! to match it with that source's earlier rows. A policy's content is a *payload*, which has its fields by name.
+//! Beside its content, an item has the facts that the node needs to match it with its source's earlier rows. A policy's content
+//! is its payload.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! The user's choices about a spreadsheet, which its source remembers.
 //!
-//! A *source* is a list that is imported repeatedly under one name, such as each month's export of a policy register. A
-//! column's *meaning* is the field that it fills, or one of the constants below.
+//! The choices thus apply to each later edition, such as each month's export of a policy spreadsheet. A column's
+//! meaning is a field, or one of the constants below.
 
 use std::collections::{BTreeMap, BTreeSet};
 

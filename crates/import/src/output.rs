@@ -1,7 +1,7 @@
 //! Collects a file's items and messages, and notes in the summary which rows the file has.
 //!
-//! An item's *key* is its UID or policy ID. The keys later show which of an earlier import's rows are missing. So the
-//! readers also note the rows that they do not import, such as hidden ones, which must not count as missing.
+//! The row keys later show which of an earlier import's rows are missing. So the readers also note the rows that they
+//! do not import, such as hidden ones, which must not count as missing.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,7 @@
 //! Turns spreadsheet rows into the payloads of policies.
 //!
-//! A *payload* has a policy's fields by name. Its *terms* are the fields that Fasti interprets, such as `start_date`; any
-//! other column becomes a custom field. A row with a day under [`FROM`] is an *amendment*, which changes its policy from that
-//! day on. A register's *lifecycle* columns, a status and a day of repeal, say whether a row is in force.
+//! A column fills a term that Fasti interprets, such as `start_date`, or else becomes a custom field. A row with a day under
+//! [`FROM`] amends its policy from that day on. A status and a day of repeal say whether a row is in force: see `lifecycle`.
 
 mod former_fields;
 mod lifecycle;

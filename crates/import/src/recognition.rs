@@ -1,12 +1,12 @@
 //! Decides which source a file continues: the one with its name, or else one with its columns and rows.
 //!
-//! A *source* is a list that is imported repeatedly under one name. It remembers the user's *choices* (a [`Mapping`]), such as
-//! a column to skip, and a *sample* of its rows. If `March.xlsx` was imported without its Salary column, `April.xlsx` must not
-//! publish that column only because it has another name. So a file that has another source's rows borrows the choices of that
-//! source, its *lender*. If the match is doubtful and a choice matters, the import stops and asks.
+//! A source remembers the user's choices (a [`Mapping`]), such as a column to skip, and a sample of its rows. If `March.xlsx` was
+//! imported without its Salary column, `April.xlsx` must not publish that column only because it has another name. So a file that
+//! has another source's rows borrows the choices of that source, its *lender*. If the match is doubtful and a choice matters, the
+//! import stops and asks.
 //!
-//! A [`Survey`] is a trial reading, which gives the file's rows and columns. A choice is *open* if another source has made it and
-//! this import has not. A row's *key* is its UID or policy ID.
+//! A [`Survey`] is a trial reading, which gives the file's rows and columns. `choices` finds the open choices, which another
+//! source has made and this import has not.
 
 mod choices;
 

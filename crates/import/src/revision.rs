@@ -1,9 +1,8 @@
 //! Compares a file's sheets and columns with those of the source's last import, so that renaming one discloses nothing.
 //!
-//! A *source* is a list that is imported repeatedly. If its user skipped the column Notes, and the next file calls it Remarks,
-//! that column is *withheld* until the user decides. A column's *meaning* is the field that it fills, and its *label* is the name
-//! under which the source remembers it. In [`Options`], `mapping` has the choices of this import's flags, and `remembered` has the
-//! source's.
+//! If the source's user skipped the column Notes, and the next file calls it Remarks, that column is withheld until the user
+//! decides. The source remembers each column under a name, its `label`. In [`Options`], `mapping` has the choices of this import's
+//! flags, and `remembered` has the source's.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Reads the sheets of one file with the user's choices, and records how they were read.
 //!
-//! [`read`] has the steps: find each sheet's header and columns, which makes it a [`Table`]; settle the order of day and month;
-//! and turn the rows into items. The choices are a [`Mapping`], which combines this import's flags with those that the file's
-//! *source* remembers from earlier imports. A row's *key* is its UID or policy ID.
+//! [`read`] has the steps: find each sheet's header and columns, which makes it a [`Table`]; settle the order of day and month; and
+//! turn the rows into items. The choices are a [`Mapping`], which combines this import's flags with those that the file's source
+//! remembers from earlier imports.
 //!
 //! A [`Layout`] lists the columns of events or of policies. A [`Revision`] compares the file's sheets and columns with those of the
 //! source's last import, and *withholds* new ones that may be private.

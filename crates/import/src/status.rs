@@ -1,4 +1,4 @@
-//! The words with which *registers*, the spreadsheets in which offices list their policies, say whether a policy is current.
+//! The words with which a policy spreadsheet says whether a policy is current.
 //!
 //! A status can be a cell's text, such as "Repealed by Act 12", or a Yes or No under a header such as "Archived". A text that could
 //! mean two things has no status, and the import warns the user about it.

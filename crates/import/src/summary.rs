@@ -1,7 +1,7 @@
 //! The facts about a file as a whole, which are known once it has been read. They show which earlier rows are missing.
 //!
-//! A *source* is a list that is imported repeatedly under one name. It remembers each row by the fingerprint of its *key*, which is
-//! its UID or policy ID. A workbook that Fasti exported also lists its own rows, in its *baseline*.
+//! A source remembers each row by a hash of its row key, its fingerprint. A workbook that Fasti exported also lists its own rows,
+//! in its baseline.
 //!
 //! A user can have the missing rows canceled. So a row counts as missing only if nothing else explains its absence, such as a
 //! skipped sheet, an unreadable row, or an unrelated file that was imported under the same name.

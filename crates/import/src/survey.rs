@@ -1,9 +1,8 @@
 //! A trial reading of a file, to compare its rows with the samples that the node keeps of each source.
 //!
-//! A *source* is a list that is imported repeatedly under one name. Each row of its *sample* has three hashes, separated by
-//! spaces: of the row's *key* (its UID or policy ID), its title and its start.
+//! Each row of a source's *sample* has three hashes, separated by spaces: of its row key, its title and its start.
 //!
-//! The comparison shows whether a file under a new name is an edition of a known list. The survey also finds *namesakes*: rows with
+//! The comparison shows whether a file under a new name is an edition of a known list. The survey also finds namesakes: rows with
 //! different keys and the same title and start, which the node must not mistake for each other when it looks for a changed ID.
 
 use std::collections::BTreeMap;

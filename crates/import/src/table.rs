@@ -1,9 +1,9 @@
 //! A sheet whose header and columns are known. Its [`Row`]s give typed access to their cells.
 //!
-//! A column's *meaning* is the field that it fills, such as `start_date`, or `SKIP`. A [`Layout`] lists the fields of events
-//! or of policies. Below the header, a *record* is a row of data, and a *remark* is a heading or footnote.
+//! A column's meaning is a field, such as `start_date`, or `SKIP`. A [`Layout`] lists the fields of events or of policies.
+//! Below the header, each row is either a record of data or a *remark*, such as a heading or footnote.
 //!
-//! Rows and columns keep the positions that the user sees: a row has a *number* from 1, and a column has an *index* from 0.
+//! Rows and columns keep the positions that the user sees: rows are numbered from 1, and columns are indexed from 0.
 
 mod cells;
 pub(crate) mod columns;

@@ -4,8 +4,8 @@
 //! of the earlier row that it resembles. For example, a file has "Training" at 9:00 in Room A and in Room B. If the next edition
 //! lists Room B first, that row must still update the event in Room B.
 //!
-//! An event's *key* is its generated UID, which begins with its *identity*: the hash of its title and start. Its *traits* are
-//! that key and three hashes, of its location, its description and its other details.
+//! An event's key is its generated UID, which begins with its *identity*: the hash of its title and start. Its *traits* are that
+//! key and three hashes, of its location, its description and its other details.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

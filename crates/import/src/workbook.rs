@@ -1,7 +1,7 @@
 //! Writes the policy workbook, which serves as template, export and import.
 //!
-//! An xlsx file is a zip archive of XML *parts* (ECMA-376). This one has a visible sheet with a row for each *payload*, which has a
-//! policy's or an amendment's fields by name, and a hidden [`Baseline`]. `policy_rows` must read each cell back to the same value.
+//! An xlsx file is a zip archive of XML files (ECMA-376). This one has a visible sheet with a row for the payload of each policy or
+//! amendment, and a hidden [`Baseline`]. `policy_rows` must read each cell back to the same value.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

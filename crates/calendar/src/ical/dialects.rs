@@ -2,8 +2,8 @@
 //!
 //! Exports then contain the standard form, and stored events are never reinterpreted.
 //!
-//! A *family* is an event's main component with those of its overrides. A *floating* time has no zone. The *home* zone
-//! is the best guess at the author's zone, which is needed to turn a midnight written in UTC back into a date.
+//! A *family* is an event's main component with those of its overrides. The *home* zone is the best guess at the
+//! author's zone, which is needed to turn a midnight written in UTC back into a date.
 
 use std::borrow::Cow;
 

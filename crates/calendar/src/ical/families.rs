@@ -1,8 +1,8 @@
 //! Groups a file's components into events, and gives each event a stable UID.
 //!
-//! A *family* is the components of one event: its main component, its overrides, and any older versions of them. They
-//! normally share a UID, but feeds break that rule in two ways. An event without a UID gets one that is derived from its
-//! title and start. Different events with the same UID, such as a row number, are separated, and all but one get a suffix.
+//! An event's components (a `family`) are its main one, its overrides, and any older versions of them. They normally share
+//! a UID, but feeds break that rule in two ways. An event without a UID gets one that is derived from its title and start.
+//! Different events with the same UID, such as a row number, are separated, and all but one get a suffix.
 
 use std::collections::{BTreeMap, BTreeSet};
 

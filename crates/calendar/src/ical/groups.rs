@@ -1,8 +1,8 @@
-//! Groups an event's related content lines. A group is the unit that is written, preserved and merged.
+//! Groups an event's related content lines. Each group is written, preserved and merged as a whole.
 //!
-//! A group's key is its *place*, which names the component, and its name, which is usually the property's. For example,
-//! `("", "ATTENDEE")` holds all attendees of the main component, and `("2027-06-07T09:00:00", "SUMMARY")` the title of
-//! one occurrence.
+//! A group's key has two parts: `place`, which names the component, and a name, which is usually the property's. For
+//! example, `("", "ATTENDEE")` holds all attendees of the main component, and `("2027-06-07T09:00:00", "SUMMARY")` the
+//! title of one occurrence.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 //! would have generated at import. While that output stays the same, an export uses the original lines. An edit
 //! therefore rewrites only the groups that it changes, and each group merges independently.
 //!
-//! The [`KEPT`] member maps `place#group` to `[original lines, generated lines]`. The *place* is empty for the main
+//! The [`KEPT`] member maps `place#group` to `[original lines, generated lines]`. `place` is empty for the main
 //! component, a recurrence ID for an override, and ends in `/alerts/ID` for an alarm:
 //!
 //! ```json

@@ -1,8 +1,7 @@
 //! Maps iCalendar components and properties to JSCalendar. `kept` preserves the unmapped ones.
 //!
-//! An event has a main component, and one more for each changed occurrence. Each of those becomes an *override*: a
-//! patch in `recurrenceOverrides`, whose key is the occurrence's original start. A [`Clock`] is the zone of an event's
-//! start, to which all its other times are converted.
+//! An event has a main component, and one more for each changed occurrence. Each of those becomes an override in
+//! `recurrenceOverrides`. A [`Clock`] is the zone of an event's start, to which all its other times are converted.
 //!
 //! This file converts an event's structure and times. [`properties`] converts its other lines, and [`alerts`] its alarms.
 

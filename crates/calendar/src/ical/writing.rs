@@ -1,7 +1,7 @@
 //! Converts a JSCalendar event to groups of related content lines.
 //!
-//! Each line is filed under its *place*, which names its component: empty for the main one, the recurrence ID for a
-//! changed occurrence, and either of those with `/alerts/ID` for an alarm. `kept` assembles the components.
+//! Each line is filed under its component's name, `place`: empty for the main one, the recurrence ID for a changed
+//! occurrence, and either of those with `/alerts/ID` for an alarm. `kept` assembles the components.
 //!
 //! [`Line::new`] omits empty parameters, so `""` means "no parameter" throughout. `JSID` carries an item's key in its
 //! JSCalendar map, and is written only if a reader would derive a different key.

@@ -1,7 +1,7 @@
 //! Resolves a file's time zones by IANA name or from their VTIMEZONE definitions.
 //!
-//! A zone that matches no IANA zone becomes the event's *own*: its definition is stored in the event's `timeZones`,
-//! under an ID with a leading slash. An *observance* is a STANDARD or DAYLIGHT part of a definition.
+//! If a zone matches no IANA zone, its definition is stored in the event's own `timeZones`, under an ID with a leading slash. An
+//! *observance* is a STANDARD or DAYLIGHT part of a definition.
 //!
 //! One [`Zones`] serves all the events of a file, one at a time: [`Zones::begin`] starts an event, [`Zones::find`] resolves each
 //! of its TZIDs, and [`Zones::define`] stores the definitions that it used. For export, [`generated`] defines IANA zones.

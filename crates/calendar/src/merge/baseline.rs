@@ -1,7 +1,7 @@
 //! The hashes of an event's parts at its last import.
 //!
-//! A *part* is a unit that merges independently, such as the title or one override. Its hash lets the next import tell
-//! which side changed it. An override that a scheduling message wrote has a second entry, with that message's sequence.
+//! Each part, such as the title or one override, merges independently. Its hash lets the next import tell which side
+//! changed it. An override that a scheduling message wrote has a second entry, with that message's sequence.
 //!
 //! The hashes are stored as one text of `name=value` pairs among the preserved lines, where they are neither exported
 //! nor shown as conflicts.

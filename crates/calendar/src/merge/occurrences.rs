@@ -1,7 +1,7 @@
 //! Applies a file that changes or cancels single occurrences of a stored series.
 //!
-//! Each such occurrence becomes an *override*: a patch under its recurrence ID. The [`Baseline`] records the overrides
-//! that imports wrote, which distinguishes them from users' edits. A *range* extends an override to all later occurrences.
+//! Each such occurrence becomes an override. The [`Baseline`] records the overrides that imports wrote, which
+//! distinguishes them from users' edits. iCalendar's `RANGE` parameter extends an override to all later occurrences.
 
 use std::sync::Arc;
 

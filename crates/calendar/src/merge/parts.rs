@@ -3,7 +3,7 @@
 //! A part is usually one member, such as `title`. The members of the schedule form one part, and each override,
 //! participant and group of preserved lines is a part of its own, such as `participants/anna`.
 //!
-//! *Preserved lines* are the entries of [`KEPT`]. Each is `[original iCalendar lines, lines that Fasti generates]`.
+//! Each group of preserved lines in [`KEPT`] is `[original iCalendar lines, lines that Fasti generates]`.
 
 use std::collections::BTreeMap;
 

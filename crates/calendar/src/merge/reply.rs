@@ -1,7 +1,6 @@
 //! Applies an attendee's reply, which changes only that attendee's participation status (RFC 5546, section 3.2.3).
 //!
-//! A reply concerns the whole event, single occurrences, or both. A status for one occurrence is stored in its *override*:
-//! the patch under its recurrence ID.
+//! A reply concerns the whole event, single occurrences, or both. A status for one occurrence is stored in its override.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
 //! Merges a reimported event into the stored one, part by part.
 //!
-//! A *part* is a member of the event, a single override or participant, or the whole schedule. The [`Baseline`] has a hash
-//! of each part as it was last imported. "Ours" is the stored value, and "theirs" is the file's.
+//! Each JSON member of the event merges separately, as do each override, each participant, and the time fields as a whole.
+//! The [`Baseline`] has a hash of each part as it was last imported. "Ours" is the stored value, and "theirs" is the
+//! file's.
 //!
 //! For example, if a user changed the title here and the file changes the location, both changes stay. If both changed the
 //! title, the file wins only if it has a higher sequence or is at least as recent.

@@ -1,7 +1,6 @@
 //! Parses the properties of an event's schedule. An invalid property yields a [`Problem`] and is treated as absent.
 //!
-//! A [`Placement`] is a start, duration and zone. A [`CompiledRule`] is a rule that is prepared for one start. An *override* is a
-//! patch for one occurrence, whose key is that occurrence's original start, or *recurrence ID*.
+//! A [`Placement`] is a start, duration and zone. A [`CompiledRule`] is a rule that is prepared for one start.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;

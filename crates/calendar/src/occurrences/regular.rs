@@ -1,8 +1,8 @@
 //! Lists the recurrence IDs of a series' *regular* occurrences: those that its rules produce, that no exclusion rule
 //! matches, and that have no override (RFC 8984, section 4.3).
 //!
-//! A recurrence ID is a local start time. The search is bounded, because a rule may match rarely or never. It *gives up*
-//! after [`STEPS_MAX`] steps, and the caller then reports its result as partial.
+//! The search is bounded, because a rule may match rarely or never. It *gives up* after [`STEPS_MAX`] steps, and the
+//! caller then reports its result as partial.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,6 +1,6 @@
 //! Day numbers, and the days of a cycle that match a rule. Day 0 is 1970-01-01, and weekday 0 is Monday.
 //!
-//! A *cycle* is one unit of a rule's frequency, such as a month. `plan` builds a [`DateFilter`] from the rule's `byMonth`,
+//! A rule repeats in cycles of its frequency, such as months. `plan` builds a [`DateFilter`] from the rule's `byMonth`,
 //! `byWeekNo`, `byYearDay`, `byMonthDay` and `byDay` (RFC 8984, section 4.3.3.1), and `expand` applies it to each cycle.
 
 use super::{NDay, Skip};

@@ -1,8 +1,7 @@
-//! Expands a rule to local date-times lazily, one cycle at a time.
+//! Expands a rule to local date-times lazily, one cycle of its frequency (such as a month) at a time.
 //!
-//! A *cycle* is one unit of the rule's frequency, such as a month. A [`CompiledRule`] is a rule that is prepared for one start.
-//! Times are *moments*: local seconds since 1970. A rule's *skip* can move a missing day, such as February 30, forward
-//! into the next cycle.
+//! A [`CompiledRule`] is a rule that is prepared for one start. Times are local seconds since 1970, called `moment` in the
+//! code. A rule's `skip` can move a missing day, such as February 30, forward into the next cycle.
 //!
 //! A cycle's candidates are the Cartesian product of its days and the rule's hours, minutes and seconds. They are
 //! computed by index and never listed, so a yearly rule that matches every second needs little memory.

@@ -1,9 +1,9 @@
 //! Compiles a rule for one start time. It fills in the implied properties, and converts the filters to forms that are
 //! fast to test.
 //!
-//! A *moment* is a local time as seconds since 1970, without any zone. A *unit* is one year, month, day and so on, by the
-//! rule's frequency, and a *cycle* is a unit that the interval selects. Frequencies are ordered from yearly to secondly,
-//! so `frequency <= Daily` means cycles of a day or longer.
+//! A *moment* is a local time as seconds since 1970, without any zone. A rule's frequency divides time into years,
+//! months, days and so on, and a *cycle* is one of those that the interval selects. Frequencies are ordered from yearly
+//! to secondly, so `frequency <= Daily` means cycles of a day or longer.
 
 use jiff::civil::DateTime;
 use serde_json::json;

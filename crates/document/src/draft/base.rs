@@ -1,7 +1,7 @@
-//! The places that a draft edits, as they were at its base.
+//! The map keys and list elements that a draft edits, as they were at its base.
 //!
-//! A draft's *base* is the version of the network's document, here called `shared`, at which it forked. Only the edited keys,
-//! lists and texts are read, so the work does not grow with the document or its history.
+//! The base is the version at which the draft was cloned from the network's document, here called `shared`. Only the edited
+//! keys, lists and texts are read, so the work does not grow with the document or its history.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
-//! A draft's operations, sorted by the object and the place that each one edits.
+//! A draft's operations, sorted by the object that each one edits, and by its place there: a key of a map, or an element of a
+//! list or text.
 //!
-//! A *place* is a key of a map, or an element of a list or text. A *position* is a change's index among the draft's own changes.
+//! A `position` is a change's index among the draft's own changes.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -1,10 +1,10 @@
 //! Reads a draft's values, by laying its operations over the network's document.
 //!
 //! Applying them in Automerge would need a copy of the whole document, here called `shared`. The draft's operations all follow its
-//! *base*, at which it forked, so they are simple to apply: each replaces the values that it names, and an inserted element
-//! comes directly after its predecessor, before those with lower IDs. The fuzz target `draft` compares the result with Automerge's.
+//! base, so they are simple to apply: each replaces the values that it names, and an inserted element comes directly after its
+//! predecessor, before those with lower IDs. The fuzz target `draft` compares the result with Automerge's.
 //!
-//! A *version* is a set of the draft's changes, by their positions. The empty one is the base.
+//! A version of the draft is given as a set of its changes, by their indexes. The empty one is the base.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

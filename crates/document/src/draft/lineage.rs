@@ -1,9 +1,8 @@
 //! Finds a draft's own changes, and checks that all of them descend from one base and lead to one head.
 //!
-//! A *draft* is a client's fork of the network's Automerge document, here called `shared`. The draft's *own* changes are those
-//! that the document lacks, and a *position* is an index among them. Its *base* is the heads at which it forked, and its *head*
-//! is its last change. A draft that has merged newer changes of the document is refused, because Automerge may have mixed two
-//! edits of one value.
+//! The network's document is called `shared` here. The draft's own changes are those that `shared` lacks, the last of them is
+//! its head, and a `position` is an index among them. A draft that has merged newer changes of the document is refused, because
+//! Automerge may have mixed two edits of one value.
 
 use std::collections::{HashMap, HashSet};
 

@@ -1,8 +1,7 @@
 //! Compares a policy before and after a draft's changes, and refuses the differences that cannot be written.
 //!
-//! A *draft* is a client's edited fork of the Automerge document of all policies. A policy there is a map, of which three
-//! *members* can be edited: `terms` has its fields, `amendments` has changes to them by the day from which they apply, and
-//! `status` tells whether it is canceled.
+//! A policy in the network's document is a map, of which three keys can be edited: `terms` has its fields, `amendments` has
+//! changes to them by the day from which they apply, and `status` tells whether it is canceled.
 //!
 //! Most refusals leave out one change. A probable mistake in the terms, such as a blank title, refuses the policy's whole edit.
 

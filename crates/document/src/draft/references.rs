@@ -1,8 +1,7 @@
-//! Checks a draft's operations against its own changes and its base.
+//! Checks a draft's operations against its base and its own changes, which the network's document lacks.
 //!
-//! A *draft* is a client's fork of the network's Automerge document. Its *own* changes are those that the document lacks, and
-//! its *base* is the version at which it forked. An operation may refer only to its change's ancestors, so this module looks up
-//! each reference among those for [`check_content`].
+//! An operation may refer only to its change's ancestors, so this module looks up each reference among those for
+//! [`check_content`].
 
 use std::collections::HashMap;
 use std::num::NonZeroU64;

@@ -1,9 +1,9 @@
 //! The fields that a draft's operations touch, and the two kinds of edit that leave a field's value as it was.
 //!
-//! - The user *keeps* a conflict's shown value, by assigning it.
-//! - The user *reverts* a field, by changing it and changing it back.
+//! - The user keeps a conflict's shown value, by assigning it.
+//! - The user reverts a field, by changing it and changing it back.
 //!
-//! A *version* is a set of the draft's changes, and a *position* is a change's index among them.
+//! A version of the draft is given as a set of its changes, and a `position` is a change's index among them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

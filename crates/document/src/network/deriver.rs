@@ -1,15 +1,15 @@
 //! Turns the log's entries, in any causal order, into the changes of the network's Automerge document.
 //!
-//! An *entry* is a signed record in the log that offices replicate. Every office must derive the same bytes from it, so a
-//! change depends only on its entry's ancestors, which a [`Clock`] describes. An entry *yields* two kinds of change:
+//! Every office must derive the same bytes, so a change depends only on its entry's ancestors, which a [`Clock`] describes. An
+//! entry *yields* two kinds of change:
 //!
-//! - An *edit change*, if it alters a policy's published or approved content.
-//! - A *merge change*, if it is the first to *join* (descend from) concurrent *revisions* of a policy: its entries and merges. This
+//! - An edit change, if it alters a policy's adopted content.
+//! - A merge change, if it is the first to *join* (descend from) concurrent revisions of a policy, which `history` lists. This
 //!   replaces Automerge's mix of their edits with Fasti's result.
 //!
 //! Denver and Boston edit one policy during a partition, and each entry yields an edit change. A node that has both *holds back*
-//! its new changes, because clients would see the mix. The next entry that descends from both yields the merge change, and the
-//! node then *releases* all changes to its clients.
+//! its new changes, because clients would see the mix. The next entry that descends from both yields the merge change, and the node
+//! then releases all changes to its clients.
 //!
 //! For each entry, call [`Deriver::joined_by`] and then [`Deriver::add`]. Store the result of [`Deriver::finish`].
 

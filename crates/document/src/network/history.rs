@@ -1,11 +1,11 @@
 //! One policy's history in the network's document, and its state among any entry's ancestors.
 //!
-//! The history is a list of *revisions* in the order in which this node derived them. A revision is an entry about the policy,
-//! with its change if it has one, or a merge change. An entry *sees* a revision if it descends from one of the revision's *sources*: the
-//! entries that yield it. A [`Clock`] describes an entry's ancestors, and a [`Place`] locates an entry in such clocks.
+//! The history is a list of *revisions* in the order in which this node derived them. A revision is an entry about the policy, with
+//! its change if it has one, or a merge change. An entry *sees* a revision if it descends from one of the entries that yield it. A
+//! [`Clock`] describes an entry's ancestors, and a [`Place`] locates an entry in such clocks.
 //!
-//! Older revisions are folded into a checkpoint, so a policy's age costs nothing. They are read again only for a late entry
-//! that does not see the checkpoint.
+//! Older revisions are combined into one state (`Convergence`), so a policy's age costs nothing. They are read again only for a late
+//! entry that does not see that state.
 
 use serde::{Deserialize, Serialize};
 

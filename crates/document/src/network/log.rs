@@ -1,6 +1,6 @@
 //! The facts about the replicated log from which the network's document is derived.
 //!
-//! The log consists of *branches*: chains of entries by one office. Positions and branch numbers are local to a node, so
+//! Entries are located by their positions in the log's branches. Positions and branch numbers are local to a node, so
 //! they never become part of a change.
 
 use std::collections::BTreeMap;

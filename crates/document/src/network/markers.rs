@@ -1,9 +1,8 @@
 //! A stored index from entries to values, which answers "which values do this entry's ancestors have?"
 //!
-//! Each branch of the log has a list of its marked entries. An entry's ancestors are a prefix of every branch, so a binary
-//! search finds their end. Entries without a marker, such as those about ordinary events, take no space.
-//!
-//! A *branch* is a chain of one office's entries. A [`Clock`] names a set of ancestors by how many entries of each branch it has.
+//! Each branch of the log has a list of its marked entries. An entry's ancestors are a prefix of every branch, so a binary search
+//! finds their end. Entries without a marker, such as those about ordinary events, take no space. A [`Clock`] names an entry's
+//! ancestors.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;

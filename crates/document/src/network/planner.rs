@@ -1,12 +1,12 @@
 //! Finds the Automerge operations of one change: the difference between a policy's [`Table`] and the content that it should have.
 //!
-//! The table has the policy's current objects and their operation IDs. A *slot* is a key of a map. It can have several *live*
-//! values, which no operation has replaced: the one with the highest ID is *shown*, and the others are its *rivals*. Clients read
-//! rivals as a conflict, so the planner keeps exactly those of Fasti's open conflicts.
+//! The table has the policy's current objects and their operation IDs. A map's key (`MapKey`) can have several live values:
+//! Automerge shows the one with the highest ID, and the others are its rivals. Clients read rivals as a conflict, so the planner
+//! keeps exactly those of Fasti's open conflicts.
 //!
 //! The planner reuses a live value that is equal, *splices* the changed words into a long text, and otherwise writes a new value.
 //!
-//! **A shown value has the highest ID that its slot has ever had.** Suppose that an open app shows Boston's budget, and one batch
+//! **A shown value has the highest ID that its key has ever had.** Suppose that an open app shows Boston's budget, and one batch
 //! deletes it and brings Denver's, which has a lower ID. Automerge then reports no change, and the app keeps showing Boston's
 //! (see `docs/upstream.md`). So the planner writes Denver's budget again, instead of only uncovering it.
 

@@ -1,7 +1,6 @@
-//! The node's actors, and their changes.
+//! The node's Automerge actors, and their changes.
 //!
-//! An *actor* is Automerge's identity for the writer of a change. The node's actor IDs have fixed prefixes, so an ID
-//! shows whether the node or a client made the change.
+//! The node's actor IDs have fixed prefixes, so an ID shows whether the node or a client made the change.
 
 use std::num::NonZeroU64;
 

@@ -4,8 +4,8 @@
 //! with the lowest possible counter, and removes rival values without writing the winner again. A transaction can do
 //! neither, so these changes are built from operations.
 //!
-//! A *place* is a map's key or a list's item. Its concurrent values are *rivals*, and the one shown is the *winner*. A
-//! *low actor* is an actor ID of the node that loses a tie of counters against any client's.
+//! A map's key or a list's item (a `place`) can have concurrent values, of which the winner is shown and its rivals are
+//! hidden. A *low actor* is an actor ID of the node that loses a tie of counters against any client's.
 //!
 //! For example, a client assigns a value with counter 10, and sends its next assignment with counter 11. The node
 //! corrects the first value with counter 11 under a low actor, so the second assignment still shows when it arrives.

@@ -1,7 +1,7 @@
 //! The stored form of a node's documents: a catalog, and a list of chunks for each document.
 //!
-//! The node has one *shared* document for read-only clients, and an *editor's* document for each [`Owner`]. A *chunk* is
-//! a byte string that is appended to a document's list, and never changed.
+//! The node has one document that read-only clients share, and an *editor's* document for each [`Owner`]. Each chunk is
+//! appended to its document's list as a byte string, and never changed.
 //!
 //! ```text
 //! shared document   = change*

@@ -1,8 +1,8 @@
 //! Compares two lists or texts in bounded time, with Myers's algorithm, so that the node changes only the parts that differ.
 //!
-//! A position `x` in the old sequence and a position `y` in the new one form a point. An *edit* is a deletion, which
-//! advances `x`, or an insertion, which advances `y`. Equal items advance both for free. The search tries paths of one
-//! edit, then of two, and so on, until one reaches the end of both sequences.
+//! A position `x` in the old sequence and a position `y` in the new one form a point. A deletion advances `x`, and an
+//! insertion advances `y`. Equal items advance both for free. The search tries paths of one such operation, then of two, and
+//! so on, until one reaches the end of both sequences.
 
 use std::ops::Range;
 

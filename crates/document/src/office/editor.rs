@@ -1,14 +1,14 @@
 //! One user's document: the policies, the changes of that user's clients, and the node's answers.
 //!
-//! The node writes the clients' changes to its log, a [`Batch`] at a time. It then *answers* them with a change of its
-//! own, which reports their outcomes and corrects the values. The correct values come from the [`Shared`] document,
-//! which has the adopted policies. A policy that may differ from the shared one is *stale*.
+//! The node writes the clients' changes to its log, a [`Batch`] at a time. It then *answers* them with a change of its own, which
+//! reports their outcomes and corrects the values. The correct values come from the [`Shared`] document, which has the adopted
+//! policies. A policy that may differ from the shared one is marked as stale.
 //!
 //! In a *text document*, strings are collaborative text, and users type into them directly. Such a document also keeps
 //! the user's half-typed values, and those that await approval: its [`OwnValues`].
 //!
-//! The *shown* value of a field is the one that Automerge reads, which can be a mix of concurrent edits. The *meant* value is the
-//! one that the user intended. A `past` is a set of changes with all of their ancestors, which a change of the node will follow.
+//! The value that Automerge shows for a field can be a mix of concurrent edits, so `intent` finds the one that the user meant. A
+//! `past` is a set of changes with all of their ancestors, which a change of the node will follow.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};

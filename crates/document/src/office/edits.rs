@@ -1,11 +1,11 @@
 //! Interprets the Automerge changes of a user's clients as writes to policies.
 //!
-//! The node *answers* each change: it tells the client, under the document's key `edits`, what became of each field. A
+//! The node answers each change by telling the client, under the document's key `edits`, what became of each field. A
 //! [`Batch`] is a group of changes that are answered together, and an [`Edit`] is one write to one policy. Many changes can be
-//! *folded* into one edit, such as all keystrokes of a sentence.
+//! combined into one edit, such as all keystrokes of a sentence.
 //!
 //! [`Reader`] builds a batch. This module keeps track of which changes are behind each edit, so that its result reaches their
-//! answers. It names a change by its *index* in the batch.
+//! answers. It names a change by its index in the batch.
 
 mod reader;
 

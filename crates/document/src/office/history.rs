@@ -1,8 +1,8 @@
 //! An Automerge document with an index of its changes: who made each, and which ones it descends from.
 //!
-//! A change's *position* is its index in [`History::links`]. The *heads* of a set of changes are those that no other
-//! one descends from. A client's change is *answered* once a change of the node descends from it. A `past` is a set
-//! of changes with all of their ancestors. Bytes *count as history* if they add to a document's [`Size`], but to no current value.
+//! A `position` is a change's index in [`History::links`]. A client's change is *answered* once a change of the node descends from
+//! it. A `past` is a set of changes with all of their ancestors. Bytes *count as history* if they add to a document's [`Size`],
+//! but to no current value.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;

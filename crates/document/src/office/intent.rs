@@ -3,12 +3,11 @@
 //! Automerge merges concurrent splices by character, so edits of 100 to 150 and to 200 show as 250. Of two concurrent
 //! assignments, it hides one. The *meant* value depends only on the history:
 //!
-//! - After a change of the node, it is the shown value.
+//! - After a change of the node, it is the value that Automerge shows.
 //! - At concurrent heads, it is Fasti's merge from their common ancestors, in which the author wins.
 //! - After a client's change, it is the result of repeating that edit on the meant value before it.
 //!
-//! The *shown* value is the one that Automerge reads. Changes are named by their positions in the [`History`], and a
-//! version by its *heads*: the changes that no other one in it descends from.
+//! Changes are named by their positions in the [`History`], and a version by its heads.
 
 use std::collections::HashMap;
 use std::sync::Arc;

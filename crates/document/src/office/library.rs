@@ -1,9 +1,9 @@
 //! A node's documents. It creates, loads, unloads and replaces the editors' documents, within a bound on their memory.
 //!
-//! Read-only clients follow the one *shared* document. Each editing user has two documents of their own: a *text* document,
-//! whose strings are collaborative text, and a *scalar* one, whose strings are plain values. An [`Owner`] names one of them,
-//! and an [`Editor`] is its loaded form. It also holds the clients' changes and the node's *answers*, which report their
-//! outcomes. Documents are stored as *chunks* of bytes, which the [`Catalog`] lists.
+//! Read-only clients all follow one shared document. Each editing user has two documents of their own: a *text* document, whose
+//! strings are collaborative text, and a *scalar* one, whose strings are plain values. An [`Owner`] names one of them, and an
+//! [`Editor`] is its loaded form. It also holds the clients' changes and the node's answers with their outcomes. Documents are
+//! stored as chunks of bytes, which the [`Catalog`] lists.
 //!
 //! A client can sync only if its copy has the document's ID. The rules for IDs are:
 //!
@@ -14,9 +14,9 @@
 //!   Replacing the shared document leaves the editors' documents and their IDs as they are.
 //! - An owner never gets an ID twice. So removing a document that has the shared one's ID also replaces the shared one.
 //!
-//! Editors' documents follow the shared one lazily. [`Library::update`] marks the changed policies as *stale* in each, and the
-//! editor rewrites them when it is next used. A field that its user has just edited is *paused*: it keeps their value for a
-//! while, so that the node does not put an old title back while they retype it. Its policy is stale once the pause ends.
+//! Editors' documents follow the shared one lazily. [`Library::update`] marks the changed policies as stale in each, and the
+//! editor rewrites them when it is next used. A field that its user has just edited is paused (see `own_values`), so that the
+//! node does not put an old title back while they retype it. Its policy is stale once the pause ends.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};

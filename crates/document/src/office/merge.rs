@@ -1,7 +1,7 @@
 //! Fasti's three-way merge, for the values of a document. Null stands for an absent value.
 //!
-//! `own` and `other` are two edits of `base`. They *clash* where both change the same part differently. The merge
-//! itself is in `fasti_events`, and gives one variant for each side that could win. A [`Shape`] selects its rules.
+//! `own` and `other` are two edits of `base`. Where both change the same part differently, they clash. The merge itself
+//! is in `fasti_events`, and gives one variant for each side that could win. A [`Shape`] selects its rules.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! The results of writes, and the answers that clients get.
 //!
 //! The node turns a client's Automerge changes into writes to policies, and its caller reports a [`WriteResult`] for each. The node
-//! then puts an [`Answer`] for each change into the user's document, under `edits`. A policy's *terms* are its editable fields.
+//! then puts an [`Answer`] for each change into the user's document, under `edits`.
 
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;

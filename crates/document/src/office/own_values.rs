@@ -1,13 +1,12 @@
 //! Keeps a user's own values in their document, where the node would otherwise reset them.
 //!
-//! A *text document* is one user's Automerge document of the policies, into which they type directly. A policy's editable
-//! fields are its *terms*. The node normally resets each of them to the *adopted* value: the published or approved one, which
-//! the document that all readers share has. [`OwnValues`] makes two exceptions:
+//! Users type directly into their own Automerge document of the policies. The node normally resets each term there to its
+//! adopted value, which the document that all readers share has. [`OwnValues`] makes two exceptions:
 //!
 //! - A field that the user has just edited is *paused*: it keeps their value for a while. If they delete a title to retype
 //!   it, the node refuses the empty title, but does not put the old one back under their caret.
-//! - A field whose edit awaits approval is *pending*: it shows their value until the decision. If they change a limit from 50
-//!   to 60, they see 60 while other users see 50.
+//! - A field whose edit awaits approval shows their value until the decision. If they change a limit from 50 to 60, they see 60
+//!   while other users see 50.
 //!
 //! [`OwnValues`] knows which fields are exceptions, and reads their values from the user's document. It is used in three steps:
 //!

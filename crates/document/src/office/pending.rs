@@ -1,8 +1,6 @@
 //! Decides whether a user's edit still awaits approval, so that their own Automerge document shows it until the decision.
 //!
-//! A value is *pending* while it awaits approval. The *adopted* value is the one without pending changes, and the *working
-//! copy* has all of them. The node is not told of decisions here. It infers them, for example for a limit that the user has
-//! changed from 50 to 60:
+//! The node is not told of decisions here. It infers them, for example for a limit that the user has changed from 50 to 60:
 //!
 //! | Adopted | Working copy | The user's edit is |
 //! |---|---|---|
@@ -11,7 +9,7 @@
 //! | 50 | 50 | rejected |
 //!
 //! The working copy can also have other users' pending changes. So it is never shown, and it is compared with the user's value
-//! by *parts*: the sentences of a text, or the items of a list.
+//! sentence by sentence, or item by item for a list.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! The shared document, which read-only clients follow. Only the node writes it, so its changes form a chain.
 //!
-//! It is an Automerge document with the *adopted* (published or approved) policies under `policies`, and with `today` and the time
-//! zone. Editors' documents take their values from it. Once its history makes it *full*, a *renewed* one can take its place.
+//! It is an Automerge document with the adopted policies under `policies`, and with `today` and the time zone. Editors' documents
+//! take their values from it. Once its history is too large, a *renewed* one can take its place.
 
 use std::sync::Arc;
 

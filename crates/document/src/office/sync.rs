@@ -3,9 +3,9 @@
 //! Automerge builds the messages, but never receives one, because it would apply the changes unchecked. The connection
 //! is reliable and the node learns all of a client's changes, so it knows what the client lacks without a Bloom filter.
 //!
-//! A change is *held* until it is *ready*, which means that all of its dependencies are there. It is then checked, and
-//! *admitted* to the user's document. A refused change *stops* the client: its connection becomes read-only, and a
-//! notice in the document's `edits.stopped` gives the reason.
+//! A change is buffered until all of its dependencies are there. It is then checked, and admitted to the user's
+//! document. After a refused change, the client's connection becomes read-only, and a notice in the document's
+//! `edits.stopped` gives the reason.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};

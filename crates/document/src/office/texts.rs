@@ -1,7 +1,7 @@
 //! The form in which a text document shows a policy, so that a text editor can be bound to any of its strings.
 //!
-//! A *text document* is one user's Automerge document, into which they type directly. Its *terms* (a policy's editable fields)
-//! differ from the stored ones in two ways: every line end is a line feed, and a missing description is an empty string.
+//! Such a document is one user's own, and they type directly into it. The terms there differ from the stored ones in two ways:
+//! every line end is a line feed, and a missing description is an empty string.
 
 use serde_json::Value;
 

@@ -2,8 +2,8 @@
 //! to them, and changes only what differs.
 //!
 //! The node makes each of its changes to the shared document or a user's through an [`Update`]. That also counts the document's
-//! [`Size`]: a new value adds to its total, and a replaced one becomes history. A *rival* is a concurrent value of the same key or
-//! item, which Automerge hides. Only replacing the value removes its rivals, so such a value is never edited in place.
+//! [`Size`]: a new value adds to its total, and a replaced one becomes history. Automerge hides the rivals of a key's or an item's
+//! shown value. Only replacing the value removes its rivals, so such a value is never edited in place.
 
 use std::collections::{BTreeMap, HashMap};
 

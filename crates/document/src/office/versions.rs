@@ -1,8 +1,7 @@
 //! Reads the values of one write from a document: those before it, those after it, and the others that its author had.
 //!
-//! A write comes from a *group*: consecutive changes of one client. The *terms* are a policy's editable fields. Among them
-//! can be two *directives*, `fasti:from` and `fasti:review`, which say how to write the others. An edit with
-//! `fasti:from` is *dated*: it amends the policy from that day.
+//! A write comes from consecutive changes of one client, a `ChangeGroup`. The terms can include two directives,
+//! `fasti:from` and `fasti:review`. An edit with `fasti:from` amends the policy from that day.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

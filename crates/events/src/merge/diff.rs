@@ -1,4 +1,4 @@
-//! Finds the *tokens* (sentences or list items) in which two versions of a value differ.
+//! Finds the sentences or list items (`tokens`) in which two versions of a value differ.
 //!
 //! Everything outside a longest common subsequence counts as changed. There can be several, so the protocol defines
 //! which one is used. Myers's algorithm ("An O(ND) Difference Algorithm and Its Variations") only computes it in bounded

@@ -1,4 +1,4 @@
-//! Groups the hunks of a merge that win or lose together. A *hunk* is one change of a text or list, given by its index.
+//! Groups the hunks of a merge that win or lose together. Each hunk is given by its index.
 
 /// For each of `count` hunks, the first one that links connect with it, found with a disjoint-set forest.
 pub(super) fn groups(count: usize, links: impl Iterator<Item = (usize, usize)>) -> Vec<usize> {

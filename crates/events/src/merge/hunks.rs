@@ -1,8 +1,8 @@
 //! Finds the changes to a list, or to a text at feature level 4, and decides which of them exclude each other.
 //!
-//! The *sides* are concurrent versions of the *base*, numbered from the newest. Each is a sequence of *tokens*: list items
-//! or sentences. Equal tokens have the same *ID*. A *hunk* is one side's replacement of a range of the base's tokens, and
-//! two hunks *clash* if they cannot both apply. A side *moves* a token if one of its hunks removes it and one adds it.
+//! The sides are numbered from the newest. Each is a sequence of tokens, which are list items or sentences. Equal tokens have
+//! the same *ID*. A side's changes are hunks, and two of them clash if they cannot both apply. A token has moved if one hunk
+//! of a side removes it and one adds it.
 //!
 //! For example, the base is `[a, b, c]`. One side has `[a, x, c]`, and another `[a, y, c, d]`. The two hunks that replace `b`
 //! clash, and the one that inserts `d` applies whichever wins.

@@ -1,7 +1,7 @@
 //! The text merges of feature levels 2 to 4. Entries of those levels keep their results, so these rules never change.
 //!
-//! The *sides* are concurrent versions of a text, and the *base* is their common ancestor. A *hunk* is one side's
-//! replacement of some sentences. Each side gets a *variant*, in which it wins against the hunks that clash with its own.
+//! A hunk here replaces whole sentences. Each side gets a variant, in which it wins against the hunks that clash with its
+//! own.
 
 pub mod lines;
 mod spacing;

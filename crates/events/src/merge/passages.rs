@@ -1,7 +1,6 @@
 //! Finds the places where a conflict's values differ, so that a reader need not compare whole texts.
 //!
-//! A *conflict* is a field with several concurrent values, of which a user must choose one. Each value is split into
-//! *tokens*, which are sentences or list items, and is compared with the first value.
+//! Each value is split into sentences or list items (`tokens`), and is compared with the first value.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,9 +1,8 @@
 //! Builds the results of merging a list, or a text at feature level 4.
 //!
-//! The *sides* are concurrent versions of the *base*, numbered from the newest. Each is a sequence of *tokens*: list items
-//! or sentences. Equal tokens have the same *ID*. A *hunk* is one side's replacement of a range of the base's tokens.
-//! Each side gets a [`Variant`]. No token may occur in it more often than in any side, so an item that two sides add at
-//! different places appears once.
+//! The sides are numbered from the newest. Each is a sequence of tokens, which are list items or sentences, and equal
+//! tokens share an ID. Each side gets a [`Variant`]. No token may occur in it more often than in any side, so an item that
+//! two sides add at different places appears once.
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,7 @@
 //! Merges the terms of a policy that are sets: offices, documents, and a meeting with its skipped days.
 //!
-//! The *sides* are concurrent values, newest first, and the *base* is their common ancestor's. Each merge returns `None`
-//! if the sides cannot be combined, which leaves the choice to a user.
+//! The sides are ordered from the newest. Each merge returns `None` if the sides cannot be combined, which leaves the
+//! choice to a user.
 //!
 //! For example, the base's offices are Austin and Boston. One side adds Denver, and another removes Austin. The result has
 //! Boston and Denver.

@@ -1,10 +1,7 @@
 //! The three-way merge of texts from feature level 5 on: by block, and then by sentence.
 //!
-//! The *sides* are concurrent versions of a text, and the *base* is their common ancestor. A *block* is a paragraph,
-//! heading, list item or table row, and a *unit* is a block or a sentence. A *hunk* is one side's replacement of some
-//! units. Each side gets a *variant*: the merged text in which it wins against the hunks that exclude its own.
-//!
-//! When in doubt, it reports a conflict, and it never repairs a result. `docs/reference/text-merge.md` specifies each step.
+//! Each side gets a variant, in which it wins against the hunks that exclude its own. When in doubt, the merge reports a
+//! conflict, and it never repairs a result. `docs/reference/text-merge.md` specifies each step.
 //!
 //! | Step | Modules |
 //! |---|---|

@@ -1,7 +1,7 @@
 //! Splits a value into the *tokens* that a merge compares: a list into its items, and a text into sentences.
 //!
-//! A sentence ends at every line break and at every *stop*, such as a period. A *gap* is the whitespace between two
-//! tokens. Feature level 4 merges texts by these tokens, so the rules are part of the protocol.
+//! A sentence ends at every line break and at every stop, such as a period. The whitespace between two tokens is kept
+//! apart, as their gap. Feature level 4 merges texts by these tokens, so the rules are part of the protocol.
 
 use std::iter;
 use std::ops::Range;

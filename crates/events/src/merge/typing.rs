@@ -1,7 +1,7 @@
 //! Prepares texts that people are still typing for a merge. This is no part of the protocol.
 //!
-//! A line without a *stop* (a period, for example) reads like a heading, so a half-typed one would clash with every
-//! change below it. Such a line gets a provisional stop for the duration of the merge.
+//! A line without a period or another stop reads like a heading, so a half-typed one would clash with every change
+//! below it. Such a line gets a provisional stop for the duration of the merge.
 
 use std::collections::BTreeSet;
 

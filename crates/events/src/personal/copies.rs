@@ -1,8 +1,8 @@
 //! Keeps the reminders and colors that users set in a synced calendar out of the shared event.
 //!
-//! A *copy* is the version of an event that another calendar server stores. Its user's own settings, each an [`Aspect`], must
-//! not reach the other offices, and must survive when Fasti overwrites the copy. [`Aspect::take`] removes an aspect from an event
-//! and returns it, and [`put`] adds that to another event.
+//! A user's own settings in that calendar's copy, each an [`Aspect`], must not reach the other offices, and must survive when
+//! Fasti overwrites the copy. [`Aspect::take`] removes an aspect from an event and returns it, and [`put`] adds that to another
+//! event.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,9 @@
 //! Applies a series' changes to an occurrence if it differs from the series only by attendees' responses.
 //!
-//! An *override* is the patch for one occurrence, stored under its original start, the *recurrence ID*. When Ann declines
-//! March 2, that day gets an override with only her response. iCalendar has no patches, so apps see a full copy of the series
-//! there. If the organizer then renames the series from "Sync" to "Review", the app sends March 2 back with the title "Sync".
-//! That looks like a deliberate title for one day. [`follow_series`] drops it, so that March 2 becomes "Review" too.
+//! When Ann declines March 2, that day gets an override with only her response. iCalendar has no patches, so apps see a full
+//! copy of the series there. If the organizer then renames the series from "Sync" to "Review", the app sends March 2 back
+//! with the title "Sync". That looks like a deliberate title for one day. [`follow_series`] drops it, so that March 2 becomes
+//! "Review" too.
 //!
 //! An event is a map from field paths to values, and an edit maps paths to new values or `None`. An override's keys are paths
 //! themselves, so they appear escaped: `recurrenceOverrides/ID/participants~11~1participationStatus`.

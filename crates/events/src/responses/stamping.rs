@@ -5,7 +5,7 @@
 //! After the merge, her stamp still names 9:00, so readers see her as not having answered.
 //!
 //! [`stamps`] adds the stamps to an edit, and [`settle`] applies and hides them for readers. A [`Slot`] is one participant's
-//! response to the series or to one occurrence. An occurrence without a response of its own *inherits* that of the series.
+//! response to the series or to one occurrence. An occurrence without a response of its own inherits that of the series.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;

@@ -1,8 +1,7 @@
-//! Decides from a register's *lifecycle* columns, a status and a day of repeal, whether a row's policy is in force.
+//! Decides from a policy spreadsheet's *lifecycle* columns, a status and a day of repeal, whether a row's policy is in force.
 //!
-//! A *register* is a spreadsheet in which an office lists its policies. It may say "Repealed" under Status, "Yes" under Archived, or
-//! a day under Date Repealed. Fasti's own workbook has *marks* for the same purpose. If a cell's meaning is unclear, the row's dates
-//! decide, and the user gets a warning.
+//! An office's spreadsheet may say "Repealed" under Status, "Yes" under Archived, or a day under Date Repealed. Fasti's own workbook
+//! has status columns for the same purpose. If a cell's meaning is unclear, the row's dates decide, and the user gets a warning.
 
 use jiff::Timestamp;
 use jiff::civil::Date;

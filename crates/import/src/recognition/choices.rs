@@ -1,10 +1,10 @@
 //! Finds the *open* choices: those that another source has made about a file's columns and sheets, and that this import has not.
 //!
-//! A *source* is a list that is imported repeatedly under one name, and its [`Mapping`] has its user's choices. If `March.xlsx`
-//! skipped the column Salary, and `April.xlsx` has that column too, then `--column "Salary=skip"` is open.
+//! A source's [`Mapping`] has its user's choices. If `March.xlsx` skipped the column Salary, and `April.xlsx` has that column too,
+//! then `--column "Salary=skip"` is open.
 //!
-//! A column's *meaning* is the field that it fills, or [`SKIP`]. In [`Options`], `mapping` has the choices of this import's flags,
-//! and `remembered` has those of the file's own source.
+//! A column's meaning is a field, or [`SKIP`]. In [`Options`], `mapping` has the choices of this import's flags, and `remembered`
+//! has those of the file's own source.
 
 use crate::mapping::{Mapping, SKIP, is_same_name, name_key};
 use crate::options::Options;

@@ -1,7 +1,7 @@
 //! Combines the choices of this import's flags with those that the file's source remembers, for the source to keep.
 //!
-//! A *source* is a list that is imported repeatedly under one name. In [`Options`], `mapping` has the flags and `remembered` has the
-//! earlier choices. A column's *meaning* is the field that it fills, or [`TEXT`] or [`SKIP`]. The meaning [`AUTO`] forgets a choice.
+//! In [`Options`], `mapping` has the flags and `remembered` has the earlier choices. A column's meaning is a field, [`TEXT`] or
+//! [`SKIP`]. The meaning [`AUTO`] forgets a choice.
 
 use fasti_calendar::reader::Finding;
 

@@ -1,7 +1,7 @@
 //! Turns the rows of a file's tables into items, with the reader for events or for policies.
 //!
-//! A row's *key* is its UID or policy ID. A later step treats the keys of earlier imports that the file lacks as missing, and may
-//! cancel them. So this also notes the key of each row that it does not import, such as a hidden one.
+//! A later step treats the row keys of earlier imports that the file lacks as missing, and may cancel them. So this also notes
+//! the key of each row that it does not import, such as a hidden one.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Reads the cells of a table's row by their fields, as text, dates, times or flags.
 //!
-//! A *field*, such as `start_date`, is the meaning that a column was given. Every failure is a [`RowError`] that names the row and
-//! the column for the user. It refuses only that row.
+//! A field, such as `start_date`, selects the column with that meaning. Every failure is a [`RowError`] that names the row and the
+//! column for the user. It refuses only that row.
 
 use jiff::ToSpan as _;
 use jiff::civil::{Date, Time, date};

@@ -1,7 +1,7 @@
 //! The meaning of each column of a sheet.
 //!
-//! A *meaning* is the field that a column fills, such as `start_date`, or else [`TEXT`] or [`SKIP`]. It comes from the user's
-//! choice or from the column's name. If several columns *claim* one field, the best [`ColumnMatch`] wins.
+//! A meaning is a field, such as `start_date`, or else [`TEXT`] or [`SKIP`]. It comes from the user's choice or from the column's
+//! name. If several columns match one field, the best [`ColumnMatch`] wins.
 //!
 //! Names are compared by their [`key`]. For example, "Start Date" and "Date" both suggest an event's `start_date`, and the first wins
 //! because the [`Layout`] lists `startdate` before `date`.

@@ -1,7 +1,7 @@
 //! Reads CSV with any common separator into a [`Sheet`].
 //!
 //! The parser accepts any quotation marks. But one stray mark, as in `"Big event`, can join many lines into one cell, so that their
-//! rows would be lost silently. So this also checks the text of each *record*, which is one row as the parser sees it.
+//! rows would be lost silently. So this also checks the text of each row as the parser sees it.
 
 use fasti_calendar::encoding;
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};

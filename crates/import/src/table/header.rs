@@ -1,10 +1,10 @@
-//! Tells a sheet's header, headings and footnotes from its records.
+//! Tells a sheet's header, headings and footnotes from its rows of data.
 //!
 //! People put titles and notes above a table, so the header need not be the first row. It is the row that the user names, or else
-//! the one with known column names, or else a guess from the rows' widths. A *record* is a row of data.
+//! the one with known column names, or else a guess from the rows' widths.
 //!
-//! A row's *number* is the one that a spreadsheet shows, and its *position* is its place among the rows that are not empty. A
-//! *source* is a list that is imported repeatedly, and `remembered` has its earlier choices.
+//! A row's `number` is the one that a spreadsheet shows, and its `position` counts only the rows that are not empty. `remembered`
+//! has the source's earlier choices.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! Warns about the data in a table that an import leaves out, so that nothing is lost silently.
 //!
-//! A column is left out if it is hidden, or if its *meaning* is [`SKIP`] instead of a field. A row is left out if it is hidden,
-//! struck through, or a *remark*, such as a heading or footnote. A cell loses its [`Markup`].
+//! A column is left out if it is hidden, or if its meaning is [`SKIP`] instead of a field. A row is left out if it is hidden,
+//! struck through, or a remark, such as a heading or footnote. A cell loses its [`Markup`].
 
 use std::collections::BTreeSet;
 

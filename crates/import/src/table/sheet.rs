@@ -1,7 +1,7 @@
 //! The cells of a sheet as they are displayed, within size limits.
 //!
 //! The readers for CSV and xlsx both produce a [`Sheet`], which has no header or column meanings yet. It is sparse: it stores only the
-//! cells that have text, each with its row's *number* (from 1) and its column's *index* (from 0).
+//! cells that have text, each with its row's number (from 1) and its column's index (from 0).
 
 use std::collections::{BTreeMap, BTreeSet};
 

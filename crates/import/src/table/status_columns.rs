@@ -1,7 +1,7 @@
 //! Finds the columns that say whether a row's policy is in force, although they are not named Status.
 //!
-//! A column's *meaning* is the field that it fills. An unrecognized column has the meaning [`TEXT`], and has no effect. It gets
-//! [`STATUS`] instead if its name asks a [`Question`], as Archived does, or if its values are words such as "Repealed".
+//! An unrecognized column has the meaning [`TEXT`], and has no effect. It gets [`STATUS`] instead if its name asks a
+//! [`Question`], as Archived does, or if its values are words such as "Repealed".
 
 use fasti_calendar::reader::Finding;
 

@@ -1,6 +1,6 @@
 //! Turns a file's bytes into whole content lines in UTF-8, which `lines` then parses.
 //!
-//! A long line is *folded*: it continues on lines that begin with a space or tab (RFC 5545, section 3.1). The older
+//! Line folding continues a long line on lines that begin with a space or tab (RFC 5545, section 3.1). The older
 //! vCalendar 1.0 also has quoted-printable values and a charset for each line, as in
 //! `SUMMARY;CHARSET=ISO-8859-1;ENCODING=QUOTED-PRINTABLE:B=FCro`, which becomes `SUMMARY:Büro`.
 

@@ -1,8 +1,8 @@
 //! Generates a VTIMEZONE for an IANA zone, because an export must define each TZID that it uses (RFC 5545, section 3.6.5).
 //!
-//! A definition consists of *observances*: STANDARD or DAYLIGHT parts, each with the offset that applies from some time
-//! on. The first has the offset that applied a year before the event, and the others follow the zone's clock changes.
-//! A change gets a yearly rule only if that rule gives every later change of its kind, and no other.
+//! Each STANDARD or DAYLIGHT observance of a definition has the offset that applies from some time on. The first has the
+//! offset that applied a year before the event, and the others follow the zone's clock changes. A change gets a yearly
+//! rule only if that rule gives every later change of its kind, and no other.
 
 use std::ops::RangeInclusive;
 

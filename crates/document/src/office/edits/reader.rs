@@ -1,13 +1,13 @@
 //! Reads a user's unanswered Automerge changes, and builds the [`Batch`] of writes for them.
 //!
-//! 1. Divide the changes into *groups*: consecutive changes of one client with one message, however long it took to make them.
-//! 2. For each policy that a group touches, read the *terms* (its editable fields) before and after the group. That is an [`Edit`].
-//! 3. Where Automerge showed a mix of concurrent edits, replace those values with the ones that the user *meant*.
+//! 1. Divide the changes into groups (`ChangeGroup`) of consecutive changes of one client with one message, however long it took to
+//!    make them.
+//! 2. For each policy that a group touches, read its terms before and after the group. That is an [`Edit`].
+//! 3. Where Automerge showed a mix of concurrent edits, replace those values with the ones that the user meant.
 //! 4. Add the other values that the user has *seen*. Overwriting one of those is no conflict.
 //!
-//! Users type directly into a *text document*, and save whole values to a *scalar* one: see [`Strings`]. A change has a
-//! *position* in the [`History`], and an *index* in the batch. A *directive*, such as `fasti:from`, is a term that says how to
-//! write the others.
+//! Users either type directly into a document's texts, or save whole values: see [`Strings`]. In this file, `position` locates a
+//! change in the [`History`], and `index` in the batch. Directives, such as `fasti:from`, are among the terms.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

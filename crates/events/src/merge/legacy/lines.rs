@@ -1,7 +1,6 @@
 //! The line-based merge of concurrent texts, below feature level 4.
 //!
-//! The *sides* are the concurrent texts, and the *base* is their common ancestor. A *hunk* is one side's replacement of
-//! whole lines. The sides merge only if no two different hunks overlap.
+//! A hunk here replaces whole lines. The sides merge only if no two different hunks overlap.
 //!
 //! The result is part of the protocol, so the line diff is specified exactly and uses no
 //! heuristics. `docs/protocol.md` has the rules.

@@ -1,8 +1,7 @@
 //! Chooses the whitespace between the sentences of a text that is merged at feature level 4. These rules never change.
 //!
-//! The *sides* are concurrent versions of the *base*, newest first, and a *variant* is one result of merging them. A
-//! *token* is a sentence, and a *hunk* is one side's replacement of a range of the base's tokens. A *gap* is the
-//! whitespace between two tokens. A blank line is a *stronger* gap than a line break, which is stronger than a space.
+//! The sides are ordered from the newest. The tokens here are sentences, and the gaps are the whitespace between them.
+//! A blank line is a *stronger* gap than a line break, which is stronger than a space.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,8 +1,8 @@
 //! Splits a text into blocks: its lines, joined wherever a line break may be only a wrap.
 //!
-//! A *block* is a paragraph, heading, list item or table row. A line's *prefix* is its indentation with any bullet or
-//! label, such as `  - ` or `2. `, and it is *plain* if it has only indentation. A *stop* ends a sentence.
-//! "Units" in `docs/reference/text-merge.md` specifies these rules, which are part of the protocol.
+//! A line's `LinePrefix` has its indentation with any bullet or label, such as `  - ` or `2. `, and a plain line has
+//! only indentation. A stop, such as a period, ends a sentence. "Units" in `docs/reference/text-merge.md` specifies
+//! these rules, which are part of the protocol.
 
 use std::ops::Range;
 

@@ -1,8 +1,7 @@
 //! The last check of a merged text. Changes that are far apart can still combine into a structure that no author wrote.
 //!
-//! The *sides* are concurrent versions of the *base*, and a *variant* is one result of merging them. All consist of
-//! *units*: blocks, such as paragraphs and list items, or the sentences of one block. Units nest like an outline, and a
-//! unit's *place* is its context there. Its *wording* is its text, ignoring whitespace.
+//! Units nest like an outline, which gives each its context, or place (see `outline`). Their wording is compared
+//! without whitespace.
 //!
 //! For example, one side adds "- Phones" to the list under "Allowed:", and another starts a "Banned:" list just above
 //! it. Combined, "Phones" has a parent that it has in no side, so the variant is refused.

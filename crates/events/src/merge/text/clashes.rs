@@ -1,17 +1,16 @@
-//! Decides which of the concurrent changes to a text exclude each other, or *clash*.
+//! Decides which of the concurrent changes to a text clash.
 //!
-//! The *sides* are concurrent versions of the *base*, numbered from the newest. Each consists of *units*, which are
-//! blocks or sentences. A *hunk* is one side's replacement of consecutive units, and an *edit* is a hunk that changes a
-//! single unit. Only hunks that *touch*, with no unit between them, can clash. A *move* is two hunks of one side, of
-//! which one removes a sentence that the other adds.
+//! The sides are numbered from the newest. In this file, an edit is a hunk that changes a single unit. Only hunks that
+//! *touch*, with no unit between them, can clash. If one hunk of a side removes a sentence that another adds, the two form a
+//! move (see `moves`).
 //!
 //! For example, one side deletes a list item, and another rewords it: they clash. If each adds a different item at the end of
 //! the list, their hunks touch but both apply.
 //!
 //! "Clashes" in `docs/reference/text-merge.md` has these rules as a table. They are part of the protocol.
 //!
-//! Units nest like an outline: a unit's *depth* follows from its indentation and its kind, and its *label* is a
-//! number such as `2.`.
+//! Units nest like an outline. A unit's depth follows from its indentation and its kind, and it can have a label such as
+//! `2.`.
 
 use std::collections::BTreeSet;
 

@@ -1,11 +1,12 @@
-//! Compares one version of a text (a *side*) with its ancestor (the *base*), and describes its changes as *hunks*.
+//! Compares one side of a text merge with the base, and describes its changes as hunks.
 //!
-//! Both consist of *units*, which are blocks or sentences. A unit's *wording* is its text, ignoring whitespace. First,
-//! [`identify`] finds the units that the side kept or reworded. Then [`of_side`] makes a hunk of each reworded unit, and
-//! of each run of added and removed ones. "Hunks" in `docs/reference/text-merge.md` specifies both steps.
+//! A unit's wording is compared without whitespace. First, [`identify`] finds the units that the side kept or reworded. Then
+//! [`of_side`] makes a hunk of each reworded unit, and of each run of added and removed ones. "Hunks" in
+//! `docs/reference/text-merge.md` specifies both steps.
 //!
 //! For example, the base is "Pay $50. Ask HR." and the side "Pay $60. Ask HR. Keep receipts." The first sentence is reworded,
-//! which is an *edit*. The second is kept, and the third is an insertion. In this file, `i` indexes old units and `j` new ones.
+//! which this file calls an edit. The second is kept, and the third is an insertion. In this file, `i` indexes old units and
+//! `j` new ones.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

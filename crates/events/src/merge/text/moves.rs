@@ -1,8 +1,7 @@
 //! Finds *moves*: text that leaves one place and arrives at another, possibly reworded.
 //!
-//! A *side* is one of the concurrent versions in a merge, and a *hunk* is one of its replacements of consecutive blocks
-//! or sentences. A move looks like two unrelated hunks, but they must be accepted or refused together. Similarities are
-//! percentages of common words.
+//! A move looks like two unrelated hunks, but they must be accepted or refused together. Similarities are percentages of common
+//! words.
 //!
 //! For example, one side moves a sentence to another section, while a second side rewords it in place. If the removal lost that
 //! clash and the insertion still applied, the result would have the sentence twice.

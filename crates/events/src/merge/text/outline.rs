@@ -1,8 +1,8 @@
 //! Reads a text as an outline, and gives each of its units a *place*: the context on which its meaning depends.
 //!
-//! A *unit* is a block, such as a paragraph or list item, or a sentence. It has the same [`Id`] in all versions of the text, and
-//! its [`Wording`] is its text, ignoring whitespace. Its *prefix* is its indentation, bullet and *label*, such as `2.` or `(a)`.
-//! Its parent is the nearest preceding unit of a lower [`Depth`].
+//! A unit has the same [`Id`] in all versions of the text, and its [`Wording`] is its text, ignoring whitespace. Its
+//! `LinePrefix` has its indentation, its bullet, and a label such as `2.` or `(a)`. Its parent is the nearest preceding unit of
+//! a lower [`Depth`].
 //!
 //! ```text
 //! Allowed:

@@ -1,7 +1,5 @@
-//! Checks that a merge leaves a reworded block under the heading that its author saw.
-//!
-//! The *sides* are concurrent versions of the *base*, and a *variant* is one result of merging them. A *unit* is a block
-//! or a sentence. It keeps its ID across versions, and its *wording* is its text, ignoring whitespace.
+//! Checks that a merge leaves a reworded block under the heading that its author saw. A unit keeps its ID across versions, and
+//! its wording is compared without whitespace.
 //!
 //! For example, one side changes "Limit: $50." under "Meals" to $60, while another inserts the heading "Hotels" just above that
 //! line. Combined, the new limit would apply to hotels, which its author never meant.

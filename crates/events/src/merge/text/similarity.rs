@@ -1,4 +1,4 @@
-//! Measures how many words two *units* (blocks or sentences) of a text merge have in common.
+//! Measures how many words two units of a text merge have in common.
 //!
 //! Their *similarity* is the percentage of all their words that are common, in any order. "Pay 100 dollars" and
 //! "Pay 200 dollars" share two words of three, so theirs is 66. The measure is part of the protocol.

@@ -1,5 +1,5 @@
-//! Slices of a text, and the whitespace between them. The text merge splits each version into such *units*, which are
-//! blocks or sentences.
+//! Slices of a text, and the whitespace between them. The text merge splits each version into such slices, one for each
+//! unit.
 
 use std::borrow::Cow;
 

@@ -1,8 +1,7 @@
-//! The *units* that a text merge compares: blocks, such as paragraphs and list items, or the sentences of one block.
+//! The units that a text merge compares.
 //!
-//! A merge has several concurrent versions (the *sides*) and their common ancestor (the *base*). In `  2. Keep receipts.`,
-//! the unit's *prefix* is `  2. `, and its *label* is `2.`. Prefixes and punctuation give each unit a [`Depth`], by which
-//! units nest like an outline.
+//! In `  2. Keep receipts.`, the unit's prefix is `  2. `, and its label is `2.`. Prefixes and punctuation give each unit
+//! a [`Depth`], by which units nest like an outline.
 
 use std::borrow::Cow;
 use std::cell::RefCell;

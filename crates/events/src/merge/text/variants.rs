@@ -1,8 +1,7 @@
-//! Builds the results of a text merge.
+//! Builds the variants of a text merge.
 //!
-//! The *sides* are concurrent versions of the *base*, newest first. Each consists of *units*, which are blocks or
-//! sentences. A *hunk* is one side's replacement of consecutive units, and an *edit* is a hunk that changes a single unit.
-//! Each side gets a *variant*: the base with all hunks applied, except those that lose a clash if that side wins its own.
+//! The sides are ordered from the newest. In this file, an edit is a hunk that changes a single unit. A side's variant
+//! applies all hunks to the base, except those that lose a clash if that side wins its own.
 //!
 //! The merge is recursive. If several sides edit one block, [`merge`] runs again on that block's sentences.
 //! "Variants" in `docs/reference/text-merge.md` specifies the rules.

@@ -1,8 +1,7 @@
 //! Merges the whitespace of a text. It never clashes: the widest change wins.
 //!
-//! The *sides* are concurrent versions of the *base*, and a *variant* is one result of merging them. Each consists of
-//! *units*, which are blocks or sentences. A *gap* is the whitespace before a unit. It is *wider* than another if it has
-//! more line breaks, or else if it is longer. "Whitespace" in `docs/reference/text-merge.md` specifies the rules.
+//! A *gap* is the whitespace before a unit. It is *wider* than another if it has more line breaks, or else if it is longer.
+//! "Whitespace" in `docs/reference/text-merge.md` specifies the rules.
 //!
 //! There are three steps. [`reformat`] applies the sides' rewrapping to the units that they did not reword. [`Gaps::join`] puts a
 //! gap between each two units of a variant. [`keep_line_ends`] restores the blanks at the ends of lines. For example, if one side

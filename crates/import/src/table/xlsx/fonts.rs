@@ -1,7 +1,8 @@
-//! Struck-through text and footnote marks, which are not part of a cell's value (ECMA-376, part 1, sections 18.4 and 18.8.22).
+//! Struck-through text and footnote signs, which are not part of a cell's value (ECMA-376, part 1, sections 18.4 and 18.8.22).
 //!
 //! People strike through an old value and type the new one beside it, or add a raised number for a footnote. Read as plain text, a
-//! limit of 100 with footnote 1 would become 1001. A cell's *style* names its font, and its string can have *runs* with other fonts.
+//! limit of 100 with footnote 1 would become 1001. A cell's *style* names its font, and its string can have pieces with other fonts
+//! (`FontSpan`).
 
 use std::collections::BTreeMap;
 

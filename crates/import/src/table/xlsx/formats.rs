@@ -1,6 +1,6 @@
 //! Applies number formats (ECMA-376, part 1, section 18.8.31) and the workbook's date system.
 //!
-//! A format's *code*, such as `#,##0;(#,##0)`, has up to four *sections*: for positive numbers, negative numbers, zero and
+//! A format's *code*, such as `#,##0;(#,##0)`, has up to four sections: for positive numbers, negative numbers, zero and
 //! text. A date or time is stored as a *serial* number of days.
 
 use std::collections::BTreeMap;
