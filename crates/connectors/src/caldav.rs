@@ -1,11 +1,12 @@
 //! The connector for a CalDAV calendar (RFC 4791). It finds changes with `sync-collection` (RFC 6578) or, without that,
 //! by listing all ETags. It writes an event with a conditional PUT.
 //!
-//! An *href* is an event's path on the server. Fasti adds its own properties to the events that it writes: a *watermark*, whose
-//! *seal* identifies the write ([`Watermark`]). They are removed again when an event is read.
+//! An item's href is its path on the server. Fasti adds a [`Watermark`] with a seal to the events that it writes, and removes
+//! it again when it reads them.
 //!
-//! A server *schedules* if it sends invitations itself (RFC 6638). An event's *resource* is its text and ETag on the server.
-//! Several functions return nested results: the outer error fails the whole operation, and the inner one only one part of it.
+//! Some servers schedule, which means that they send invitations themselves (RFC 6638). A `Resource` has an event's text and
+//! ETag on the server. Several functions return nested results: the outer error fails the whole operation, and the inner one
+//! only one part of it.
 
 mod discovery;
 mod refusal;

@@ -1,7 +1,7 @@
 //! The shared connector for Microsoft 365 and Google calendars. A [`Service`] supplies each one's fields and requests, and
 //! [`Cloud`] builds a [`Remote`] from them.
 //!
-//! Both store an event in their own fields, and each changed occurrence as a separate *item*. This file reads items and compares
+//! Both store an event in their own fields, and each changed occurrence as a separate item. This file reads items and compares
 //! them with Fasti's events, and [`mod@write`] patches the differing fields. It never writes attendees or reminders. An invitee's
 //! copy gets only a note, which is never read as part of the event.
 //!

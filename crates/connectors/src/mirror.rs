@@ -1,11 +1,6 @@
 //! Two-way sync with a remote calendar. A [`Remote`] implements the server's protocol.
 //!
-//! - An *item* is an event as the server stores it, with all its occurrences. Its *href* is the server's name for it.
-//! - A *delivery* asks for an event's current state to be written to the calendar.
-//! - A [`SyncRecord`] describes an item as it was at its last sync. The core stores one for each event and subscription,
-//!   as the opaque bytes in its `receipt` fields.
-//! - An event's *heads* are the latest log entries that changed it.
-//! - A *held* change is a remote change that looks like an accident, and waits for an operator's decision.
+//! The core stores a [`SyncRecord`] for each event and subscription, as the opaque bytes in its `receipt` fields.
 //!
 //! A delivery starts at [`Mirror::deliver`]. [`put`] decides whether it needs a write, which [`mod@write`] then makes. [`import`]
 //! reads remote edits, which become edits of this office. A *send-only* calendar is never imported, and a *receive-only* one is

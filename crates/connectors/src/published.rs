@@ -1,9 +1,9 @@
 //! Follows a published iCalendar feed, such as school holidays or an export from Exchange or Google. A feed gets no
 //! deliveries. A response that is malformed, too long or suddenly much shorter changes nothing.
 //!
-//! [`Published`] fetches the feed, and [`Follower`] polls it and imports the differences. For each event, the core stores a
-//! *receipt* with the feed's last version, which the next poll compares with. Erasing an event leaves a *remainder* in its
-//! receipt, so that the feed does not bring it back. A *finding* is an error or warning from parsing the feed.
+//! [`Published`] fetches the feed, and [`Follower`] polls it and imports the differences. For each event, the core stores
+//! the feed's last version in `receipt`, which the next poll compares with. Erasing an event leaves a *remainder* there, so
+//! that the feed does not bring it back. A *finding* is an error or warning from parsing the feed.
 
 mod identity;
 

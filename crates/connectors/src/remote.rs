@@ -1,9 +1,8 @@
 //! The interface to a calendar server: list changes, fetch events, and write one conditionally. Events travel as
 //! iCalendar. `mirror` tracks the synced versions and interprets changes.
 //!
-//! An *item*, or [`Resource`], is an event with all its occurrences as the server stores it. Its *href* is the server's name
-//! for it. Fasti adds a *watermark* to the items that it writes ([`Watermark`]). This file also has the options and the HTTP
-//! client that all calendar connectors share.
+//! A [`Resource`] is one item, with all its occurrences. Fasti adds a [`Watermark`] to the items that it writes. This file
+//! also has the options and the HTTP client that all calendar connectors share.
 
 pub(crate) mod occurrence_people;
 pub(crate) mod parts;

@@ -1,9 +1,8 @@
 //! The watermark on the items that Fasti writes to remote calendars. It lets an office without a record of the write tell a copy
 //! from an original, and a shortened or hidden field from an edited one.
 //!
-//! An *item* is an event as a remote calendar stores it. It is a *copy* if Fasti created it. The watermark also carries a *seal*,
-//! which identifies the values of Fasti's last write. Microsoft 365 and Google store the watermark in extended properties. In
-//! iCalendar it takes several lines, whose value is [`Watermark::copy`]:
+//! Microsoft 365 and Google store the watermark, with the seal of Fasti's last write, in extended properties. In iCalendar it
+//! takes several lines, whose value is [`Watermark::copy`]:
 //!
 //! ```text
 //! X-FASTI-COPY;X-S=00<a piece of the seal>:<copy>
@@ -12,8 +11,8 @@
 //! X-FASTI-COPY;X-PART=...;X-SEAL=...;X-WHOLE=<the seal>:<copy>
 //! ```
 //!
-//! A *partial* field is one that the item has only in part, such as a title that the server cut, or the details behind "Busy".
-//! The *legacy seal* is the seal in the format of release 0.5. iCalendar *folds* a long line by continuing it on the next one.
+//! `X-PART` lists the fields that the item has only in part, such as a title that the server cut, or the details behind "Busy".
+//! The *legacy seal* is the seal in the format of release 0.5. Line folding in iCalendar continues a long line on the next one.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,7 @@
 //! Connectors that deliver Fasti's events to external systems, and import the changes that users make there.
 //!
-//! A *subscription* connects a node to one external system. Its *target* is a URL and options, which select a webhook,
-//! a message broker, a synced calendar, a read-only feed, email or a directory. A *delivery* is one version of an event
-//! for that system, and an *attempt* is one try at sending it.
+//! A subscription's target selects a webhook, a message broker, a synced calendar, a read-only feed, email or a
+//! directory.
 //!
 //! The core schedules attempts and retries. A [`Deliverer`] runs each attempt once, and returns the outcome as a
 //! [`Report`]. This crate has no durable queue: if an attempt is lost in a crash, the core retries it.

@@ -1,4 +1,4 @@
-//! Dispatches each operation to the connector for a target's kind. A *target* is a subscription's URL and options.
+//! Dispatches each operation to the connector for a target's kind.
 
 use std::sync::Arc;
 

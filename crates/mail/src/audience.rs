@@ -1,7 +1,7 @@
 //! The guests of a series and of its single occurrences, and those among them that get mail.
 //!
-//! A *scope* is the whole series or one occurrence. An occurrence's *patch* has its differences from the series, by path.
-//! A guest's *key* is their lowercase address.
+//! Guests are invited to a `scope`: the whole series or one occurrence. An occurrence's override (`patch`) has its differences from
+//! the series, by path. Guests are keyed by their lowercase addresses.
 //!
 //! Each delivery builds an [`Addressees`]: from the event's own attendees, or from the subscription's fixed list in its `to` option.
 

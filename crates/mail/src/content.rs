@@ -1,7 +1,7 @@
 //! The part of an event that guests see, and digests that show when it changes.
 //!
-//! A *member* is a JSCalendar property. A *scope* is the whole series, or one occurrence by its recurrence ID. An
-//! occurrence's *patch* has its differences from the series.
+//! Each digest covers a `scope`: the whole series, or one occurrence by its recurrence ID. An occurrence's `patch` is
+//! its override.
 
 use std::collections::BTreeMap;
 

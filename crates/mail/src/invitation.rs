@@ -1,7 +1,7 @@
 //! Writes a planned message in MIME, with its iCalendar part (RFC 6047).
 //!
-//! A message's *scope* is the whole series, or one occurrence by its recurrence ID. The event's [`SentMail`] supplies the
-//! `SEQUENCE`, `DTSTAMP` and `ORGANIZER`, which must be consistent with earlier messages.
+//! A message is about the whole series, or about one occurrence by its recurrence ID (its `scope`). The event's
+//! [`SentMail`] supplies the `SEQUENCE`, `DTSTAMP` and `ORGANIZER`, which must be consistent with earlier messages.
 
 use std::sync::Arc;
 

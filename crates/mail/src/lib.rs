@@ -4,9 +4,8 @@
 //! them. `replies` polls a mailbox, and `rsvp` applies the replies in it. `proposal` passes on
 //! what only the organizer can answer. This file runs a delivery's steps, and `smtp` submits each message.
 //!
-//! A *delivery* asks for an event's current state to be sent. The event's `SentMail` records who has had which
-//! version, so that only changes are mailed. A *notice* is a plain message to this office's own people, about a
-//! decision or a duty that awaits them.
+//! An event's `SentMail` records who has had which version, so that only changes are mailed. This crate also mails user
+//! notices to this office's own people, about a decision or a duty that awaits them.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

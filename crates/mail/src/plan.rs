@@ -1,14 +1,14 @@
-//! Compares an event with its receipt to find the messages that are due (RFC 5546, section 3.2).
+//! Compares an event with the mail that was sent for it, to find the messages that are due (RFC 5546, section 3.2).
 //!
-//! The [`SentMail`] records the mail so far: for each guest, a *digest* of the version that they were last sent. A guest gets
-//! a request when the digest changes, and a cancellation when they are no longer invited. A *scope* is the whole series, or
-//! one occurrence by its recurrence ID. A guest's *key* is their lowercase address.
+//! The [`SentMail`] records the mail so far: for each guest, a digest of the version that they were last sent. A guest gets a
+//! request when the digest changes, and a cancellation when they are no longer invited. A message is about the whole series, or
+//! about one occurrence by its recurrence ID (its `scope`). Guests are keyed by their lowercase addresses.
 //!
 //! For example, Ann is invited to a weekly meeting, and Bob only to March 8. Ann gets a request for the series, and Bob one for
 //! that occurrence. If Bob is removed, he gets a cancellation, and Ann gets nothing, because the digest ignores participants.
 //!
-//! Apps order messages by `SEQUENCE`, and then by `DTSTAMP`. [`MailPlan::advance`] chooses both. A *replay* is an operator's request
-//! to send an event again. An *erased* event has lost all its content, including its times.
+//! Apps order messages by `SEQUENCE`, and then by `DTSTAMP`. [`MailPlan::advance`] chooses both. An operator's replay sends an event
+//! again. An erased event has lost all its content, including its times.
 
 use std::collections::{BTreeMap, BTreeSet};
 

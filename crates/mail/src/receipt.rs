@@ -1,7 +1,7 @@
 //! What a subscription remembers about the mail for one event.
 //!
-//! A *scope* is the whole series, or one occurrence by its recurrence ID. The stored form has two parts: the whole receipt,
-//! which the core removes when the event is erased, and a few numbers that outlast an erasure.
+//! Mail is recorded for the whole series, or for one occurrence by its recurrence ID (a `scope`). The stored form has two
+//! parts: the whole `SentMail`, which the core removes when the event is erased, and a few numbers that outlast an erasure.
 
 use std::collections::{BTreeMap, BTreeSet};
 

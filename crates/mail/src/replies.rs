@@ -4,7 +4,7 @@
 //! Replies from guests are marked as read, and other messages are left alone.
 //!
 //! [`Replies::examine`] handles each message, from a Maildir or from [`imap`]. It checks the sender against the event's
-//! *receipt*, which records who was invited, and passes the changed participation status to the core as an edit.
+//! `SentMail`, which records who was invited, and passes the changed participation status to the core as an edit.
 
 mod imap;
 

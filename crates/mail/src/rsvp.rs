@@ -1,8 +1,8 @@
 //! Parses replies to invitations (RFC 5546, section 3.2.3) and applies them to an event.
 //!
-//! A reply changes only the participation status of its sender. It has a *response* for each *scope* that it answers:
-//! the whole series, or one occurrence by its recurrence ID. The event's [`SentMail`] records who was invited to which
-//! times, and which replies were applied.
+//! A reply changes only the participation status of its sender. It can answer for the whole series, and for single
+//! occurrences by their recurrence IDs. The event's [`SentMail`] records who was invited to which times, and which
+//! replies were applied.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
-//! Remembers failed notices, which are not deliveries and so do not affect a subscription's state.
+//! Remembers failed user notices, which are not deliveries and so do not affect a subscription's state.
 //!
-//! A *notice* is a plain message to this office's own people, about a decision or a duty. A recent failure appears as a warning.
+//! Such notices are plain messages to this office's own people, about a decision or a duty. A recent failure appears as a
+//! warning.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

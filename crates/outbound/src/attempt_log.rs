@@ -1,7 +1,7 @@
-//! The recent attempts of each subscription. They stay in memory, so that a delivery costs no further write.
+//! The recent delivery attempts of each subscription. They stay in memory, so that a delivery costs no further write.
 //!
-//! An *attempt* is one try at delivering an event to an external system. Operators read this log to diagnose a subscription, so
-//! each error is reduced to a fixed text that cannot disclose an event or a secret.
+//! Operators read this log to diagnose a subscription, so each error is reduced to a fixed text that cannot disclose an event
+//! or a secret.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

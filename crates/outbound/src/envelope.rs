@@ -1,7 +1,7 @@
 //! The JSON body of a delivery: a CloudEvent 1.0, or the plain format.
 //!
-//! A *delivery* is one version of an event for one external system. Webhooks and brokers send these bodies, which
-//! `docs/reference/deliveries.md` specifies. Calendars and directories get the event itself, from [`for_calendars`].
+//! Webhooks and brokers send these bodies, which `docs/reference/deliveries.md` specifies. Calendars and directories
+//! get the event itself, from [`for_calendars`].
 
 use fasti_core::OfficeId;
 use fasti_core::domain::Status;

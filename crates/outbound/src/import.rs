@@ -1,7 +1,7 @@
 //! Passes the edits from external systems to the core, which applies or refuses each one.
 //!
 //! The connectors that read calendars, feeds and mailed replies call this. A request travels as a [`Report`] with a channel for
-//! the reply. The *core* is the node's state machine, which stores all events.
+//! the reply.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,9 +1,9 @@
 //! Verifies and parses the webhooks that Fasti sends to external systems.
 //!
-//! A *subscription* tells a Fasti office to send changes to a URL. Each request is a [`Delivery`]: a CloudEvent with
-//! the whole state of one calendar event or policy, and a *version* that increases with each state. Fasti signs it with
-//! the subscription's [`Secret`], as Standard Webhooks specifies. Fasti retries unconfirmed deliveries, so a receiver
-//! must expect duplicates and outdated versions.
+//! A subscription tells a Fasti office to send changes to a URL. Each request is a [`Delivery`]: a CloudEvent with the
+//! whole state of one calendar event or policy, and a version that increases with each state. Fasti signs it with the
+//! subscription's [`Secret`], as Standard Webhooks specifies. Fasti retries unconfirmed deliveries, so a receiver must
+//! expect duplicates and outdated versions.
 //!
 //! To handle a request:
 //!

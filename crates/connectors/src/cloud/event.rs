@@ -1,7 +1,7 @@
 //! Converts between JSCalendar and the event fields that Microsoft 365 and Google both store.
 //!
-//! [`Fields`] describes one item, and [`Event`] a series with its changed occurrences. An occurrence's *recurrence ID* is
-//! the local time at which the rule would start it. A *tag* is a hash of an event's content, and serves as its ETag.
+//! [`Fields`] describes one item, and [`Event`] a series with its changed occurrences. A hash of an event's content, its
+//! `tag`, serves as its ETag.
 //!
 //! A meeting's tag is `WRITTEN.PEOPLE`: a hash of the fields that Fasti writes, and one of the people, which it only reads. A
 //! write checks the first part alone, so that a guest's response does not make it fail. An import notices a change in either.

@@ -1,9 +1,8 @@
 //! The Google Calendar API, version 3. Fasti's UID is an event's `iCalUID`, and sync tokens find the changes. Google
 //! updates its own users' copies, and is asked to mail the other guests.
 //!
-//! An *item* is one JSON object: an event, a series, or a changed occurrence, which has its series' `iCalUID`. This file converts
-//! between items and the common [`Fields`], and lists them. Fasti's *watermark* is a set of extended properties that say which office
-//! wrote an item, and which fields it shortened. The watermark's *seal* has digests of the written values.
+//! Each item is one JSON object: an event, a series, or a changed occurrence, which has its series' `iCalUID`. This file converts
+//! between items and the common [`Fields`], and lists them. The watermark and its seal are stored in extended properties.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;

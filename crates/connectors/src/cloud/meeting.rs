@@ -1,7 +1,7 @@
 //! A meeting's organizer and attendees, which are read from Microsoft 365 or Google and never written there.
 //!
-//! Each participant's calendar has its own *copy* of the meeting, and the copy's *owner* is that participant. Fasti's
-//! *resources* are the rooms and equipment that it books. They are invited by address, like people.
+//! Each participant's calendar has its own copy of the meeting, which that participant owns. Fasti's resources, such as
+//! rooms and equipment, are invited by address, like people.
 
 use std::collections::BTreeMap;
 

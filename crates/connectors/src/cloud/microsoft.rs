@@ -1,9 +1,9 @@
 //! A Microsoft 365 calendar, through Graph v1.0. Fasti's UID is in an extended property, because Exchange assigns
 //! `iCalUId` and `transactionId` is unique only briefly.
 //!
-//! This file converts between Graph's JSON and the common [`Fields`]. [`changes`] finds the changed events, and [`series`] reads
-//! a series' occurrences. An *item* is one JSON object: an event, a series, or a changed occurrence. Fasti's *watermark* is a set of
-//! extended properties that say which office wrote an item, and its *seal* has digests of the written values.
+//! This file converts between Graph's JSON and the common [`Fields`]. [`changes`] finds the changed events, and [`series`] reads a
+//! series' occurrences. Each item is one JSON object: an event, a series, or a changed occurrence. The watermark and its seal are
+//! stored in extended properties.
 
 mod changes;
 mod series;

@@ -2,7 +2,7 @@
 //! exists.
 //!
 //! A pattern is `daily`, `weekly`, or one day of a month or year. That day is *absolute* (the 15th) or *relative* (the second
-//! Tuesday). Graph's `patternedRecurrence` combines a pattern with a *range*, which says when the series ends.
+//! Tuesday). Graph's `patternedRecurrence` combines a pattern with a `range`, which says when the series ends.
 //!
 //! For example, `FREQ=MONTHLY;BYDAY=2TU` is `{"type": "relativeMonthly", "daysOfWeek": ["tuesday"], "index": "second"}`.
 

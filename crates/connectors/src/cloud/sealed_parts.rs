@@ -1,6 +1,6 @@
 //! Divides an event in Microsoft 365 or Google into the parts that a write sets. Attendees are never among them.
 //!
-//! A write's *seal* has a digest of each part, such as the title, the time or one occurrence. A part must therefore have the
+//! A write's seal has a digest of each part, such as the title, the time or one occurrence. A part must therefore have the
 //! same value before the write and after reading it back.
 
 use serde_json::{Value, json};

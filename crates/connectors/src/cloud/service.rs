@@ -1,7 +1,7 @@
 //! The interface that Microsoft 365 and Google each implement, and on which the shared connector builds.
 //!
-//! An *item* is one JSON object in the service: an event, a series, or one changed occurrence. [`Fields`] has an item's values
-//! in a common form, and [`Stored`] a whole event with its changed occurrences. A *watermark* is Fasti's own properties in an item.
+//! The service has one JSON item for each event, series or changed occurrence. [`Fields`] has an item's values in a common form,
+//! and [`Stored`] a whole event with its changed occurrences.
 
 use std::time::Duration;
 

@@ -1,8 +1,7 @@
 //! An event as it was read from Microsoft 365 or Google.
 //!
 //! A service stores a series as one [`Item`], and each changed occurrence as another. [`Stored`] combines them, and
-//! [`Stored::resource`] converts the result for calendar sync. An occurrence's *recurrence ID* is the local time at which the
-//! rule would start it. A *seal* is a property that identifies Fasti's last write.
+//! [`Stored::resource`] converts the result for calendar sync.
 
 use std::collections::BTreeMap;
 

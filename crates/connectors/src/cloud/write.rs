@@ -1,14 +1,14 @@
 //! Writes an event to Microsoft 365 or Google, starting at [`Cloud::put`].
 //!
-//! A service stores a series as one *item*, and each changed occurrence as another, so a write can take several requests:
+//! A service stores a series as one item, and each changed occurrence as another, so a write can take several requests:
 //!
 //! 1. Read the event, and fail with a conflict unless it is the version that the caller expects.
 //! 2. Create the series, or patch its differing fields with `If-Match`.
 //! 3. Patch or delete each differing occurrence.
 //!
-//! Each request carries Fasti's [`Watermark`] where needed. The watermark's *seal* identifies the write, so that no office
+//! Each request carries Fasti's [`Watermark`] where needed. The watermark's seal identifies the write, so that no office
 //! imports it as a user's edit. In this file, `there` is the service's version of an event, and `wanted` is Fasti's. The
-//! calendar's *owner* is a meeting's organizer or invitee, or `Shared` if the event has no guests.
+//! role of the calendar's owner is organizer or invitee, or `Shared` if the event has no guests.
 
 use std::collections::VecDeque;
 

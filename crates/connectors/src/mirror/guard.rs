@@ -1,11 +1,11 @@
-//! Tells a rolled-back or emptied remote calendar from ordinary edits. The importer *holds* such changes: it leaves Fasti's
-//! events as they are until an operator decides.
+//! Tells a rolled-back or emptied remote calendar from ordinary edits. The importer holds such changes, so Fasti's events
+//! stay as they are until an operator decides.
 //!
 //! The guard's state, a [`Trail`], is part of each event's sync record. It is therefore saved with
 //! the import, and survives restarts.
 //!
 //! A *rollback*, such as a restored backup, shows as several events that are back at earlier versions. The trail recognizes
-//! those by their *fingerprints*, which are short hashes. *Emptying* shows as deletions beyond the [`LIMITS`].
+//! those by short hashes, their fingerprints. *Emptying* shows as deletions beyond the [`LIMITS`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;

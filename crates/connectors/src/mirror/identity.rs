@@ -1,5 +1,4 @@
-//! Decides which of Fasti's events a remote item is, when several UIDs could name it. An *item* is an event as the server
-//! stores it, and its *href* is the server's name for it.
+//! Decides which of Fasti's events a remote item is, when several UIDs could name it.
 //!
 //! Outlook lets several items claim one UID: users copy items, and concurrent requests can both create one. A creation ID,
 //! which names the request that created an item, tells these apart, because a user's copy inherits it. Of Fasti's own

@@ -1,14 +1,11 @@
-//! Polls a remote calendar for changes, and imports them. [`Importer::poll`] has the steps.
+//! Polls a remote calendar for changes, and imports them. [`Importer::poll`] has the steps. A change that looks like an
+//! accident, such as a restored backup, is held until an operator decides.
 //!
-//! An *item* is an event as the server stores it, and its *href* is the server's name for it. A *sync record* describes an item
-//! as it was at its last sync. A change that looks like an accident, such as a restored backup, is *held* until an operator
-//! decides.
+//! A poll lists the server's changes and queues them in `pending`. It then fetches the pending items ([`items`]), compares each
+//! with its earlier version ([`versions`]), and sends both to the core ([`submit`]). Missing items come last ([`deletions`]),
+//! because one may only have moved to another href.
 //!
-//! A poll lists the server's changes and queues them as *pending*. It then fetches the pending items ([`items`]), compares
-//! each with its earlier version ([`versions`]), and sends both to the core ([`submit`]). Missing items come last
-//! ([`deletions`]), because one may only have moved to another href.
-//!
-//! The core stores each edit and its record in one transaction. An interrupted import loses nothing, because all ETags are
+//! The core stores each edit and its sync record in one transaction. An interrupted import loses nothing, because all ETags are
 //! compared after a start.
 
 mod added_rooms;

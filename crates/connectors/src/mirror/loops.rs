@@ -1,8 +1,8 @@
 //! Stops writing an event that keeps coming back changed or duplicated, as when another sync program shares the calendar.
 //!
-//! A *round* is an import followed by a write of the same *subject*. For example, Fasti writes an event, the other program
-//! copies it under a new UID, and Fasti imports the copy and writes it again. Such copies have no UID in common, so new events
-//! are one subject if they have the same title and start.
+//! It counts the rounds in which an import is followed by a write with the same `LoopKey`. For example, Fasti writes an event,
+//! the other program copies it under a new UID, and Fasti imports the copy and writes it again. Such copies have no UID in
+//! common, so new events share a key if they have the same title and start.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Tells a calendar's users why a policy that they deleted is back.
 //!
-//! A policy's deletion in a synced calendar is *held* for an operator. If the operator keeps Fasti's version, the policy is
-//! written again, with a note in its text. The [`SyncRecord`] describes the calendar's copy at its last sync, and the hold.
+//! A policy's deletion in a synced calendar is held for an operator. If the operator keeps Fasti's version, the policy is
+//! written again, with a note in its text. The hold is noted in the copy's [`SyncRecord`].
 
 use fasti_core::attachments::restore_copy;
 use fasti_core::outbox::{Delivery, DeliveryState};

@@ -1,8 +1,7 @@
-//! Collects the facts that only the connector knows about an *item*: an event as a remote calendar stores it.
+//! Collects the facts that only the connector knows about a remote item.
 //!
 //! The core gets them as an [`Observation`] with each import, and decides what the item may change. For example, deleting an
-//! original cancels its event, and deleting a copy may not. A delivery uses the same facts to ask whether it may write. A
-//! [`SyncRecord`] describes an item as it was at its last sync.
+//! original cancels its event, and deleting a copy may not. A delivery uses the same facts to ask whether it may write.
 
 use fasti_core::command::{Invitees, Observation, Provenance};
 use fasti_core::outbox::{self, SubscriptionId};

@@ -1,10 +1,10 @@
 //! Tracks the fields that a remote item has only in part, because its server limits them or Fasti hides them.
 //!
-//! For example, Outlook keeps 255 characters of a title, and a private event may appear as a *stand-in* that says only
-//! "Busy". Importing those values would destroy the full ones.
+//! For example, Outlook keeps 255 characters of a title, and a private event may appear as the stand-in "Busy". Importing those
+//! values would destroy the full ones.
 //!
-//! A write notes the partial fields in the item's *watermark* (Fasti's own properties in it), and in its *sync record*.
-//! An import passes them to the core, which keeps the full values.
+//! A write notes these *partial* fields in the item's watermark and in its sync record. An import passes them to the core, which
+//! keeps the full values.
 //!
 //! A server may cut a text without warning, so a write has three steps: [`Mirror::outgoing`] applies the known limits,
 //! [`Mirror::plan_partial`] predicts the watermark, and [`Mirror::confirm_partial`] corrects it from the stored result. An import

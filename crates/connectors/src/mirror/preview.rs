@@ -1,8 +1,7 @@
 //! Plans the first sync with a calendar, without writing to it or to Fasti.
 //!
-//! It reads all remote events, and compares each of Fasti's first *deliveries* (one event's current state) with them. An event
-//! that only Fasti has would be created, and one that only the calendar has would be imported. An *item* is an event as the
-//! server stores it, and its *href* is the server's name for it.
+//! It reads all remote events, and compares each of Fasti's first deliveries with them. An event that only Fasti has would be
+//! created, and one that only the calendar has would be imported.
 
 use std::collections::BTreeMap;
 

@@ -1,15 +1,13 @@
-//! Decides what a delivery does to a remote calendar: it writes the event, *confirms* that the calendar already has it, or
-//! *skips* it, which finishes the delivery without a write.
+//! Decides what a delivery does to a remote calendar: it writes the event, confirms that the calendar already has it, or
+//! skips the write and finishes.
 //!
-//! An *item* is an event as the server stores it, and its *href* is the server's name for it. A [`SyncRecord`] describes the
-//! item at its last sync, and has no ETag if the item is gone. An event's *heads* are the latest log entries that changed it.
-//! A *held* remote change awaits an operator's decision. A *late write* is one that failed, as by a timeout, but may still
-//! take effect. A *send-only* calendar is never imported.
+//! The item's [`SyncRecord`] has no ETag if the item is gone. A *late write* is one that failed, as by a timeout, but may
+//! still take effect.
 //!
 //! Invariants:
 //!
-//! - Only [`Mirror::write`] changes the item. It is conditional on the record's ETag, so it overwrites no unread edit,
-//!   except in a send-only calendar.
+//! - Only [`Mirror::write`] changes the item. It is conditional on the record's ETag, so it overwrites no unread edit, except
+//!   in a send-only calendar, which is never imported.
 //! - The record here is a copy. The core stores it only if it is returned in the [`Confirmation`], so an error leaves the
 //!   stored one as it was.
 //! - A skip stores a record only to end a hold.

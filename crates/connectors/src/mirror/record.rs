@@ -1,11 +1,10 @@
 //! The stored record of an event's last sync with a remote calendar.
 //!
-//! An *item* is an event as the server stores it, and its *href* is the server's name for it. A [`SyncRecord`] describes the
-//! item as Fasti last wrote or read it. A delivery compares with it to see whether a write is needed, and an import to see
-//! what a user has changed. The core stores one for each event and subscription, as the opaque bytes in `receipt` fields.
+//! A [`SyncRecord`] describes an item as Fasti last wrote or read it. A delivery compares with it to see whether a write is
+//! needed, and an import to see what a user has changed. The core stores one for each event and subscription, as the opaque
+//! bytes in `receipt` fields.
 //!
-//! A remote change is *held* if it looks like an accident, and then waits for an operator's decision. The fields show the
-//! item's state together:
+//! The record's fields show the item's state together:
 //!
 //! | State | `etag` | Also |
 //! |---|---|---|

@@ -1,7 +1,5 @@
-//! Lets a replay repair a write that was confirmed but not stored.
-//!
-//! A *replay* is an operator's request to deliver an event again. The event's *sync record*, which describes the remote item at
-//! its last sync, then shows nothing to write, so the item needs a closer look.
+//! Lets a replay repair a write that was confirmed but not stored. The event's sync record then shows nothing to write, so the
+//! remote item needs a closer look.
 
 use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::outbox::{self, Attempt};

@@ -1,11 +1,10 @@
 //! Decides whether Fasti may write to a copy of a meeting, given the role of the calendar's owner.
 //!
-//! The owner is the meeting's organizer or an invitee. The role is `Shared` if the event has no guests, or the owner's part
-//! in it is unknown. A [`SyncRecord`] describes the copy as it was at its last sync, and has no ETag once the copy is deleted.
+//! The owner is the meeting's organizer or an invitee. The role is `Shared` if the event has no guests, or the owner's part in
+//! it is unknown. The copy's [`SyncRecord`] has no ETag once the copy is deleted.
 //!
 //! A delivery asks these questions before it writes. If the answer is no, [`Mirror::note_forbidden_write`] warns the operator
-//! where that matters. A *held* deletion awaits an operator's decision. A *stand-in* shows "Busy" in place of a private
-//! event's details.
+//! where that matters.
 
 use std::collections::BTreeSet;
 

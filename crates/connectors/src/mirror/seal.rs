@@ -1,10 +1,9 @@
 //! Tells Fasti's writes to a remote item from users' edits, where no record of this office's last sync
 //! covers the write.
 //!
-//! That is so after a crash, and for another office that shares the calendar. Importing such a write would let an older
-//! or approved version undo an edit. Every write therefore carries a *seal*, with a digest of each *part* of the item: a
-//! property such as the title, the time, or a changed occurrence. A seal has its order in 12 hexadecimal
-//! digits, and then these bytes in Base64:
+//! That is so after a crash, and for another office that shares the calendar. Importing such a write would let an older or
+//! approved version undo an edit. Every write therefore carries a seal, with a digest of each part of the item, such as the title,
+//! the time, or a changed occurrence. A seal has its order in 12 hexadecimal digits, and then these bytes in Base64:
 //!
 //! ```text
 //! office (8)  subscription (4)  write (4)  count (1)  { head (16) }*
@@ -17,10 +16,10 @@
 //! For example, Denver writes a new title, and a user then changes the location. Boston reads both changes at once. The title
 //! matches its digest and the location does not, so Boston imports only the location.
 //!
-//! Microsoft 365 and Google (the *services*) take a request for each changed occurrence, so a poll can see a write whose later
+//! Microsoft 365 and Google ("the services") take a request for each changed occurrence, so a poll can see a write whose later
 //! parts are still *unwritten*. All requests of a write carry the same seal, and the latest seal in a series counts for all of it.
 //!
-//! Deliveries and imports use seals through [`super::sealing`]. A *member* is a JSCalendar property.
+//! Deliveries and imports use seals through [`super::sealing`].
 
 use std::collections::{BTreeMap, BTreeSet};
 

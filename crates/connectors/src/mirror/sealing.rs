@@ -1,8 +1,8 @@
 //! Makes the [seal](super::seal) for a delivery's write, and reads an item's seal for an import.
 //!
-//! A seal has a digest of each *part* of a written item, such as its title or its time. An import can then tell Fasti's writes
-//! from users' edits. A [`SyncRecord`] has the version of the item that this office last saw. The *services* are Microsoft 365
-//! and Google, where one write can take several requests. A *member* is a JSCalendar property.
+//! A seal has a separate digest for each part of an item, such as its title or its time. An import can then tell Fasti's
+//! writes from users' edits. A [`SyncRecord`] has the version of the item that this office last saw. In Microsoft 365 and
+//! Google ("the services"), one write can take several requests.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Fits an event to a server's limits, and compares the fields that those limits affect.
 //!
-//! A server can limit the length of a title, location or description, and an event's duration. A *member* is the JSCalendar
-//! property that holds such a field. A *part* is the series itself, or the patch of one changed occurrence.
+//! A server can limit the length of a title, location or description, and an event's duration. In this file, `member` names
+//! the JSCalendar property that holds such a field, and `part` is the series itself or one override.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
 //! Remembers writes that failed but may still take effect, so that their result is not imported as a user's edit.
 //!
-//! For example, a request times out, and the server applies it a minute later. An event's *heads* are the log entries behind
-//! one of its versions. An *item* is an event as the server stores it.
+//! For example, a request times out, and the server applies it a minute later.
 //!
 //! [`Unwritten`] covers the same risk for another office's late write. Both are kept only in memory.
 

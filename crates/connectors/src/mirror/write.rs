@@ -1,9 +1,8 @@
 //! Writes an event to a remote calendar, once its delivery has found that a write is needed.
 //!
-//! An *item* is an event as the server stores it, and its *href* is the server's name for it. A [`SyncRecord`] describes the item
-//! at its last sync, and each write is conditional on that version. The write adds a *watermark*: Fasti's own properties, which
-//! name the writing office and the *partial* fields, whose values are shortened or hidden. The watermark's *seal* has digests of
-//! the written values, so that no office imports them as a user's edit.
+//! Each write is conditional on the version in the item's [`SyncRecord`]. It adds a watermark, which lists the partial fields,
+//! whose values are shortened or hidden. The watermark's seal keeps every office from importing the written values as a user's
+//! edit.
 
 use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::outbox::Attempt;

@@ -1,7 +1,7 @@
 //! Divides an item into the parts that a seal covers separately.
 //!
-//! An *item* is an event as a remote calendar stores it. Each of Fasti's writes carries a *seal* with a digest of every part.
-//! A part that no longer matches its digest was edited by a user.
+//! The seal of each of Fasti's writes has a digest of every part. A part that no longer matches its digest was edited by a
+//! user.
 
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 //!
 //! Graph's *delta query* lists the changes since a link that it returned earlier. It omits extended properties and covers
 //! only a time window, so all events are also listed once a day. If the query repeats its pages, every poll of that day lists
-//! the IDs and ETags of all events instead. The *token* that one poll leaves for the next says which way is in use:
+//! the IDs and ETags of all events instead. Each poll leaves a sync token for the next, which says which way is in use:
 //!
 //! | Token | The next poll |
 //! |---|---|

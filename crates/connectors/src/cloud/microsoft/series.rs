@@ -4,7 +4,7 @@
 //! (`v1.0-Fairfax.csdl` in microsoftgraph/msgraph-metadata), so there they follow from a list of the series' instances.
 //!
 //! In Graph's terms, an *instance* is an occurrence that takes place, and an *exception* is one that was changed. Either way, the
-//! result is the series' JSON with both members filled in. A *seal* is the extended property that identifies Fasti's last write.
+//! result is the series' JSON with both members filled in. The seal of Fasti's last write is in an extended property.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;

@@ -1,9 +1,8 @@
 //! Reports rooms that a guest added to an invitation that Fasti does not keep current.
 //!
-//! Only the organizer's copy of a meeting invites rooms, so a guest who adds one books nothing. Fasti says so in a *note* on
-//! the invitation, and in a *warning* on the subscription. The invitation's sync record has the time
-//! when the room appeared. A copy does not say who changed it, so the note and the warning end as soon as the invitation and
-//! its meeting agree.
+//! Only the organizer's copy of a meeting invites rooms, so a guest who adds one books nothing. Fasti says so in a note on
+//! the invitation, and in a *warning* on the subscription. The invitation's sync record has the time when the room appeared.
+//! A copy does not say who changed it, so the note and the warning end as soon as the invitation and its meeting agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;

@@ -1,10 +1,7 @@
 //! Imports the disappearance of items from a remote calendar, which cancels their events unless they only moved.
 //!
-//! Many deletions at once look like an accident. The [`guard`] counts them, and beyond its limits they are *held* until an
-//! operator decides. To be counted together, deletions first wait until no more follow: they form a *burst*.
-//!
-//! An *item* is an event as the server stores it, and its *href* is the server's name for it. A *sync record* describes an item as it
-//! was at its last sync.
+//! Many deletions at once look like an accident. The [`guard`] counts them, and beyond its limits they are held until an operator
+//! decides. To be counted together, deletions first wait until no more follow: they form a *burst*.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Applies an operator's decision on held changes.
 //!
-//! A remote change is *held* if it looks like an accident, such as a restored backup or an emptied calendar. The hold is
-//! noted in the event's *sync record*, which describes the remote item as it was at its last sync.
+//! Such a change looks like an accident, for example a restored backup or an emptied calendar. The hold is noted in the
+//! event's sync record.
 
 use std::sync::Arc;
 

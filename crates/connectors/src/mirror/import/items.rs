@@ -1,10 +1,7 @@
-//! Fetches changed items, and decides which event each one is.
-//!
-//! An *item* is an event as the remote server stores it, and its *href* is the server's name for it. A *sync record* describes an
-//! item as it was at its last sync. An item stays *pending* until its outcome is recorded.
+//! Fetches changed items, and decides which event each one is. An item stays queued in `pending` until its outcome is recorded.
 //!
 //! A poll calls [`Importer::import_batch`] twice. The first pass sets aside the *suspects*: items that are back at an earlier
-//! version. The poll then decides whether to *hold* them for an operator as a restored backup, and the second pass takes them.
+//! version. The poll then decides whether to hold them for an operator as a restored backup, and the second pass takes them.
 
 use std::collections::BTreeMap;
 

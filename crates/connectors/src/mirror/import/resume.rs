@@ -1,7 +1,7 @@
 //! Stores a CalDAV server's sync token, which shows at the next start whether the server was restored in between.
 //!
 //! A server that was restored from a backup rejects a newer token, or lacks items without reporting their deletion. Such
-//! changes are *held*: they wait for an operator's decision.
+//! changes are held for an operator's decision.
 
 use fasti_core::command::SaveSyncToken;
 use fasti_core::outbox::{Subscription, TargetKind, sync_token};

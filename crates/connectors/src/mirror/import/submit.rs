@@ -1,8 +1,7 @@
 //! Sends an import to the core, with the facts that only the connector knows (an [`Observation`]).
 //!
-//! The core compares a remote item's two versions, decides what the difference may change, and stores the item's new
-//! *sync record*, which describes its last sync. An *item* is an event as the server stores it, and its *href* is the server's name
-//! for it. A change that needs an operator's decision is *held*: only the record is stored, and the event stays as it is.
+//! The core compares a remote item's two versions, decides what the difference may change, and stores the item's new sync record.
+//! For a held change, only the record is stored, and the event stays as it is.
 
 use fasti_calendar::Object;
 use fasti_core::command::{CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation};

@@ -1,16 +1,15 @@
 //! Chooses the earlier version that a remote item is compared with, so that only users' edits are imported.
 //!
-//! That *baseline* is usually the item at its last sync, which its *sync record* describes. Fasti's own writes are the exceptions:
+//! That version, `baseline`, is usually the one in the item's sync record. Fasti's own writes are the exceptions:
 //!
-//! - An *echo* is the result of a write that seemed to fail, but took effect.
-//! - A *seal* in the item identifies the values that this or another office wrote.
-//! - A *stand-in* is the "Busy" that Fasti writes in place of a private event's details.
+//! - The item may echo a write that seemed to fail, but took effect.
+//! - The item's seal may show that this or another office wrote its values.
+//! - The item may be the stand-in for a private event.
 //!
 //! For example, Fasti moves a meeting to 10:00, and the request times out but takes effect. The next poll finds 10:00 where the
 //! record says 9:00. Importing that as an edit could undo a later move to 11:00, so the item becomes its own baseline.
 //!
-//! An *item* is an event as the server stores it, and its *href* is the server's name for it. An event's *heads* are the log
-//! entries behind one of its versions. *Service* means Microsoft 365 or Google.
+//! In this file, "the service" is Microsoft 365 or Google.
 
 use std::collections::BTreeSet;
 
