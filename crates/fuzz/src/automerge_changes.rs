@@ -5,7 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic is a finding")]
 //!
 //! The *shared document* is the node's Automerge document of policies. Each user edits a personal copy of it, an [`Editor`],
-//! from several *clients*. The node *answers* the edits in that copy. Here it refuses them all, so the copy must return to the
+//! from several *clients*. The node answers the edits in that copy. Here it refuses them all, so the copy must return to the
 //! shared state. The input is a sequence of steps (see [`Run::step`]), which runs once for each way of storing strings.
 
 use std::num::NonZeroU64;

@@ -4,8 +4,8 @@
 //! check, and never because Automerge failed.
 #![allow(clippy::unwrap_used, reason = "a panic is a finding")]
 //!
-//! A *draft* is an app's edited clone of the network's Automerge document of policies. The app submits its changes as one
-//! body, and the node reads them as edits of policies. The input selects the version that was cloned, and a few steps.
+//! An app submits its draft's changes as one body, and the node reads them as edits of policies. The input selects the
+//! version of the network's document that was cloned, and a few steps.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

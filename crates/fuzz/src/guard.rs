@@ -4,10 +4,8 @@
 //! write. One node gets them in order, another in a shuffled order with restarts, and a third from the first one. All must
 //! show the same state, also after a restart.
 //!
-//! A *run* is a signed sequence of entries from one log, and a *bundle* is a list of runs in one message.
-//!
-//! An author can have several logs, which its *incarnations* tell apart. `Arbitrary` picks variants and fields by their order,
-//! so reordering those changes the meaning of the inputs in `corpus/`.
+//! An author can have several logs, each with its own `Incarnation`. `Arbitrary` picks variants and fields by their order, so
+//! reordering those changes the meaning of the inputs in `corpus/`.
 
 use arbitrary::{Arbitrary, Unstructured};
 use fasti_core::entry::{Body, Bundle, Run};

@@ -1,8 +1,8 @@
 //! The swarm task. It applies the desired state, dials the peers that `redial` selects, monitors pings and forwards
 //! events. It waits only for its inputs, and frames do not pass through it.
 //!
-//! The *consumer* is the program that uses this crate. Its *desired state* lists the *members*, which may connect, and the
-//! *neighbors* among them, which this node keeps dialing. A *link* is the one connection that carries a member's frames.
+//! The program that uses this crate (the consumer) sets the *desired state*: the members, which may connect, and the
+//! neighbors among them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
-//! Runs one connection. A *lane* is a one-way stream of frames, and each side opens two: push and sync.
+//! Runs one connection. Each side opens two lanes: push and sync.
 //!
-//! When `links` chooses this connection as the peer's *link*, the handler opens this node's lanes. It also acknowledges the
+//! When `links` chooses this connection as the peer's link, the handler opens this node's lanes. It also acknowledges the
 //! peer's lanes, and polls all four in the connection's own task, so a frame never moves between tasks. `lane` reads and
 //! writes the bytes.
 

@@ -1,8 +1,8 @@
-//! One stream of a link. The writer batches queued frames into one write and one flush. The reader decodes frames, and
-//! applies backpressure by pausing while the consumer is busy. `handler` opens and acknowledges the stream.
+//! One lane of a link. The writer batches queued frames into one write and one flush. The reader decodes frames, and applies
+//! backpressure by pausing while the consumer (the program that uses this crate) is busy. `handler` opens and acknowledges the
+//! stream.
 //!
-//! A *link* is the one connection between two members, and a *lane* is one of its one-way streams of frames. The *consumer* is
-//! the program that uses this crate. It must have *room* for a frame, within the limits of `inbox`, before it gets it.
+//! The consumer must have *room* for a frame, within the limits of `inbox`, before it gets it.
 
 use std::io;
 use std::pin::Pin;

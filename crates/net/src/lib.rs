@@ -1,9 +1,8 @@
 //! Authenticated connections between Fasti nodes, over libp2p.
 //!
-//! Each *office* runs a node and is identified by its Ed25519 [`Key`]. A *member* is an office that may connect, and a
-//! *neighbor* is a member that this node keeps dialing. A *link* is the one connection on which two members exchange
+//! Each office is identified by its Ed25519 [`Key`], and only members may connect. On their link, two members exchange
 //! *frames*, which are opaque byte strings. A link has two [`Lane`]s: push for urgent frames, and sync for bulk
-//! transfers. The holder of a *ticket* is not yet a member, and may only send a join request.
+//! transfers. The holder of a ticket is not yet a member, and may only send a join request.
 //!
 //! The *consumer* is the program that uses this crate. It interprets frames, chooses members and neighbors, and
 //! recovers from lost frames. In a Fasti node, the core makes those decisions. A consumer takes these steps:

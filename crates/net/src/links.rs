@@ -1,11 +1,9 @@
 //! Chooses one of a peer's connections as the link. `handler` manages its streams, and `redial` and `driver` dial.
 //!
-//! A *link* is the one connection that carries a member's frames, on streams called *lanes*.
-//!
-//! Two offices that dial each other simultaneously get two connections. If they chose independently, each could close
-//! the other's choice. Therefore the office with the smaller ID, the *chooser*, decides by opening its lanes on one
-//! connection. The other office, the *follower*, opens its lanes there too, and closes the other connections. Frames
-//! flow only on a connection that both have agreed on, so closing a duplicate loses none.
+//! Two offices that dial each other simultaneously get two connections. If they chose independently, each could close the
+//! other's choice. Therefore the office with the smaller ID, the *chooser*, decides by opening its lanes on one connection.
+//! The other office follows: it opens its lanes there too, and closes the other connections. Frames flow only on a
+//! connection that both have agreed on, so closing a duplicate loses none.
 //!
 //! The chooser keeps its connection unless the follower has lost it, for example in an undetected crash. There are two
 //! signs of that: the follower reports a restart on a newer connection, or the newer connection stays open for
@@ -14,8 +12,7 @@
 //! A new link comes up only after the previous link's connection has closed. This keeps the order `Connected`, frames,
 //! `Disconnected` without sequence numbers.
 //!
-//! A *run* is the life of a peer's process. It has a random ID, which the peer reports on each connection, so a new ID shows
-//! a restart.
+//! A peer's process has a random ID, which it reports on each connection, so a new ID shows a restart.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -1,8 +1,7 @@
 //! Replication of entries and notices between peers.
 //!
-//! An *entry* is a record in an office's signed log, and a *notice* is a signed status report outside the log. A *peer* is
-//! an office with which this node has a link. A node's *frontier* has one *line* for the last entry of each log, so two
-//! nodes with equal frontiers hold the same entries. A small network is a full *mesh*: see [`overlay`].
+//! A *peer* is an office with which this node has a link. A node's frontier has one line for the last entry of each log, so
+//! two nodes with equal frontiers hold the same entries. A small network is a full mesh: see [`overlay`].
 //!
 //! New entries are pushed (`push`) and relayed (`forward`). Anti-entropy repairs losses: peers compare frontiers (`dispatch`)
 //! and fetch missing entries (`fetch`). Offices acknowledge entries in notices (`notices`). Gossip never

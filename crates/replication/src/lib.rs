@@ -1,8 +1,8 @@
 //! Fasti's replicated log: signed entries, the membership that authorizes them, and the gossip that spreads them.
 //!
-//! A *network* is a set of *offices*, each with a signing key and one node. An office appends *entries* to its own
-//! hash-chained log. Each entry also names the heads that its author held, so all logs form one causal graph. There is
-//! no leader or quorum: nodes write during a partition, and converge afterward. An entry takes four steps:
+//! Each office signs entries, and appends them to its own hash-chained log. Each entry also names the heads that its
+//! author held, so all logs form one causal graph. There is no leader or quorum: nodes write during a partition, and
+//! converge afterward. An entry takes four steps:
 //!
 //! 1. [`Replica::append`](replica::Replica::append) adds a [`Statement`](statement::Statement) to the local log, and
 //!    [`Replica::seal`](replica::Replica::seal) signs the new entries.

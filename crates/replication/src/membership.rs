@@ -1,7 +1,7 @@
 //! The network's members, as derived from the log.
 //!
-//! Membership *statements* found the network, and invite, admit, remove, promote or demote offices. Applying them in order
-//! gives the *roster*. A removal or demotion can invalidate entries that are already stored, so it makes the node *decide*
+//! Membership statements found the network, and invite, admit, remove, promote or demote offices. Applying them in order
+//! gives the roster. A removal or demotion can invalidate entries that are already stored, so it makes the node *decide*
 //! the whole roster again: see `removal`.
 //!
 //! For example, London removes Boston while Boston admits a new key for itself. A node that gets Boston's entry first lists

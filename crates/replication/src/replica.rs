@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `local` | Appends and signs this node's entries |
 //! | `remote`, `bundle` | Check and accept the entries that peers send |
-//! | [`validation`], `levels` | Give an entry its *verdict*: accepted, rejected, or deferred until an upgrade |
+//! | [`validation`], `levels` | Give an entry its verdict |
 //! | `apply` | Stores an entry, and updates the verdicts that it changes |
 //! | [`erasures`], `bodies` | Destroy erased bodies, and recover missing ones |
 //! | `load`, `startup` | Open a stored log |

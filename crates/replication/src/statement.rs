@@ -1,8 +1,7 @@
 //! Statements, the contents of log entries, and the roles that may write them.
 //!
 //! Each entry in an office's signed log holds one [`Statement`]: an event edit, a membership change, an approval or a booking,
-//! for example. Its *subject* is a hash of the UID of the event that it concerns. The *roster* is the list of members and
-//! their roles, which the membership statements build.
+//! for example.
 //!
 //! `kinds` numbers the statements, and `encoding` converts them to bytes. "Where a change goes" in `CONTRIBUTING.md` lists the
 //! steps for adding one. Lists in a statement are sorted and have no duplicates, so that each content has one encoding.

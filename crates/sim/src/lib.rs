@@ -19,7 +19,7 @@
 //!
 //! # Invariants
 //!
-//! The numbers are those of [`Invariant`]. A *frontier* summarizes the log entries that a node has.
+//! The numbers are those of [`Invariant`].
 //!
 //! 1. Nodes with equal frontiers show byte-identical state.
 //! 2. After faults stop, all members converge within a time bound, and each knows that the others have.

@@ -1,8 +1,8 @@
 //! The oracles, which check the invariants during a run. Each submodule adds its checks to [`Oracles`], and the crate's
 //! documentation lists them.
 //!
-//! An office's *frontier* summarizes the log entries that it has. Offices are identified by their indexes in
-//! `World::offices`, and entries by their numbers in the world's `EntryIndex`.
+//! Offices are identified by their indexes in `World::offices`, and entries by their numbers in the world's
+//! `EntryIndex`.
 
 mod accepted;
 pub(crate) mod agreement;

@@ -1,8 +1,8 @@
 //! The simulated state of a run: the virtual clock, the queue of scheduled events, the offices with their disks, the links
 //! between them, and external systems. `life` handles the events, and `oracles` checks the invariants.
 //!
-//! A *liar* is a malicious member. An office's `life` counts its starts and crashes, and a link's `epoch` counts its
-//! connections. An event carries those numbers, so that it can be ignored after a crash or a reconnection.
+//! Malicious members are called liars in the code. An office's `life` counts its starts and crashes, and a link's `epoch`
+//! counts its connections. An event carries those numbers, so that it can be ignored after a crash or a reconnection.
 
 pub(crate) mod apart;
 pub(crate) mod disk;

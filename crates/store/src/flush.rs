@@ -1,7 +1,7 @@
 //! Copies the journal's rows into their tables on another thread, so that commits do not wait for a checkpoint.
 //!
-//! The *journal* is the write-ahead log for small commits. A *checkpoint* is a transaction that moves all its rows into
-//! the tables, and advances the database's *journal ID*, which names the journal records that still apply.
+//! A checkpoint moves all the journal's rows in one transaction, and advances the database's `JournalId`, which names the
+//! journal records that still apply.
 //!
 //! A flush leaves the database's journal ID as it is, and records how far it copied. Replaying a journal that reaches at least
 //! that far gives the same state as without the flush. The checkpoint that follows has only the later rows to write.

@@ -1,15 +1,15 @@
 //! Durable storage for a Fasti node, and the file formats of backups and report bundles.
 //!
-//! A [`Store`] keeps the core's *rows*, which are opaque keys and values in tables, and the node's named *settings*.
-//! The core decides which rows to write, and reads them through [`fasti_core::Disk`]. [`Store::commit`] makes the
-//! writes of one or more core steps durable in one atomic transaction. A [`Snapshot`] is a consistent view that later
-//! commits do not change. The office's secret key is not in the store.
+//! A [`Store`] keeps the core's rows, which are opaque keys and values in tables, and the node's named settings. The
+//! core decides which rows to write, and reads them through [`fasti_core::Disk`]. [`Store::commit`] makes the writes of
+//! one or more core steps durable in one atomic transaction. A [`Snapshot`] is a consistent view that later commits do
+//! not change. The office's secret key is not in the store.
 //!
 //! The database is one redb file in the data directory, `fasti.redb`. While it is open, small commits go to a
 //! write-ahead log, `fasti.journal`, and `fasti.position` records where the last acknowledged commit ends.
 //!
 //! A *backup* is one file from which an office can be restored: see [`Snapshot::back_up_with`] and [`Store::restore`].
-//! A *bundle* is one file with the signed evidence for a report, which nonmembers can verify with [`check_bundle`].
+//! A report bundle is one file with a report's signed evidence, which nonmembers can verify with [`check_bundle`].
 //!
 //! | Module | Job |
 //! |---|---|

@@ -1,10 +1,9 @@
 //! The open database, with one writer and the latest snapshot for readers. It recovers from a disk failure by closing
 //! and reopening the file. `open` has the writer's state, and `store` and `snapshot` handle the content.
 //!
-//! A small commit is appended to the *journal*, a write-ahead log. A *checkpoint* is a redb transaction that moves the
-//! journal's rows into their tables, and advances the *journal ID*, which names the journal records that still apply. A *flush*
-//! copies most of those rows beforehand, on another thread. A *renewal* rewrites the database into a new file, and
-//! replays the commits that were recorded meanwhile.
+//! A small commit is appended to the journal. A checkpoint is one redb transaction, which also advances the `JournalId` that
+//! names the journal records that still apply. `flush` copies most of the journal's rows beforehand, on another thread.
+//! `renewal` rewrites the database into a new file, and replays the commits that were recorded meanwhile.
 
 mod open;
 

@@ -1,8 +1,8 @@
 //! Copies the readable rows of a damaged store into a new one. The damaged files are only read.
 //!
 //! `fasti repair` uses this. redb refuses a file with any damaged page, so [`PageFile`] reads it instead. The file's header has
-//! two *commit slots*, for the last two commits, and the newer readable one is copied. The commits that are still only in the
-//! journal (the write-ahead log) are applied afterward.
+//! a slot for each of the last two commits, and the newer readable one is copied. The commits that are still only in the
+//! journal are applied afterward.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,8 +1,8 @@
 //! Consistent reads, from a redb read transaction and the journal's rows. Each table is opened once, on first use, so a
 //! read costs little more than a B-tree lookup.
 //!
-//! The journal is the write-ahead log, whose rows are in memory until they reach their tables. A stored row is *checksummed*: it
-//! ends in a checksum. `packed` and `young` read the tables whose rows are compressed.
+//! The journal's rows are in memory until they reach their tables. A stored row ends in a checksum. `packed` and `young` read
+//! the tables whose rows are compressed.
 
 use std::sync::{Arc, OnceLock};
 

@@ -1,8 +1,8 @@
 //! Creates and opens a store, commits writes and reads the latest state.
 //!
-//! A [`Store`] wraps a [`Reopenable`], which holds the open database. A *renewal* ([`Store::renew`]) copies the
-//! database while commits continue, so each write also passes a [`Change`] for it to replay. A write that passes `None`
-//! makes a running renewal fail.
+//! A [`Store`] wraps a [`Reopenable`], which holds the open database. [`Store::renew`] copies the database while
+//! commits continue, so each write also passes a [`Change`] for it to replay. A write that passes `None` makes a
+//! running renewal fail.
 
 use std::fs::File;
 use std::io;

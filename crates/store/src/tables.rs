@@ -1,7 +1,7 @@
 //! The names, types and keys of the tables. The crate page shows their layout.
 //!
-//! `meta` has the store's format, its identity and the [`JournalId`] of its journal (the write-ahead log). `settings` has the
-//! node's named settings, and the other tables belong to the core. Values are *checksummed*: they end in a checksum.
+//! `meta` has the store's format, its identity and the [`JournalId`] of its journal. `settings` has the node's named
+//! settings, and the other tables belong to the core. Each value ends in a checksum.
 
 use std::collections::BTreeMap;
 

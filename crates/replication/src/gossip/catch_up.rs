@@ -1,7 +1,7 @@
 //! Decides when a restored node has caught up with its peers.
 //!
-//! A peer *offers* the entries in its frontier that this node lacks. The node has caught up once it has all entries of one
-//! peer, its other neighbors have had a few seconds to connect, and none of them still offers entries.
+//! A peer offers entries if its frontier has some that this node lacks. The node has caught up once it has all entries of
+//! one peer, its other neighbors have had a few seconds to connect, and none of them still offers entries.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,7 @@
 //! When this node last heard from each office, and which keys two running nodes share. Only the times survive a restart.
 //!
 //! A node draws a random *boot number* at each start. If a copied data directory runs beside the original, the two nodes
-//! displace each other's links, and their peers see two boot numbers alternate. A *notice* is an office's signed status report.
-//! In a *mesh*, which is a small network, every office tries to link with every other.
+//! displace each other's links, and their peers see two boot numbers alternate.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;

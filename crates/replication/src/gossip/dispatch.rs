@@ -1,16 +1,16 @@
-//! Handles each message from a peer, and compares *frontiers*: the lists with the last entry of each log.
+//! Handles each message from a peer, and compares frontiers.
 //!
 //! If Boston lacks some of Denver's entries, a comparison runs like this:
 //!
 //! | Message | Sender | Content |
 //! |---|---|---|
 //! | `Hello` | Boston | The digest of its frontier, which differs from Denver's |
-//! | `Frontier` | Denver | Its frontier's *lines*, one for each log. Those that Boston lacks are Denver's *offer*. |
+//! | `Frontier` | Denver | Its frontier's lines, with the last entry of each log. They offer what Boston lacks. |
 //! | `Want` | Boston | The logs that it needs, each from a sequence number on |
 //! | `Chunk` | Denver | Those entries, in one or more messages |
 //!
 //! Denver also sets `ask`, so that Boston sends its own frontier in return. Other modules handle the other messages: pushed
-//! entries, signed status reports (*notices*), requests for acknowledgments (*polls*), and a new node's *preview* of the events.
+//! entries, notices, requests for acknowledgments (polls), and a new node's preview of the events.
 
 use fasti_base::ids::{Digest, LogId, OfficeId};
 use fasti_base::time::Now;

@@ -1,8 +1,8 @@
 //! Fetches all missing entries from one peer, so that the result is causally closed and no entry is sent twice.
 //!
-//! A peer *offers* entries by sending its frontier: one *line* for the last entry of each log. This node asks for each log
-//! from the first entry that it may lack, and the peer answers with *chunks* of entries. A log can have several
-//! *histories* if its author forked it, and then it must be requested from before the fork.
+//! A peer *offers* entries by sending its frontier: one line for the last entry of each log. This node asks for each log
+//! from the first entry that it may lack, and the peer answers with chunks of entries. If a log has forked, it has several
+//! histories, and must be requested from before the fork.
 //!
 //! For example, this node has 7 entries of Denver's log, and Boston offers entry 9. The node asks Boston for that log from 8
 //! on. If entry 8 does not follow its own entry 7, the log has forked, and the next fetch asks for it from 1 on.

@@ -2,8 +2,8 @@
 //! reports its unlinked neighbors to its peers, and all derive the same forwarder from those reports. Nothing is sent
 //! twice, and a complete mesh forwards nothing.
 //!
-//! A *neighbor* is an office with which the topology wants a link, and a *peer* is one with which there is one. In a small
-//! network, a *mesh*, all offices are neighbors. A large one places them on *rings*, where each pushes to its *successors*.
+//! The topology wants a link with each neighbor, but only the offices that are actually linked count as peers. A network
+//! that is too large for a mesh places its offices on *rings*, where each pushes to the next ones.
 
 use std::collections::BTreeSet;
 

@@ -1,12 +1,11 @@
 //! Which entries other offices are known to hold, based on their latest acknowledgments and their own entries.
 //!
-//! An *acknowledgment* is an office's signed list of the newest entries that it holds, its *heads*. An *erasure* is an
-//! admin's entry that destroys the bodies of other entries. It becomes *void* if a concurrent entry removes or demotes that
-//! admin, so nodes destroy nothing until no office can still send such an entry.
+//! An erasure becomes void if a concurrent entry removes or demotes its admin, so nodes destroy no bodies until no office can
+//! still send such an entry.
 //!
 //! For example, London erases an event while a senior admin in Boston, who is offline, removes London. Had Denver destroyed the
 //! bodies at once, it would have to fetch them again when the removal arrives. So Denver waits for Boston's acknowledgment of
-//! the erasure: until then, Boston is an *objector*. The erasure is *settled* when there is none.
+//! the erasure: until then, Boston is an *objector*. Once there is no objector, the erasure can no longer be voided.
 
 use std::collections::{BTreeMap, BTreeSet};
 

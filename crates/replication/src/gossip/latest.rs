@@ -1,8 +1,8 @@
 //! Stores each office's latest notice on each topic, including this office's, and the peer that delivered it. The
 //! parent module decides when and where to send them.
 //!
-//! A *notice* is an office's signed status report outside the log, such as its addresses (its *presence*). The one with the
-//! highest counter wins. A *version* is local: it numbers the notices in the order in which this node added them.
+//! Of an office's notices on one topic, such as its presence, the one with the highest counter wins. A `version` is local:
+//! it numbers the notices in the order in which this node added them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

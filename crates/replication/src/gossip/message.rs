@@ -1,9 +1,8 @@
 //! The messages between nodes. A frame is a version byte and one postcard-encoded message. An undecodable frame is its
 //! sender's fault, and affects no other peer.
 //!
-//! A *frontier* has one *line* for the last entry of each log. Two nodes compare theirs with `Hello` and `Frontier`, and fetch the
-//! difference with `Want` and `Chunk`. A *bundle* is a batch of signed entries, and a *notice* is a signed status report outside
-//! the log. `docs/protocol.md` specifies each message.
+//! Two nodes compare their frontiers, which have one line for the last entry of each log, with `Hello` and `Frontier`. They fetch
+//! the difference with `Want` and `Chunk`. `docs/protocol.md` specifies each message.
 
 use fasti_base::ids::{Digest, LogId, OfficeId};
 use serde::{Deserialize, Serialize};

@@ -1,11 +1,10 @@
 //! When to send this office's acknowledgment, presence and missing links, and to forward other offices' notices.
 //!
-//! A *notice* is an office's signed status report outside the log. Its *acknowledgment* lists the entries that it holds,
-//! and its *presence* has its addresses and version. A small network, a *mesh*, sends notices promptly. A large one places
-//! its offices on *rings*, and holds routine notices back until the next *round*.
+//! A mesh sends notices promptly. A large network places its offices on rings, and holds routine notices back until the next
+//! round (see `rounds`).
 //!
-//! A *version* numbers the notices in the order in which this node stored them, so one number per peer records which ones it has
-//! seen. A *missing link* is a neighbor that this node cannot reach, for which a common peer forwards.
+//! Each stored notice gets the next `version` number, so one number per peer records which ones it has seen. A *missing link* is
+//! a neighbor that this node cannot reach, for which a common peer forwards.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! The messages that gossip asks the node to send.
 //!
-//! A link has two *lanes*. The push lane drops frames when it is congested, so that new changes never wait. The sync lane
+//! A link has two lanes. The push lane drops frames when it is congested, so that new changes never wait. The sync lane
 //! carries long answers in order, as fast as the peer reads them.
 
 use fasti_base::ids::OfficeId;

@@ -1,4 +1,4 @@
-//! Buffers *bundles*, the batches of log entries that peers send, if they arrive before their ancestors.
+//! Buffers the bundles that arrive before their ancestors.
 //!
 //! The buffer is bounded per peer and in total. Excess bundles are dropped and fetched later.
 

@@ -1,7 +1,7 @@
 //! Polls: in a large network, an edit's author collects the acknowledgments, and announces once that all offices have the edit.
 //!
-//! An *acknowledgment* is an office's signed list of the entries that it holds. In a large network, offices send theirs
-//! only in rare *rounds*, as *notices* that everyone stores. A poll gets them sooner for one author.
+//! Offices there send their acknowledgments only in rare rounds, as notices that everyone stores. A poll gets them sooner for
+//! one author.
 //!
 //! A poll spreads like an entry. Each office signs a reply, which retraces the poll's path, so the traffic per office barely
 //! grows with the network. Polls and replies are not stored, and are not part of the notice digest: the next round repeats

@@ -1,9 +1,8 @@
 //! Pushes entries to neighbors as soon as they are durable, and receives pushes under a rate limit. Out-of-order
 //! bundles wait in `pending`, and anti-entropy repairs losses.
 //!
-//! A *bundle* is a set of runs, and a *run* has consecutive entries of one office's log. A *gap* is a bundle whose ancestors
-//! are missing. Unless they arrive soon, this node compares its logs with the sender's and fetches them, which is *anti-entropy*.
-//! A *history* is a new log, or a fork of one.
+//! A bundle whose ancestors are missing shows a gap. Unless they arrive soon, this node compares its logs with the sender's and
+//! fetches them, which is *anti-entropy*. The rate limit charges extra for each new history: a new log, or a fork of one.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::time::{Instant, MILLISECOND, Now, SECOND};

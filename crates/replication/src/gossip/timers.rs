@@ -1,9 +1,8 @@
 //! Gossip's timers. The caller sleeps until [`Gossip::next_due`], and then calls [`Gossip::tick`].
 //!
-//! A *heartbeat* compares this node's *frontier*, the summary of its entries, with that of one peer in rotation. If they differ,
-//! a *fetch* requests the missing entries. A *gap* is a pushed bundle of entries whose ancestors have not arrived. *Notices* are
-//! signed status reports, which a large network sends in *rounds*, or sooner in reply to a *poll*. A new node waits for a
-//! *preview* of the events before its first fetch.
+//! A *heartbeat* compares this node's frontier with that of one peer in rotation. If they differ, a fetch requests the missing
+//! entries. Another timer waits for the missing ancestors of a pushed bundle (a gap). A large network sends notices in rounds,
+//! or sooner in reply to a poll. A new node waits for a preview of the events before its first fetch.
 
 use fasti_base::time::{Instant, Now};
 

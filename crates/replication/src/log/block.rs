@@ -1,9 +1,9 @@
-//! Blocks: the unit in which entry headers are stored and cached, 64 in order of arrival. A block has no bodies. It
+//! Header blocks: entry headers are stored and cached in blocks of 64, in order of arrival. A block has no bodies. It
 //! records the ancestry of each entry, so that a query about an old entry needs no earlier block.
 //!
-//! Entries form a causal graph, and each belongs to a *branch*: a linear chain within one office's log. An entry's ancestry
-//! is a vector [`Clock`]. To save space, a block stores it in two parts: a bit set of the ancestors inside the block, and a
-//! clock for those outside. Most entries inherit that clock from a parent in the block, and store none.
+//! An entry's ancestry is a vector [`Clock`]. To save space, a block stores it in two parts: a bit set of the ancestors
+//! inside the block, and a clock for those outside. Most entries inherit that clock from a parent in the block, and store
+//! none.
 //!
 //! For example, a block starts with entry 64, whose parent is 60, and continues with its child 65. Entry 64 has the bit set
 //! `0b01` and stores the clock of 60. Entry 65 has `0b11` and stores no clock, because that of 64 applies.

@@ -1,11 +1,10 @@
 //! Splits the entries that a peer requests into chunks. The code is pure, so that the production node (which reads redb
 //! on its own thread) and the simulator send identical chunks.
 //!
-//! A chunk is one *bundle*: a set of *runs*, each of which has consecutive entries of one office's log.
-//!
-//! Only the last entry of each run in a bundle is signed. A receiver stores a bundle's entries consecutively, so every
-//! run ends with a signature at the boundaries between bundles, and a later chunk may end only there. A bundle does not
-//! outgrow [`CHUNK_BYTES_MAX`] as nodes relay it, because a chunk that would is cut at the previous boundary.
+//! Each chunk is one bundle. Only the last entry of each run in a bundle is signed. A receiver stores a bundle's
+//! entries consecutively, so every run ends with a signature at the boundaries between bundles, and a later chunk may
+//! end only there. A bundle does not outgrow [`CHUNK_BYTES_MAX`] as nodes relay it, because a chunk that would is cut
+//! at the previous boundary.
 
 use std::collections::{BTreeMap, BTreeSet};
 

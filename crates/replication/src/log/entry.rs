@@ -4,7 +4,7 @@
 //! | Type | Content |
 //! |---|---|
 //! | [`Body`] | A statement, such as an edit, and the user who made it. It can be erased. |
-//! | [`Link`] | A body, with its time and its *parents*: the newest entries that its author held |
+//! | [`Link`] | A body, with its time and its parents |
 //! | [`Entry`] | A link, with its position in its author's log |
 //! | [`Run`] | Consecutive links of one log, under one signature |
 //! | [`Bundle`] | The runs that a peer sends together |

@@ -1,12 +1,10 @@
 //! The causal graph: the stored entries and their parents. This module defines it, and looks up entries and logs.
 //!
-//! An *entry* is a signed record in one office's *log*, and its *parents* are the newest entries that its author held. Its
-//! local *index* follows the order of arrival, with parents before children. *Heads* are the entries without children. An
-//! entry's *verdict* is accepted, rejected or, if this release cannot interpret it, *deferred*. The graph does not interpret
+//! Each office appends its entries to its own *log*. The graph has each entry's index and verdict, and does not interpret
 //! bodies.
 //!
 //! Each log is a chain, numbered by `seq`. If its author signed several *histories*, for example after restoring a backup, it
-//! forks into several *branches*. The history that arrived first continues the old branch:
+//! forks into several branches. The history that arrived first continues the old branch:
 //!
 //! ```text
 //! seq        1 - 2 - 3 - 4      branch 0, positions 0 to 3

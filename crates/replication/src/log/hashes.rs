@@ -1,8 +1,8 @@
 //! The index from hashes to entries. Recent entries are in memory. The excess is flushed in hash order, so that
 //! adjacent hashes share a write: each costs a fraction of a page, and no step writes many pages.
 //!
-//! On disk, a *bucket* is one row for all hashes with the same first two bytes. A *round* flushes the buckets in order,
-//! a few with each save, and then starts again.
+//! On disk, a *bucket* is one row for all hashes with the same first two bytes. Each round of flushing writes the
+//! buckets in order, a few with each save, and then the next round starts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,10 +1,7 @@
 //! Reads entries without a [`Replica`](crate::replica::Replica), on any thread and from any disk.
 //!
-//! An entry's *index* is its position in this node's order of arrival. Headers are stored in *blocks* of consecutive
-//! entries, and bodies separately.
-//!
-//! A *branch* is a linear chain of entries in one office's log, and a [`Clock`] has a count of entries for each branch.
-//! [`Said`] is an entry's signature, subject and body.
+//! Headers are stored in blocks of consecutive entries, and bodies separately. [`Said`] is an entry's signature,
+//! subject and body.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

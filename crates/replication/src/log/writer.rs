@@ -2,7 +2,7 @@
 //! of one step share a signature. The replica chooses their statements and parents.
 //!
 //! An office can write several logs, each named by a random *incarnation*. It starts a new one if continuing the old one
-//! could fork it, for example after a restore. A *run* is a sequence of entries under one signature.
+//! could fork it, for example after a restore.
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};

@@ -2,8 +2,8 @@
 //! statements depend on their ancestors. This decision depends on all stored removals, but not on their order of
 //! arrival:
 //!
-//! - A removed member's entry stays accepted if it is an ancestor of an effective removal, so that the remover knew it.
-//!   All others are *cut*, because nodes cannot tell whether they were written before or after the removal.
+//! - A removed member's entry stays accepted if it is an ancestor of an effective removal, so that the remover knew it. All
+//!   others are cut off, because nodes cannot tell whether they were written before or after the removal.
 //! - An office that a removed member admitted with another admin's ticket stays, because the ticket proves the
 //!   invitation.
 //! - Removals are decided one at a time: the most senior admin's first, but each after its ancestors. A removal that an

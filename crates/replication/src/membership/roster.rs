@@ -1,9 +1,8 @@
 //! The keys that are or were members, with their names and roles. It is a fold over the membership statements, each validated
 //! against its ancestors. `removal` decides which removals are effective.
 //!
-//! An admin *invites* an office with a single-use *ticket*, and any writing member *admits* the office that presents it. A
-//! key's *successor* is the next key of the same office. A removal *cuts* the removed key's entries that it does not
-//! descend from. *Seniority* decides between admins that remove each other.
+//! An admin invites an office with a ticket, and any writing member admits the office that presents it. A removal cuts off
+//! the removed key's entries that it does not descend from. *Seniority* decides between admins that remove each other.
 //!
 //! Roles depend on the point of view. A method with `_under` considers only the given parents and their ancestors, which all
 //! nodes agree on. The other queries use every stored entry, unless they take an entry or a [`Proposal`].

@@ -1,7 +1,7 @@
-//! The *presence*: the notice in which an office announces its addresses and its software.
+//! The presence notice, in which an office announces its addresses and its software.
 //!
-//! Fasti 0.1 cannot decode additional fields in a notice, but accepts any version text. Later facts are therefore *tags* in that
-//! text, each of which starts with `+`. They follow the program's version in this order, and any can be absent:
+//! Fasti 0.1 cannot decode additional fields in a notice, but accepts any version text. Later facts are therefore appended to
+//! that text as tags, each of which starts with `+`. They follow the program's version in this order, and any can be absent:
 //!
 //! | Tag | Meaning |
 //! |---|---|

@@ -1,8 +1,8 @@
-//! The notice in which an office reports the delivery status of its external systems.
+//! The notice in which an office reports the delivery status of its external systems, such as webhooks and calendar
+//! servers.
 //!
-//! A *system* is a program outside Fasti, such as a webhook or a calendar server, to which an office delivers changes. The
-//! notice does not list every confirmed delivery. It names the office's *heads*, the newest log entries that it holds, and
-//! then only the exceptions: the events whose deliveries are pending or were abandoned.
+//! The notice does not list every confirmed delivery. It names the office's heads, and then only the exceptions: the
+//! events whose deliveries are pending or were abandoned.
 
 use std::collections::BTreeSet;
 

@@ -1,11 +1,10 @@
 //! Stores and applies one entry, and updates the verdicts that it changes.
 //!
-//! An entry's *verdict* is accepted, rejected, or *deferred* if this release cannot interpret it. It is *void* if no other
-//! entry can reverse its rejection. Its *subject* is a hash of the UID of the event that it concerns. An *erasure* rejects
-//! the earlier entries about some subjects, and destroys their bodies. The *state machine* derives the calendars.
+//! A rejected entry is *void* if no other entry can reverse its rejection. An erasure rejects the earlier entries about
+//! some subjects, and destroys their bodies. The *state machine* derives the calendars.
 //!
-//! An erasure is *open* until its bodies are destroyed. The *roster* lists the members and their roles. `startup` lists the
-//! entries that the next start must read again, and [`Said`] is an entry's signature, subject and body.
+//! An erasure stays open until its bodies are destroyed. `startup` lists the entries that the next start must read again,
+//! and [`Said`] is an entry's signature, subject and body.
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,11 @@
 //! Destroys erased entry bodies, and recovers missing ones.
 //!
-//! An entry's hash covers only a commitment to its body, so the body can be absent. It is *erased* if an admin's erasure
-//! covers the entry's *subject*, the event that it concerns. Otherwise it is *missing*, and peers are asked for it.
+//! An entry's hash covers only a commitment to its body, so the body can be absent. If no erasure covers the entry's subject,
+//! an absent body counts as missing, and peers are asked for it.
 //!
 //! A body can be missing because a peer withheld it, or because this node destroyed it for an erasure that later became void.
-//! `startup` lists those entries, so that the request survives a restart. A *deferred* entry has no verdict yet.
+//! `startup` lists those entries, so that the request survives a restart. A deferred entry is neither accepted nor rejected
+//! yet.
 
 use fasti_base::level::Level;
 

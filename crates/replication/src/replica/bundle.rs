@@ -1,7 +1,7 @@
 //! Checks on a bundle of remote entries. A bundle is stored whole or not at all.
 //!
-//! A *bundle* is a set of runs. A *run* has consecutive entries of one office's log, and the last one's signature covers them
-//! all. `remote` runs the checks, and then stores the entries in the order from [`causal_order`].
+//! The signature of a run's last entry covers the whole run. `remote` runs the checks, and then stores the entries in the
+//! order from [`causal_order`].
 
 use std::collections::{BTreeMap, BTreeSet};
 

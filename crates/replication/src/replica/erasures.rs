@@ -1,9 +1,8 @@
 //! Erasures, and bodies that are missing without one.
 //!
-//! An accepted erasure rejects every entry about its subjects that does not descend from it. The
-//! erasure stays *open*, and the bodies stay on disk, until no removal can void it any more.
-//!
-//! A *subject* is a hash of an event's UID. An erasure becomes void if a concurrent entry removes the admin who wrote it.
+//! An accepted erasure rejects every entry about its subjects that does not descend from it. The erasure stays open, and
+//! the bodies stay on disk, until no removal can void it any more. An erasure becomes void if a concurrent entry removes
+//! the admin who wrote it.
 
 use std::collections::BTreeSet;
 

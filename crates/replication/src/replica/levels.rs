@@ -3,8 +3,8 @@
 //! An entry that fails the gate is deferred, as it is on older nodes. Rejecting it would make it an ancestor of this
 //! node's next entry, so any member could hide all later work from offices that have not upgraded.
 //!
-//! A *feature level* is the set of features that a network may use, and an *activation* is an admin's entry that raises it.
-//! A *deferred* entry is stored and relayed, but has no effect, and this node's entries do not descend from it.
+//! An admin raises the feature level with an entry, an activation. A deferred entry is stored and relayed, but has no
+//! effect, and this node's entries do not descend from it.
 
 use std::collections::BTreeMap;
 

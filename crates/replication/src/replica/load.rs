@@ -1,8 +1,8 @@
 //! Loads a stored log at startup, and rebuilds the state that lives only in memory.
 //!
-//! The results of edits are stored, so a start reads only the entries that `startup` lists: the statements to apply again
-//! (*replay*), the *deferred* entries that an earlier release could not interpret, and those whose bodies are missing. The
-//! *roster*, which is the list of members and their roles, is built first, because other statements depend on it.
+//! The results of edits are stored, so a start reads only the entries that `startup` lists: the statements to apply again,
+//! the deferred entries that an earlier release could not interpret, and those whose bodies are missing. The roster is
+//! built first, because other statements depend on it.
 
 use fasti_base::disk::Table;
 use fasti_base::ids::{LogId, OfficeId};

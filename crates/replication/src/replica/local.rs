@@ -1,10 +1,10 @@
 //! Appends and signs this node's entries.
 //!
 //! [`Replica::append`] validates and applies an entry at once, like one from a peer. Signing waits for [`Replica::seal`], so
-//! that the entries of one step share a signature as a *run*. An entry's *parents* are normally the graph's *tips*: the newest
-//! entries that this release can interpret.
+//! that the entries of one step share a signature as a run. An entry's parents are normally the newest entries that this
+//! release can interpret, the graph's tips.
 //!
-//! An office can write several logs, each named by a random *incarnation*. Its *main log* has the ordinary entries. A change
+//! An office can write several logs, each named by a random `Incarnation`. Its *main log* has the ordinary entries. A change
 //! that was made from an old copy goes to another log, with the parents that its author saw: see [`Branch`].
 
 use fasti_base::error::CommandError;

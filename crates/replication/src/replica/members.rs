@@ -1,8 +1,8 @@
 //! Queries about this office and the other members.
 //!
-//! An [`OfficeId`] is a public key, and an office can have several in turn: it *rotates* its key, or an admin *replaces* it.
-//! An [`OfficeIdentity`], also called its *origin*, names the office by its first key. The *roster* has all current and former
-//! keys with their names and roles. A key is *admitted* once an entry has made it a member.
+//! An [`OfficeId`] is a public key, and an office can have several in turn: it rotates its key, or an admin replaces it. An
+//! [`OfficeIdentity`] (`origin` in the code) names the office by its first key. The roster has all keys that were ever
+//! admitted, with their names and roles.
 
 use fasti_base::ids::{OfficeId, OfficeIdentity};
 

@@ -3,7 +3,7 @@
 //! Such a replica cannot sign for its office, and its write buffers must never be committed.
 //!
 //! The caller opens the graph with [`Replica::open_snapshot`], and passes the entries that its query needs to
-//! [`Replica::apply_stored`]. To *replay* a statement is to apply it again to derived state, with the verdict that it has.
+//! [`Replica::apply_stored`]. Their statements are reapplied to the derived state, with the verdicts that they have.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,9 +1,8 @@
 //! Accepts bundles of other nodes' entries, which gossip delivers.
 //!
-//! A *bundle* is a set of runs, and a *run* has consecutive entries of one office's log under one signature. All checks that
-//! can refuse a bundle come before its first entry is stored. They cover signatures and ancestry only: an entry that its author
-//! was not allowed to write is still stored, with a verdict that rejects it. The caller charges each run's [`RunCost`] to the
-//! sender's rate limit.
+//! All checks that can refuse a bundle come before its first entry is stored. They cover signatures and ancestry only: an entry
+//! that its author was not allowed to write is still stored, with a verdict that rejects it. The caller charges each run's
+//! [`RunCost`] to the sender's rate limit.
 
 use fasti_base::ids::EntryHash;
 

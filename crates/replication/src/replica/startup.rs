@@ -9,9 +9,9 @@
 //! Table::Meta         "graph indexed"          the length of the log when this release last wrote to it
 //! ```
 //!
-//! An entry is listed if it is *replayed* (applied again at each start), is *deferred* (this release cannot interpret it), or
-//! lacks its body. *Reservations* are the statements about resources and bookings. After a downgrade to 0.1 and an upgrade,
-//! the stored length no longer matches, and the start reads the full list once.
+//! An entry is listed if it is *replayed* (applied again at each start), is deferred, or lacks its body. *Reservations* are the
+//! statements about resources and bookings. After a downgrade to 0.1 and an upgrade, the stored length no longer matches, and
+//! the start reads the full list once.
 
 use fasti_base::disk::{Pages, Table};
 

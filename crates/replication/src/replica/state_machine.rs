@@ -1,11 +1,10 @@
 //! The interface between the log and the state derived from it, such as calendars and bookings. `fasti-core` implements it.
 //!
-//! The log stores each entry with a *verdict*: accepted, rejected, or *deferred* if this release cannot interpret it. It
-//! reports every change as an [`Update`]. A typical edit causes `Appended` and then `Validated`. If a concurrent removal of its
-//! author arrives later, `VerdictChanged` follows, and the state must take the edit back.
+//! The log stores each entry with a verdict. It reports every change as an [`Update`]. A typical edit causes `Appended` and
+//! then `Validated`. If a concurrent removal of its author arrives later, `VerdictChanged` follows, and the state must take the
+//! edit back.
 //!
-//! An entry's *statement* is its decoded body. An *erasure* is an admin's statement that rejects the earlier entries about some
-//! events. The *roster* has the members and their roles, and a [`Proposal`] is a statement with its author and parents.
+//! An admin's erasure rejects the earlier entries about some events. A [`Proposal`] is a statement with its author and parents.
 
 use std::collections::BTreeSet;
 

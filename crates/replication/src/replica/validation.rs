@@ -1,12 +1,12 @@
-//! Computes an entry's *verdict*: accepted, rejected, or *deferred* if this release cannot interpret it yet.
+//! Computes an entry's verdict.
 //!
 //! A verdict depends on the entry, its ancestors, and the known removals and erasures, but never on the order of arrival.
-//! An entry's *subject* is a hash of the UID of the event that it concerns. An edit's *counter* is the number of its last
-//! CRDT operation on that event. An *activation* raises the network's feature level.
+//! An edit's *counter* is the number of its last CRDT operation on its event. An activation is an entry that raises the
+//! network's feature level.
 //!
 //! A new entry passes `Validator::decode` and then `Validator::validate`. When a removal or an erasure arrives later,
-//! `Validator::revalidate` runs. A rejection is *void* if no other entry can reverse it, as that of a malformed body. A
-//! [`Proposal`] is a statement with its author and parents.
+//! `Validator::revalidate` runs. A rejection that no other entry can reverse, such as that of a malformed body, is called
+//! void. A [`Proposal`] is a statement with its author and parents.
 
 use fasti_base::ids::OfficeId;
 use fasti_base::level::{Activate, Level};

@@ -1,4 +1,4 @@
-//! Converts a statement to and from the two things that a log entry stores: the number of its *kind*, and its *body*.
+//! Converts a statement to and from the two things that a log entry stores: the number of its kind, and its body.
 //!
 //! The body is the statement's structure in postcard encoding, which has no field names and no enum tag of its own. Some
 //! kinds may be followed by an [`Annotation`], such as the author's reason. Entries are signed, so no encoding may change.

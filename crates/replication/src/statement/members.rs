@@ -1,7 +1,7 @@
 //! The statements that found a network, and that add and remove the keys of its offices.
 //!
-//! Joining takes two entries. An admin writes an [`Invite`] for a *ticket*, a single-use key pair, and gives the secret key to
-//! the newcomer. The newcomer presents it to a member, its *sponsor*, which writes an [`Admit`].
+//! Joining takes two entries. An admin writes an [`Invite`] for a ticket's key pair, and gives the secret key to the newcomer.
+//! The newcomer presents it to its sponsor, which writes an [`Admit`].
 //!
 //! A `proof` is a signature by a key other than the entry's author. [`crate::membership`] validates and applies the statements.
 

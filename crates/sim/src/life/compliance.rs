@@ -1,8 +1,7 @@
 //! Simulated compliance staff, who sign off policies and read reports. `oracles::receipts` checks the results.
 //!
-//! A *sign-off* is an office's record that it has implemented a policy. A *receipt* is its node's record that it has stored
-//! one. During the faults, staff save reports as of the current time. At the end they ask for the same reports again, which
-//! must not have lost any of that evidence. `at` is an office's index.
+//! During the faults, staff save reports as of the current time. At the end they ask for the same reports again, which must
+//! not have lost any of their receipts and sign-offs. `at` is an office's index.
 
 use fasti_core::command::{AsOf, ReportQuery, Reported, SignOff};
 use fasti_core::{Answer, Command, CommandError, Reply};

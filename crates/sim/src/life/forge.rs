@@ -1,11 +1,11 @@
-//! The entries that *liars*, malicious members, sign without their nodes: edits, removals and role changes. Each forged edit
+//! The entries that malicious members (liars) sign without their nodes: edits, removals and role changes. Each forged edit
 //! has a marker in its title, by which the oracles find it.
 //!
-//! A liar has two extra logs. The *open* one builds on all that it has. The *backdated* one builds on an old entry, as if
-//! the liar had not heard of its removal. An entry can also build on another liar's, to vouch for it. Liars send these
-//! entries to their peers, and to other liars' nodes, which forward them.
+//! A liar has two extra logs. The open one builds on all that it has. The *backdated* one builds on an old entry, as if the
+//! liar had not heard of its removal. An entry can also build on another liar's, to vouch for it. Liars send these entries
+//! to their peers, and to other liars' nodes, which forward them.
 //!
-//! An *incarnation* is the number that tells one author's logs apart. `at` is the liar's index in `World::offices`.
+//! An `Incarnation` tells one author's logs apart. `at` is the liar's index in `World::offices`.
 
 use std::rc::Rc;
 

@@ -2,8 +2,8 @@
 //! They also send false offers and acknowledgments, garbage, replayed frames and floods. `forge` has the entries that they
 //! sign, and `world::lies` their falsified responses.
 //!
-//! The main loop calls [`Life::lie`] at random intervals. `at` is the liar's index, and `to` its victim's. An *offer* lists
-//! the latest entry of each log that a node has, and makes its receiver fetch those that it lacks.
+//! The main loop calls [`Life::lie`] at random intervals. `at` is the liar's index, and `to` its victim's. An offer of a
+//! frontier makes its receiver fetch the entries that it lacks.
 
 use fasti_core::entry::Run;
 use fasti_core::message::{Line, Message, Part};

@@ -1,10 +1,10 @@
 //! Membership changes: newcomers join, admins remove members and each other, offices leave, and keys are rotated or replaced.
 //!
-//! Each key is an office of its own in `World::offices`. A new key starts as an office with an empty disk, and gets the
-//! old key's disk when the node moves. A *sponsor* is the member that admits a newcomer.
+//! Each key is an office of its own in `World::offices`. A new key starts as an office with an empty disk, and gets the old
+//! key's disk when the node moves.
 //!
-//! In a *rotation*, an office announces its own new key (`Succeed`). In a *replacement*, an admin assigns it one, as after a
-//! theft. A *liar* is a malicious member. Offices are identified by their indexes.
+//! An office announces its own new key in a rotation (`Succeed`), or an admin replaces its key, as after a theft. Some
+//! members are malicious (see `liars`). Offices are identified by their indexes.
 
 use fasti_core::command::{ActivateLevel, ReplaceKey};
 use fasti_core::entry::Signer;

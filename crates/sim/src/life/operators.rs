@@ -1,8 +1,8 @@
 //! Simulated operators, who subscribe external systems at their office, and pause, change, replay and remove them. This also
 //! imports the edits that users make in those systems. `oracles::deliveries` checks the results.
 //!
-//! The main loop calls [`Life::operate`] at random intervals. A *replay* queues deliveries again, and a *dead* delivery has
-//! run out of retries. A *plain* callback gets publications instead of events. `at` is the index of an office.
+//! The main loop calls [`Life::operate`] at random intervals. A plain subscription's callback gets publications instead of
+//! events. `at` is the index of an office.
 
 use std::collections::BTreeSet;
 

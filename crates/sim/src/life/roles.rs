@@ -1,7 +1,7 @@
 //! Simulated admins, who change the roles and names of offices. `oracles::roles` checks the results.
 //!
-//! The main loop calls [`Life::edit_member`] at random intervals. A *liar* is a malicious member, and `forge` signs its
-//! role changes.
+//! The main loop calls [`Life::edit_member`] at random intervals. `forge` signs the role changes of malicious members
+//! (liars).
 
 use fasti_core::command::EditMember;
 use fasti_core::statement::{Amend, Role, Statement};

@@ -1,6 +1,6 @@
-//! Drives the offices' cores as production does. In one *step*, a core handles its inputs, and returns writes and *effects*,
-//! such as frames and responses. The effects are carried out only once the writes are durable. Inputs that arrive while the
-//! disk is busy share the next step (group commit). A crash loses everything that is not durable.
+//! Drives the offices' cores as production does. A step's effects, such as frames and responses, are carried out only once
+//! its writes are durable. Inputs that arrive while the disk is busy share the next step (group commit). A crash loses
+//! everything that is not durable.
 //!
 //! ```text
 //! input ──► inbox ──► work: the core steps ──► (the disk's delay) ──► durable: commit, then release the effects

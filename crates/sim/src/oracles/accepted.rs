@@ -7,7 +7,7 @@
 //! as its last day, and that delivery still confirms the approved version.
 //!
 //! `receipts` calls [`was_held`] for each confirmation in a report. At the end of a run, `delivered` calls [`outdated`] for
-//! each *plain* callback, which gets publications (`policy_start` and so on) instead of events.
+//! the callback of each plain subscription, which gets publications (`policy_start` and so on) instead of events.
 
 use std::ops::RangeInclusive;
 

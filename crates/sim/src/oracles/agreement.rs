@@ -1,7 +1,7 @@
 //! After the faults, all members have the same entries, and each knows that the others do (invariant 2).
 //!
-//! The run repeats these checks until they find no problem, or time is up. An office's *frontier* summarizes its entries. It
-//! *acknowledges* them to the others, whose status then shows it as up to date. `at` is an office's index.
+//! The run repeats these checks until they find no problem, or time is up. An office *acknowledges* its entries to the
+//! others, whose status then shows it as up to date. `at` is an office's index.
 
 use fasti_core::command::StatusView;
 use fasti_core::{Digest, OfficeId};

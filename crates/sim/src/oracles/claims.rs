@@ -1,9 +1,9 @@
-//! Durability (invariant 3). An office *claims* an entry when it reports it to a user as written, or acknowledges it to a
-//! peer. A claimed entry must be on its disk, survive any crash, and reach every office.
+//! Durability (invariant 3). Once an office reports an entry to a user as written, or acknowledges it to a peer, the entry
+//! must be on its disk, survive any crash, and reach every office. This file calls such an entry claimed.
 //!
 //! `life` passes each response and outgoing frame through here, and the run ends with [`Oracles::check_everywhere`]. `at` is
-//! an office's index, and an entry's *number* identifies it on all disks. A *group* is a set of honest offices that can reach
-//! each other. The `reserved.claims` in the checks of bookings are something else: booked time slots.
+//! an office's index, and an entry's number identifies it on all disks. A `group` has honest offices that can reach each
+//! other. The `reserved.claims` in the checks of bookings are something else: booked time slots.
 
 use std::collections::BTreeSet;
 

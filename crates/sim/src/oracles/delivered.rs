@@ -3,10 +3,10 @@
 //! that it *wants*.
 //!
 //! Those events are computed from the subscription's filter, the entries on the office's disk, and the replays that its
-//! operator requested. A *plain* system is a callback that gets publications instead of events.
+//! operator requested. A plain subscription's callback gets publications instead of events.
 //!
 //! The run repeats [`Oracles::undelivered`] until it finds no problem, or time is up. A [`Coverage`] says which events a
-//! subscription's system must get. A *dead* delivery has run out of retries, and `at` is an office's index.
+//! subscription's system must get. `at` is an office's index.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

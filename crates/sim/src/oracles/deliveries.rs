@@ -9,9 +9,8 @@
 //! - A version always has the same content. A settled event stays settled unless a new entry concerns it.
 //! - The list of deliveries has exactly the owed ones.
 //!
-//! A *system* is the external service behind a subscription. A *plain* one is a callback that gets publications instead of
-//! events. An event is *settled* once every office has its entries, and *tentative* before. A *dead* delivery has run out
-//! of retries. A `Key` is a subscription's ID with an event's UID, and `at` is an office's index.
+//! A plain subscription's callback gets publications instead of events. A `Key` is a subscription's ID with an event's UID,
+//! and `at` is an office's index.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

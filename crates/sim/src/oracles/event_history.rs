@@ -1,8 +1,7 @@
 //! Answers questions about one event from the entries on an office's disk, without asking the core. The delivery oracles
 //! use them to decide whether a system must get a change, and whether an event may stop being settled.
 //!
-//! `rows` is the office's log, in the order in which it was stored. An event is *settled* once every office has its entries,
-//! and *tentative* before. A log is *forked* if its author signed two entries for one position.
+//! `rows` is the office's log, in the order in which it was stored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

@@ -1,10 +1,9 @@
-//! Offices with equal frontiers show the same state, byte for byte (invariant 1). A *frontier* summarizes the log entries
-//! that an office has.
+//! Offices with equal frontiers show the same state, byte for byte (invariant 1).
 //!
-//! A *view* is an office's whole visible state, collected from several responses. Each complete view also goes to the other
-//! oracles that need one.
+//! An office's whole visible state is collected from several responses into a `View`. Each complete view also goes to the
+//! other oracles that need one.
 //!
-//! A *witness* is a fresh node that receives the same entries in another order. `at` is an office's index.
+//! `witness` gives the same entries to a fresh node in another order. `at` is an office's index.
 
 use fasti_core::Answer;
 use fasti_core::command::StatusView;

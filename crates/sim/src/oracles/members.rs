@@ -1,10 +1,10 @@
 //! Checks removals (invariant 7). `frontiers` calls [`Oracles::check_standing`] for each complete view, and the run ends
 //! with [`Oracles::check_members`]. The expectations come from `stored_log`, which reads an office's disk.
 //!
-//! An entry *counts* if the office accepts it. A removal *cuts off* the removed office's entries that it does not descend
-//! from. Denver writes entries 1 to 5, and Boston removes Denver when it has only 1 to 3. Then 4 and 5 are cut off.
+//! For example, Denver writes entries 1 to 5, and Boston removes Denver when it has only 1 to 3. Then 4 and 5 are cut off, and
+//! must not count.
 //!
-//! A *forgery ID* is the number in a title that a malicious member has forged. A *group* is the indexes of honest offices that can
+//! A malicious member's forged titles each have a number, the forgery ID. A `group` has the indexes of honest offices that can
 //! reach each other. They have the same entries in the end, so the first one's disk stands for all.
 
 use std::collections::BTreeSet;

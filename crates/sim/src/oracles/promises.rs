@@ -1,5 +1,5 @@
-//! Checks bookings (invariant 4). A *claim* is one booked time slot. By showing it as settled, an office promises that it
-//! holds the resource. That has three consequences:
+//! Checks bookings (invariant 4). By showing a claim as settled, an office promises that the claim holds its slot. That has
+//! three consequences:
 //!
 //! - The entries that the office had then, its *basis*, decided the claim. So it holds at that office from then on, and at
 //!   every office that has those entries, until its author or the resource's owner releases it.

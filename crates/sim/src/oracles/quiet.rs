@@ -1,8 +1,8 @@
 //! No input from a peer stops a node or causes endless traffic (invariant 6). Also, honest offices raise no alarm and refuse
 //! no valid request, unless the scenario explains it.
 //!
-//! `life` calls these checks after each step, for each alarm and for each error response. `at` is the office's index. A
-//! *liar* is a malicious member, and a *fork* is two entries that one office signed for the same position in its log.
+//! `life` calls these checks after each step, for each alarm and for each error response. `at` is the office's index.
+//! Malicious members are called liars in the code.
 
 use fasti_core::{CommandError, Effect, Load};
 

@@ -1,9 +1,9 @@
 //! Checks the readers of an office's disk, which run beside its core (invariant 9). In one state of the disk, lists,
-//! calendars, the agenda and single events must agree. A *follower*, which reads only the changes since a sequence number, as
-//! calendar apps and stream clients do, must miss none.
+//! calendars, the agenda and single events must agree. A client that reads only the changes since a sequence number (a
+//! follower), as calendar apps and stream clients do, must miss none.
 //!
-//! A [`Reader`] queries the disk directly, as the HTTP and CalDAV servers do. An *item* is an event as one calendar lists it,
-//! under a file name. A [`View`] is the state that the core reported in its responses. `at` is an office's index.
+//! A [`Reader`] queries the disk directly, as the HTTP and CalDAV servers do. A calendar lists each event as an item, under a
+//! file name. A [`View`] is the state that the core reported in its responses. `at` is an office's index.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -3,11 +3,11 @@
 //! The expectations come from the simulated disks, systems and users. The oracle reads no receipt and no ancestry. It assumes
 //! correct clocks, and no restored backups or rotated keys.
 //!
-//! A report has a line for each version of a policy and each office, with up to three pieces of *evidence*:
+//! A report has a line for each version of a policy and each office, with up to three pieces of evidence:
 //!
-//! - a *receipt*: the office's node has stored the version,
-//! - a *confirmation*: one of the office's external systems has accepted it,
-//! - a *sign-off*: one of the office's users has recorded that it is implemented.
+//! - a receipt, once the office's node has stored the version,
+//! - a *confirmation*, once one of the office's external systems has accepted it,
+//! - a sign-off, once one of the office's users has recorded one.
 //!
 //! `life` records commits, crashes and sign-offs in [`Receipts`], and passes each report to [`Receipts::check`].
 

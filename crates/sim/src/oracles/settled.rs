@@ -1,7 +1,7 @@
 //! Compares `settled` and "confirmed" with what the other offices and their systems really have.
 //!
-//! An office calls an event *settled* once it knows that every office has its last edit. The event's *reach* lists the offices
-//! that have that edit, and their external systems that have *confirmed* it. `life` calls these checks for each delivery
+//! An office may call an event settled only once it knows that every office has its last edit. The event's reach lists the
+//! offices that have that edit, and their external systems that have confirmed it. `life` calls these checks for each delivery
 //! attempt and each reach that the office with the index `at` reports (invariants 3 and 4).
 
 use fasti_core::EntryHash;

@@ -1,9 +1,8 @@
 //! Computes admissions, removals and erasures from the entries on an office's disk, as docs/protocol.md specifies them.
 //! `members` compares the results with the core's. The core is trusted only for the order in which removals are decided.
 //!
-//! An entry *counts* if the office accepts it. A removal *cuts off* the removed office's entries that it does not descend
-//! from. A *forgery ID* is the number in a title that a malicious member has forged. An `OfficeId` is a key, and an office gets a
-//! new one by a rotation (`Succeed`, which it signs itself) or a replacement (`Replace`, which an admin signs).
+//! A *forgery ID* is the number in a title that a malicious member has forged. An `OfficeId` is a key, and an office gets a new
+//! one by a rotation (`Succeed`, which it signs itself) or a replacement (`Replace`, which an admin signs).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

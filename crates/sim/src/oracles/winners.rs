@@ -1,10 +1,10 @@
 //! Of concurrent values of a field, the newest is shown, and no policy ends before it starts (invariant 12). `frontiers`
 //! calls this for each complete view. The expectation comes from the stored entries and the simulator's own ancestry.
 //!
-//! A value is *live* if no other write of its field descends from it. Denver sets a title at 10:00, and Boston sets another
-//! at 10:01 without having seen Denver's. Both are live, and every office must show Boston's.
+//! For example, Denver sets a title at 10:00, and Boston sets another at 10:01 without having seen Denver's. Both are live,
+//! and every office must show Boston's.
 //!
-//! Which time counts depends on the *feature level* that was active when the value was written:
+//! Which time counts depends on the feature level that was active when the value was written:
 //!
 //! | Level | A live value ranks by |
 //! |---|---|

@@ -2,7 +2,7 @@
 //! outbox for the oracles. The facts about each entry are in one [`EntryIndex`], because a thousand offices have the same
 //! entries.
 //!
-//! An entry's *verdict* says whether an office accepts it. That can differ between offices, and change later.
+//! An entry's verdict can differ between offices, and change later.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

@@ -1,4 +1,4 @@
-//! How a *liar*, a malicious member, falsifies its node's frames. It runs the real core with an admitted key, and this
+//! How a malicious member (a liar) falsifies its node's frames. It runs the real core with an admitted key, and this
 //! module stands between that core and the network. `life::liars` has the attacks that it starts itself.
 
 use fasti_core::message::Message;

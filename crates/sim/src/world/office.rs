@@ -1,6 +1,6 @@
 //! One simulated node: a core with its disk, its clocks and its queued inputs. `life::steps` drives it.
 //!
-//! Each office here has one key. After a key rotation, the old office is *retired*, and a new one has its disk.
+//! Each office here has one key. After a key rotation, the old office is marked as retired, and a new one has its disk.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;

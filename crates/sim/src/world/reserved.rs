@@ -1,7 +1,5 @@
 //! The entries about resources, interpreted without the core's help, for the oracle of bookings. It covers every entry that
-//! any office has stored, accepted or not.
-//!
-//! A *claim* is one booked time slot. A *release* gives a claim up.
+//! any office has stored, accepted or not. It finds the claims, and the releases that give them up.
 
 use std::collections::BTreeMap;
 

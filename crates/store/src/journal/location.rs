@@ -1,7 +1,7 @@
-//! Creates, opens and removes the files of the journal, the write-ahead log for small commits.
+//! Creates, opens and removes the files of the journal.
 //!
 //! `fasti.journal` has the records, and `fasti.position` the end of the last acknowledged one. While they are in use, the
-//! database has a *journal ID* that names the journal.
+//! database has a `JournalId` that names the journal.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _};

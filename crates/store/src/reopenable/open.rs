@@ -1,8 +1,7 @@
 //! The writer's state for an open database. It decides whether a commit goes to the journal or to the database.
 //!
-//! A small commit is appended to the *journal*, a write-ahead log. A *checkpoint* is a redb transaction that moves the
-//! journal's rows into their tables, and advances the *journal ID*, which names the journal records that still apply. A *flush*
-//! copies most of those rows beforehand, on another thread.
+//! A small commit is appended to the journal. A checkpoint is one redb transaction, which also advances the `JournalId` that
+//! names the journal records that still apply. `flush` copies most of the journal's rows beforehand, on another thread.
 //!
 //! [`Reopenable`](super::Reopenable) holds its writer's lock during every call.
 

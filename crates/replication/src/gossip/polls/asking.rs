@@ -1,7 +1,7 @@
 //! The author's side of a poll: when to ask, and when to announce that an edit has settled.
 //!
-//! In a large network, the author of an edit sends a *poll*, and each office replies with the entries that it holds. The edit
-//! has *settled* once every office that can write has it. The author then sends its poll again, with that *settlement*.
+//! In a large network, the author of an edit sends a poll, and each office replies with the entries that it holds. The edit
+//! has settled once every office that can write has it. The author then sends its poll again, with that *settlement*.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::time::{Instant, MILLISECOND, Now, SECOND};

@@ -1,8 +1,7 @@
 //! Replies to other offices' polls, and their route back to the author.
 //!
-//! In a large network, the author of an edit sends a *poll*. Each office replies with the entries that it holds, and with
-//! the status of its *deliveries* to external systems. While deliveries are pending, it replies again when their number
-//! changes.
+//! In a large network, the author of an edit sends a poll. Each office replies with the entries that it holds, and with
+//! the status of its deliveries. While deliveries are pending, it replies again when their number changes.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::time::{Instant, MILLISECOND, Now};

@@ -1,10 +1,10 @@
 //! Answers whether one log entry descends from another, with vector clocks (C. Fidge, 1988; F. Mattern, 1989).
 //!
-//! A *branch* is a linear chain of entries in one office's log, and `nth` is an entry's position in it. An entry descends from
-//! all earlier ones in its branch, so a set of entries with their ancestors is fully described by a count for each branch:
-//! a [`Clock`]. For example, `{0: 5, 2: 1}` includes the first five entries of branch 0, and the first one of branch 2.
+//! `nth` is an entry's position in its branch. An entry descends from all earlier ones in its branch, so a set of entries with
+//! their ancestors is fully described by a count for each branch: a [`Clock`]. For example, `{0: 5, 2: 1}` includes the first
+//! five entries of branch 0, and the first one of branch 2.
 //!
-//! An [`Index`] numbers entries in their order of arrival, so an ancestor always has a lower one than its descendants.
+//! An ancestor always has a lower [`Index`] than its descendants.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
-//! Adds an entry to the causal graph, and changes an entry's *verdict*: accepted, rejected or deferred.
+//! Adds an entry to the causal graph, and changes an entry's verdict.
 //!
-//! An entry continues the *branch* of its predecessor in its author's log. If another entry already does, the log has *forked*,
-//! and the entry starts a new branch. *Heads* are the entries without children. *Tips* are the heads if deferred entries, which
-//! this release cannot interpret, are ignored. They become the parents of this node's next entry.
+//! An entry continues the branch of the previous one in its author's log. If another entry already does, the log has forked,
+//! and the entry starts a new branch. *Tips* are the graph's heads if deferred entries are ignored. They become the parents of
+//! this node's next entry.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

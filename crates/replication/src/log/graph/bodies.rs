@@ -1,6 +1,6 @@
 //! Stores the bodies of log entries separately from their headers.
 //!
-//! Entries are numbered in order of arrival, and grouped into *blocks*. Each entry of the last block has its own row, in
+//! Entries are grouped into blocks by their indexes, like their headers. Each entry of the last block has its own row, in
 //! [`Table::Young`]. Each earlier block has one columnar row in [`Table::Bodies`], which compresses well, unless its bodies
 //! are large.
 //!

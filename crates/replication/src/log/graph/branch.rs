@@ -1,8 +1,7 @@
-//! Branches: linear chains of entries within one log, searchable by position and by time. Most of a branch is on disk,
-//! in [`Table::Chains`].
+//! Branches, searchable by position and by time. Most of a branch is on disk, in [`Table::Chains`].
 //!
 //! An office's log is one branch, unless its author forked it. A branch lists the local indexes of its entries. Each
-//! [`CHAIN`] of them are stored in one row, a *chain*. The remainder, `latest`, stays in the [`Branch`] itself.
+//! [`CHAIN`] of them are stored in one row of that table. The remainder, `latest`, stays in the [`Branch`] itself.
 
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};

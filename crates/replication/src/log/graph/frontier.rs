@@ -1,9 +1,8 @@
-//! The *frontier*, by which two nodes find out which entries one of them lacks.
+//! The frontier, by which two nodes find out which entries one of them lacks.
 //!
 //! Each office's log is a hash chain, so its last entry stands for all earlier ones. The frontier has one [`Line`] for each
-//! *branch*: a log, or one history of a log that its author forked. Peers first compare digests of their frontiers, then the
-//! lines, and then request each log from some sequence number on. [`Wanted`] is such a request in this node's own terms:
-//! an entry's *index* is its position in the local order of arrival.
+//! branch, so a forked log has several. Peers first compare digests of their frontiers, then the lines, and then request
+//! each log from some sequence number on. [`Wanted`] is such a request in terms of this node's own indexes.
 
 use fasti_base::ids::{Digest, EntryHash, LogId};
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,7 @@
 //! Loads the causal graph from the disk, reads its entries through a cache, and saves its changes.
 //!
-//! Entries are numbered in order of arrival, and their headers are stored in *blocks* of [`BLOCK`]. The last block and the
-//! *branches* (the linear chains in each office's log) stay in memory. Writes collect in `pages` until [`Graph::save`] returns
-//! them for the caller to commit.
+//! Entries' headers are stored by index, in blocks of [`BLOCK`]. The last block and the branches stay in memory. Writes
+//! collect in `pages` until [`Graph::save`] returns them for the caller to commit.
 //!
 //! A *snapshot* is a second, read-only graph on the same disk, for another thread. It opens quickly, because it borrows the
 //! live graph's [`RecentHashes`] and [`SharedBlocks`].

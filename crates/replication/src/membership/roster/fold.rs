@@ -1,7 +1,7 @@
 //! Applies valid membership statements to the roster.
 //!
-//! The *roster* lists the keys that are or were members. A [`Proposal`] is a statement with its author and its parents, and
-//! `at` is the index of its entry. A [`Rank`] is an office's seniority, which it gets from the admin who invited or promoted it.
+//! A [`Proposal`] is a statement with its author and its parents, and `at` is the index of its entry. A [`Rank`] is an office's
+//! seniority, which it gets from the admin who invited or promoted it.
 
 use std::collections::BTreeSet;
 

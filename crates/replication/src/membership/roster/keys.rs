@@ -1,8 +1,8 @@
 //! Which keys belong to one office, across rotations and replacements.
 //!
-//! In a *rotation*, an office admits its own next key, and later removes the old one. In a *replacement*, an admin does both
-//! for it. Either way, the new key's admission names the old key as its *predecessor*, and the new key is the old one's
-//! *successor*. An office's *identity* is its first key.
+//! In a rotation, an office changes its own key. In a *replacement*, an admin admits the new key and removes the old one for
+//! it. Either way, the new key's admission names the old key as its predecessor. The first key remains the office's
+//! identity.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Which tickets can admit an office.
 //!
-//! A *ticket* is a single-use key pair. An admin's *invitation* records its public key in the log. A newcomer proves that it
-//! has the secret key to any writing member, its *sponsor*, which then writes the *admission*.
+//! A ticket is implemented as a key pair. An admin's *invitation* records its public key in the log. A newcomer proves that
+//! it has the secret key to its sponsor, which can be any writing member.
 
 use std::collections::BTreeSet;
 

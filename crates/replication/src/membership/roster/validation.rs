@@ -1,10 +1,7 @@
 //! Whether a statement's author may write it, given the entry's ancestors.
 //!
-//! A *statement* is the content of a log entry, and a [`Proposal`] is a statement with its author and parents. The *roster*
-//! has the members and their roles. A removal *cuts* the removed key's entries that it does not descend from.
-//!
-//! `rank_as` and `rank_of` return an office's seniority if it has one of the given roles, so they also serve as tests for a
-//! role. A *sponsor* is the member that admits a newcomer with an admin's *ticket*.
+//! A [`Proposal`] is a statement with its author and parents. `rank_as` and `rank_of` return an office's seniority if it
+//! has one of the given roles, so they also serve as tests for a role.
 
 use std::collections::BTreeSet;
 
