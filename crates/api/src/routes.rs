@@ -288,7 +288,7 @@ impl Output for Description {
 /// Empty on an ordinary node. The controls use the token of every node of the demo, so they are for operators.
 fn demo_routes(app: &ServerState) -> Router<ServerState> {
     let Some(controls) = app.node.services().demo.clone() else { return Router::new() };
-    let scopes: &[scopes::Scope] = &[];
+    let scopes: &[scopes::TokenScope] = &[];
     Router::new()
         .route("/demo", demo::controls(controls))
         .route_layer(from_fn_with_state(dry_run::Rule::undescribed(), dry_run::guard))

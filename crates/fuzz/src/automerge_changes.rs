@@ -6,7 +6,7 @@
 //!
 //! The *shared document* is the node's Automerge document of policies. Each user edits a personal copy of it, an [`Editor`],
 //! from several *clients*. The node answers the edits in that copy. Here it refuses them all, so the copy must return to the
-//! shared state. The input is a sequence of steps (see [`Run::step`]), which runs once for each way of storing strings.
+//! shared state. The input is a sequence of steps (see [`Session::step`]), which runs once for each way of storing strings.
 
 use std::num::NonZeroU64;
 use std::time::{Duration, Instant};
@@ -49,7 +49,7 @@ pub(crate) fn automerge(bytes: &[u8]) {
 }
 
 fn run(bytes: &[u8], strings: Strings) {
-    let mut run = Run::new(strings);
+    let mut run = Session::new(strings);
     let mut input = Unstructured::new(bytes);
     for _ in 0..STEPS_MAX {
         if input.is_empty() || run.step(&mut input).is_err() {
@@ -60,7 +60,7 @@ fn run(bytes: &[u8], strings: Strings) {
     run.restart();
 }
 
-struct Run {
+struct Session {
     node: Library,
     host: FakeHost,
     owner: Owner,
@@ -100,7 +100,7 @@ impl Host for FakeHost {
     }
 }
 
-impl Run {
+impl Session {
     fn new(strings: Strings) -> Self {
         let clients =
             [1, 0xff].map(|actor| Automerge::new().with_actor(ActorId::from([actor; 16])));

@@ -63,7 +63,7 @@ pub(crate) const LAYOUT: Layout = Layout {
 };
 
 /// Reads the rows of one file.
-pub(crate) struct Reader<'a> {
+pub(crate) struct EventRowReader<'a> {
     zone: &'a str,
     /// For each identity, the number of each distinct event, by the fingerprint of its content.
     twins: BTreeMap<String, BTreeMap<String, usize>>,
@@ -73,7 +73,7 @@ pub(crate) struct Reader<'a> {
     reported: BTreeSet<String>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> EventRowReader<'a> {
     pub(crate) fn new(zone: &'a str) -> Self {
         Self { zone, twins: BTreeMap::new(), rows: BTreeMap::new(), reported: BTreeSet::new() }
     }

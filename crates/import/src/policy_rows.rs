@@ -107,7 +107,7 @@ pub(crate) fn is_day(field: &str) -> bool {
 }
 
 /// Reads the rows of one file.
-pub(crate) struct Reader {
+pub(crate) struct PolicyRowReader {
     /// Goes before each ID that lacks it.
     prefix: String,
     /// The user's meanings of statuses. `None` for an exported workbook, in which a status is only text.
@@ -145,7 +145,7 @@ struct OtherRows {
     has_current: bool,
 }
 
-impl Reader {
+impl PolicyRowReader {
     /// `rows` are all that will be read.
     pub(crate) fn new<'a>(
         mapping: &Mapping,

@@ -26,7 +26,7 @@ use crate::event::{Event, Lane};
 use crate::inbox::Share;
 use crate::join;
 use crate::key::Key;
-use crate::lane::{ReadError, Reader, Writer, acknowledged};
+use crate::lane::{LaneReader, LaneWriter, ReadError, acknowledged};
 use crate::outbox::Outbox;
 use crate::shared::Shared;
 use crate::wire::Decoder;
@@ -79,7 +79,7 @@ pub(crate) struct Handler {
     /// Whether [`Report::Up`] was sent.
     up: bool,
     /// The peer's lanes, by [`Lane::index`].
-    inbound: [Option<Reader>; 2],
+    inbound: [Option<LaneReader>; 2],
     /// Whether [`Command::Read`] has arrived.
     reading: bool,
     /// Answers a ticket holder's request.
@@ -94,7 +94,7 @@ enum Outbound {
     Wanted { attempt: u32 },
     Opening { attempt: u32 },
     Unacknowledged { attempt: u32, wait: BoxFuture<'static, io::Result<Stream>> },
-    Open(Writer),
+    Open(LaneWriter),
 }
 
 impl Handler {
@@ -147,7 +147,7 @@ impl Handler {
                 let attempt = *attempt;
                 match wait.poll_unpin(cx) {
                     Poll::Pending => {}
-                    Poll::Ready(Ok(stream)) => *out = Outbound::Open(Writer::new(stream, lane)),
+                    Poll::Ready(Ok(stream)) => *out = Outbound::Open(LaneWriter::new(stream, lane)),
                     Poll::Ready(Err(error)) => {
                         self.failed_to_open(lane, attempt, &error.to_string());
                     }
@@ -224,7 +224,7 @@ impl Handler {
                 let decoder = Decoder::new(limits.frame_bytes_max, limits.inflated_bytes_max);
                 // A second stream for the lane means that the acknowledgement of the first got lost,
                 // and so that nothing was sent on it.
-                self.inbound[lane.index()] = Some(Reader::new(stream, lane, decoder));
+                self.inbound[lane.index()] = Some(LaneReader::new(stream, lane, decoder));
                 self.reports.push_back(Report::PeerOpened);
             }
             (Protocol::Join(version), Role::Ticket(ticket)) if self.join.is_none() => {

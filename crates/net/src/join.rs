@@ -119,7 +119,7 @@ async fn start_attempt(
     ticket_secret: [u8; 32],
     addresses: &[Multiaddr],
     requests: Requests,
-) -> Result<Attempt, JoinError> {
+) -> Result<JoinSwarm, JoinError> {
     let keys = identity::keypair(ticket_secret)?;
     let settings = Config::new(ticket_secret);
     let transport = transport::build(&keys, settings.silence(), settings.limits.streams)
@@ -128,7 +128,7 @@ async fn start_attempt(
     let control = streams.new_control();
     let ping = ping::Config::new().with_interval(settings.ping_interval);
     let behaviour = Joining { streams, ping: ping::Behaviour::new(ping) };
-    let mut attempt = Attempt {
+    let mut attempt = JoinSwarm {
         control,
         swarm: Swarm::new(
             transport,
@@ -180,7 +180,7 @@ struct Joining {
 }
 
 /// The client's temporary swarm, with the progress of each address: being dialed, reached or failed.
-struct Attempt {
+struct JoinSwarm {
     control: libp2p_stream::Control,
     swarm: Swarm<Joining>,
     /// Empty if the attempt only identifies an office.
@@ -191,7 +191,7 @@ struct Attempt {
     failed: Vec<(Multiaddr, String)>,
 }
 
-impl Attempt {
+impl JoinSwarm {
     fn dial(&mut self, address: &Multiaddr) {
         let dial = match address.iter().last() {
             Some(Protocol::P2p(peer)) => DialOpts::peer_id(peer)

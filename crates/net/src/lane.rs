@@ -29,7 +29,7 @@ const FRAMES_PER_TURN: usize = 64;
 /// A batch buffer that grew beyond this size is freed after use.
 const KEEP_BYTES: usize = 256 << 10;
 
-pub(crate) struct Writer {
+pub(crate) struct LaneWriter {
     stream: Stream,
     lane: Lane,
     batch: Vec<u8>,
@@ -38,7 +38,7 @@ pub(crate) struct Writer {
     flushed: bool,
 }
 
-impl Writer {
+impl LaneWriter {
     pub(crate) fn new(stream: Stream, lane: Lane) -> Self {
         Self { stream, lane, batch: Vec::new(), written: 0, flushed: true }
     }
@@ -94,7 +94,7 @@ pub(crate) enum ReadError {
     ConsumerGone,
 }
 
-pub(crate) struct Reader {
+pub(crate) struct LaneReader {
     stream: Stream,
     lane: Lane,
     acknowledged: Ack,
@@ -133,7 +133,7 @@ impl Waiting {
     }
 }
 
-impl Reader {
+impl LaneReader {
     pub(crate) fn new(stream: Stream, lane: Lane, decoder: Decoder) -> Self {
         Self {
             stream,

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 /// The purpose of a named token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-#[schemars(rename = "TokenScope")]
-pub(crate) enum Scope {
+pub(crate) enum TokenScope {
     /// Reads events, policies, reports and status.
     Read,
     /// Reads only `/metrics`.
@@ -77,11 +76,13 @@ const WRITES: &[(&str, &str)] = &[
 ];
 
 /// The scopes that open a row of the route table.
-pub(crate) fn of_route(method: &str, path: &str) -> &'static [Scope] {
+pub(crate) fn of_route(method: &str, path: &str) -> &'static [TokenScope] {
     match (method, path) {
-        ("GET", "/metrics") => &[Scope::Metrics],
-        ("GET", _) if READS.contains(&path) => &[Scope::Read, Scope::Integration, Scope::Publisher],
-        route if WRITES.contains(&route) => &[Scope::Integration, Scope::Publisher],
+        ("GET", "/metrics") => &[TokenScope::Metrics],
+        ("GET", _) if READS.contains(&path) => {
+            &[TokenScope::Read, TokenScope::Integration, TokenScope::Publisher]
+        }
+        route if WRITES.contains(&route) => &[TokenScope::Integration, TokenScope::Publisher],
         _ => &[],
     }
 }

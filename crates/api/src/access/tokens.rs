@@ -1,4 +1,4 @@
-//! Named API tokens, with which programs authenticate. Each has a [`Scope`] instead of a role, and only its hash is stored.
+//! Named API tokens, with which programs authenticate. Each has a [`TokenScope`] instead of a role, and only its hash is stored.
 //!
 //! All tokens are stored as one JSON object. A change is written to the disk first, and then replaces the copy in memory that
 //! authentication reads.
@@ -19,7 +19,7 @@ use tokio::sync::watch;
 
 use super::feeds::hash;
 use super::last_use::LastUse;
-use super::scopes::Scope;
+use super::scopes::TokenScope;
 use crate::Handle;
 use crate::http::problem::Problem;
 
@@ -32,7 +32,7 @@ const REVOKED_MAX: usize = 200;
 /// A token without its secret.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Token {
-    pub(crate) scope: Scope,
+    pub(crate) scope: TokenScope,
     /// SHA-256 of the random secret.
     pub(crate) hash: String,
     /// Unix milliseconds.
@@ -54,10 +54,10 @@ impl Token {
     /// The author that the token with this name acts as.
     fn person(&self, name: &str) -> Requester {
         let role = match self.scope {
-            Scope::Read | Scope::Metrics => PersonRole::Reader,
-            Scope::Integration | Scope::Publisher => PersonRole::Editor,
+            TokenScope::Read | TokenScope::Metrics => PersonRole::Reader,
+            TokenScope::Integration | TokenScope::Publisher => PersonRole::Editor,
         };
-        Person::token(name, role, self.scope == Scope::Publisher).into()
+        Person::token(name, role, self.scope == TokenScope::Publisher).into()
     }
 
     fn milliseconds_left(&self) -> i64 {

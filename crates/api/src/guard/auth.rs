@@ -29,7 +29,7 @@ use self::admitted::Admitted;
 use crate::access::attempts::ClientNetwork;
 use crate::access::people::{CredentialError, Hash, Proof};
 use crate::access::places::ConnectionPermit;
-use crate::access::scopes::Scope;
+use crate::access::scopes::TokenScope;
 use crate::access::sessions::{SessionId, Whose};
 use crate::access::tokens::Token;
 use crate::guard::audit::{self, Claimed, RequiredRole};
@@ -87,7 +87,7 @@ impl Known {
     }
 
     /// A named token needs one of the scopes. Any other caller needs the role.
-    fn may(&self, role: UserRole, scopes: &[Scope]) -> bool {
+    fn may(&self, role: UserRole, scopes: &[TokenScope]) -> bool {
         match &self.token {
             Some(token) => scopes.contains(&token.scope),
             None => self.caller.role >= role,
@@ -109,7 +109,7 @@ pub(crate) fn operator() -> Caller {
 
 /// Middleware that admits callers with at least this role, and named tokens with one of these scopes.
 pub(crate) async fn require(
-    State((app, role, scopes)): State<(ServerState, UserRole, &'static [Scope])>,
+    State((app, role, scopes)): State<(ServerState, UserRole, &'static [TokenScope])>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -120,7 +120,7 @@ pub(crate) async fn require(
 pub(crate) async fn pass(
     app: &ServerState,
     role: UserRole,
-    scopes: &[Scope],
+    scopes: &[TokenScope],
     mut request: Request,
     next: Next,
 ) -> Response {

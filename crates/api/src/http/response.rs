@@ -1,7 +1,7 @@
 //! Responses whose status, headers and media type follow from their Rust type.
 //!
 //! A handler that returns `(Location, Created(Json(body)))` responds with 201, that header and a JSON body. Each type here also
-//! implements [`Output`] or [`Part`], so the OpenAPI description gets the same facts from the handler's signature.
+//! implements [`Output`] or [`ResponsePart`], so the OpenAPI description gets the same facts from the handler's signature.
 
 use std::convert::Infallible;
 use std::marker::PhantomData;
@@ -161,13 +161,13 @@ impl<R: Output> Output for Rendered<R> {
 }
 
 /// A header or an extension, which precedes the body in a response tuple.
-pub(crate) trait Part {
+pub(crate) trait ResponsePart {
     const HEADER: Option<Header> = None;
 }
 
-impl<T> Part for Extension<T> {}
+impl<T> ResponsePart for Extension<T> {}
 
-impl<P: Part> Part for Option<P> {
+impl<P: ResponsePart> ResponsePart for Option<P> {
     const HEADER: Option<Header> = P::HEADER;
 }
 
@@ -185,7 +185,7 @@ macro_rules! headers {
             }
         }
 
-        impl Part for $type {
+        impl ResponsePart for $type {
             const HEADER: Option<Header> = Some(Header { name: $name, description: $description });
         }
     )+};
@@ -219,12 +219,12 @@ pub(crate) fn header_text(lines: &[String]) -> Option<HeaderValue> {
 /// Headers that instruct browsers and caches, and are not described.
 pub(crate) type Directive = [(HeaderName, &'static str); 1];
 
-impl Part for Directive {}
+impl ResponsePart for Directive {}
 
 /// Describes a tuple of parts and a body, such as `(ETag, Json<T>)`.
 macro_rules! tuples {
     ($($part:ident)+) => {
-        impl<$($part: Part,)+ R: Output> Output for ($($part,)+ R) {
+        impl<$($part: ResponsePart,)+ R: Output> Output for ($($part,)+ R) {
             fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
                 let mut successes = R::describe(operation);
                 for success in &mut successes {

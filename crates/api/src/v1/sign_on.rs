@@ -90,7 +90,7 @@ pub(crate) async fn arrive(
     // Keycloak lists every scope of the realm, but refuses those that this client lacks. A mapper may still send the groups.
     if let Ok(Query(callback)) = &query
         && callback.error.as_deref() == Some("invalid_scope")
-        && let Some(Attempt { departure, asked_for_groups }) = attempt(&app, &headers)
+        && let Some(PendingSignOn { departure, asked_for_groups }) = attempt(&app, &headers)
         && asked_for_groups
         && callback.state == Some(departure.state)
     {
@@ -118,7 +118,7 @@ async fn complete(
         let detail = "this sign-in has expired, was already completed, or was started in another browser; try again";
         Problem::new(StatusCode::BAD_REQUEST, "sign-on-lost", detail)
     };
-    let Attempt { departure, asked_for_groups } = attempt(app, headers).ok_or_else(lost)?;
+    let PendingSignOn { departure, asked_for_groups } = attempt(app, headers).ok_or_else(lost)?;
     let (Some(code), Some(state)) = (callback.code, callback.state) else { return Err(lost()) };
     if state != departure.state {
         return Err(lost());
@@ -190,13 +190,13 @@ fn attempt_cookie_name(app: &AppState, headers: &HeaderMap) -> (String, &'static
 }
 
 /// A sign-on in progress, as its cookie stores it: `STATE.NONCE.VERIFIER.true`.
-struct Attempt {
+struct PendingSignOn {
     departure: Departure,
     asked_for_groups: bool,
 }
 
 /// The sign-on that this browser started.
-fn attempt(app: &AppState, headers: &HeaderMap) -> Option<Attempt> {
+fn attempt(app: &AppState, headers: &HeaderMap) -> Option<PendingSignOn> {
     let (ours, _) = attempt_cookie_name(app, headers);
     let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
     let mut pairs =
@@ -207,7 +207,7 @@ fn attempt(app: &AppState, headers: &HeaderMap) -> Option<Attempt> {
     let departure =
         Departure { state: parts.next()?, nonce: parts.next()?, verifier: parts.next()? };
     let asked_for_groups = parts.next().is_some_and(|flag| flag == "true");
-    (!departure.state.is_empty()).then_some(Attempt { departure, asked_for_groups })
+    (!departure.state.is_empty()).then_some(PendingSignOn { departure, asked_for_groups })
 }
 
 /// A sign-in that has failed.

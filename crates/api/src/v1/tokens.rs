@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 
 use crate::access::feeds::hash;
 use crate::access::last_use::LastUse;
-use crate::access::scopes::Scope;
+use crate::access::scopes::TokenScope;
 use crate::access::tokens::Token;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
@@ -40,7 +40,7 @@ const TTL_S_MAX: u32 = 3653 * 24 * 60 * 60;
 #[schemars(rename = "Token")]
 pub(crate) struct TokenSummary {
     name: String,
-    scope: Scope,
+    scope: TokenScope,
     /// The creation time (Unix milliseconds).
     added: i64,
     /// The expiration time (Unix milliseconds). Null if it never expires.
@@ -91,7 +91,7 @@ pub(crate) struct AddTokenBody {
     /// ASCII letters, digits, `-` and `_`. All offices see it in the history of the token's edits.
     #[schemars(length(min = 1, max = NAME_BYTES_MAX))]
     name: String,
-    scope: Scope,
+    scope: TokenScope,
     /// The number of seconds until the token expires. By default it never does.
     #[schemars(range(min = 1, max = TTL_S_MAX))]
     ttl_s: Option<u32>,
@@ -122,7 +122,7 @@ pub(crate) async fn add(
     if ttl_s.is_some_and(|seconds| !(1..=TTL_S_MAX).contains(&seconds)) {
         return Err(invalid("ttl_s", format!("expected 1 to {TTL_S_MAX} seconds (ten years)")));
     }
-    if scope == Scope::Publisher {
+    if scope == TokenScope::Publisher {
         check_publisher(&app).await?;
     }
 

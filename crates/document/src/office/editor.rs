@@ -20,7 +20,7 @@ use automerge::{Automerge, AutomergeError, Change, ChangeHash, ROOT, ReadDoc as 
 use serde_json::Value;
 
 use super::actors::{Author, editor_actor};
-use super::edits::{Batch, Reader, unanswered_max};
+use super::edits::{Batch, BatchReader, unanswered_max};
 use super::history::History;
 use super::intent::{Cache, Intent};
 use super::operation_cache::Operations;
@@ -88,7 +88,8 @@ impl Editor {
     /// The next changes to answer. Until [`Self::answer`], it takes no changes, so that each call and each restart
     /// gives the same writes.
     pub fn unanswered(&mut self) -> Option<Batch> {
-        let reader = Reader::new(&self.history, &self.own_values, &mut self.meant, self.strings);
+        let reader =
+            BatchReader::new(&self.history, &self.own_values, &mut self.meant, self.strings);
         let mut batch = reader.read(&mut self.operations)?;
         batch.unwritten = self.unwritten.clone();
         self.is_sealed = true;

@@ -4,7 +4,7 @@
 //! [`Batch`] is a group of changes that are answered together, and an [`Edit`] is one write to one policy. Many changes can be
 //! combined into one edit, such as all keystrokes of a sentence.
 //!
-//! [`Reader`] builds a batch. This module keeps track of which changes are behind each edit, so that its result reaches their
+//! [`BatchReader`] builds a batch. This module keeps track of which changes are behind each edit, so that its result reaches their
 //! answers. It names a change by its index in the batch.
 
 mod reader;
@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use automerge::ChangeHash;
 
-pub(crate) use self::reader::{Reader, unanswered_max};
+pub(crate) use self::reader::{BatchReader, unanswered_max};
 use super::outcomes::{Answer, EditOutcome, OutcomeKind};
 use super::versions::{Edit, Unwritten};
 use crate::paths::{DAYS, DIRECTIVES, Path};

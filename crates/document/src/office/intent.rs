@@ -18,7 +18,7 @@ use super::actors::Author;
 use super::history::History;
 use super::keystrokes::Caret;
 use super::merge::{merge_field, parts};
-use super::replay::Replay;
+use super::replay::RepeatedEdit;
 use super::update::Strings;
 use crate::json;
 use crate::paths::{POLICIES, TERMS};
@@ -200,7 +200,7 @@ impl Intent<'_> {
             let after = self.shown(&[at]);
             if after != shown {
                 let caret = meant.caret.take().or_else(|| self.caret_before(at, depth));
-                let mut replay = Replay { strings: self.strings, caret, is_guess: false };
+                let mut replay = RepeatedEdit { strings: self.strings, caret, is_guess: false };
                 meant.value = Arc::new(replay.repeat(&shown, &after, &meant.value));
                 meant.caret = replay.caret;
                 if replay.is_guess {

@@ -17,7 +17,7 @@ use super::merge::{map_members, merge};
 use super::update::Strings;
 
 /// Repeats one edit.
-pub(crate) struct Replay {
+pub(crate) struct RepeatedEdit {
     pub(crate) strings: Strings,
     /// The end of the author's previous edit, and then of this one.
     pub(crate) caret: Option<Caret>,
@@ -25,7 +25,7 @@ pub(crate) struct Replay {
     pub(crate) is_guess: bool,
 }
 
-impl Replay {
+impl RepeatedEdit {
     /// Applies the edit from `shown` to `after` to `meant`.
     pub(crate) fn repeat(&mut self, shown: &Value, after: &Value, meant: &Value) -> Value {
         match (shown, after, meant) {

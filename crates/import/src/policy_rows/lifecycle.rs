@@ -8,14 +8,14 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use serde_json::json;
 
-use super::{NO_END, Reader, is_amendment};
+use super::{NO_END, PolicyRowReader, is_amendment};
 use crate::item::Item;
 use crate::mapping::{REPEALED, STATUS, is_same_name};
 use crate::status::{Question, Status};
 use crate::table::columns::{Column, is_status_column};
 use crate::table::{Cell, Row, RowError};
 
-impl Reader {
+impl PolicyRowReader {
     /// The status that a row's lifecycle columns and export marks give it. The error is a cell whose meaning is unknown.
     pub(super) fn status<'a>(&self, row: &Row<'a>) -> Result<Status, Cell<'a>> {
         let Some(chosen) = &self.statuses else { return Ok(Status::Current) };

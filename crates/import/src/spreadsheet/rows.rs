@@ -20,8 +20,8 @@ pub(super) struct RowReader<'a> {
     subject: Subject,
     /// The zone of rows that name none.
     zone: &'a str,
-    events: event_rows::Reader<'a>,
-    policies: policy_rows::Reader,
+    events: event_rows::EventRowReader<'a>,
+    policies: policy_rows::PolicyRowReader,
     /// The texts of all key cells in the sheets that are read.
     keys: BTreeSet<&'a str>,
     /// Whether the user chose a text to put before each policy's ID.
@@ -40,8 +40,8 @@ impl<'a> RowReader<'a> {
         Self {
             subject,
             zone,
-            events: event_rows::Reader::new(zone),
-            policies: policy_rows::Reader::new(mapping, is_export, rows.clone()),
+            events: event_rows::EventRowReader::new(zone),
+            policies: policy_rows::PolicyRowReader::new(mapping, is_export, rows.clone()),
             keys: rows.filter_map(|row| Some(row.get(key_field(subject))?.text)).collect(),
             has_prefix: mapping.id_prefix.is_some(),
         }
@@ -49,7 +49,8 @@ impl<'a> RowReader<'a> {
 
     /// Notes the keys of a skipped sheet. Its events get a reader of their own, so that they change no imported row's UID.
     pub(super) fn note_skipped(&mut self, table: &Table, output: &mut Output<'_>) {
-        let imported = std::mem::replace(&mut self.events, event_rows::Reader::new(self.zone));
+        let imported =
+            std::mem::replace(&mut self.events, event_rows::EventRowReader::new(self.zone));
         for row in table.rows() {
             output.note_skipped(self.identify(row));
         }

@@ -8,7 +8,7 @@ use fasti_base::disk::Table;
 use fasti_base::ids::{LogId, OfficeId};
 
 use super::erasures::Erasures;
-use super::partial::Replay;
+use super::partial::ReappliedEntries;
 use super::startup::Startup;
 use super::state_machine::{StateMachine, Update};
 use super::{EARLIER_KEYS, Replica};
@@ -38,7 +38,7 @@ impl Replica {
             self.notify(state, Update::Reindexing);
         }
         let indexed = self.startup.entries(&self.graph, &mut self.pages);
-        let Replay { of_roster, others } = self.sort_out(state, indexed);
+        let ReappliedEntries { of_roster, others } = self.sort_out(state, indexed);
 
         // The roster is complete before the other statements are replayed.
         let Self { graph, network, verifier, membership, .. } = self;
@@ -53,7 +53,7 @@ impl Replica {
     }
 
     /// Returns the listed entries that must be replayed, and records those that are deferred or lack a body.
-    fn sort_out(&mut self, state: &dyn StateMachine, indexed: Vec<Index>) -> Replay {
+    fn sort_out(&mut self, state: &dyn StateMachine, indexed: Vec<Index>) -> ReappliedEntries {
         let mut of_roster = Vec::new();
         let mut others = Vec::new();
         for at in indexed {
@@ -74,6 +74,6 @@ impl Replica {
                 self.request_body(state, at, &stored.about);
             }
         }
-        Replay { of_roster, others }
+        ReappliedEntries { of_roster, others }
     }
 }

@@ -21,7 +21,7 @@ use crate::statement::{Statement, may_be_large};
 const CACHED_ENTRIES: usize = 16 * 1024;
 
 /// The stored entries to apply again.
-pub(super) struct Replay {
+pub(super) struct ReappliedEntries {
     /// The membership statements, which are applied first and together.
     pub(super) of_roster: Vec<(Index, Statement)>,
     /// The other entries. Their statements are read one at a time, because together they may not fit in memory.
@@ -84,7 +84,7 @@ impl Replica {
             verdict != Verdict::Deferred && !verdict.is_void()
         };
         let readable = entries.iter().copied().filter(is_readable);
-        let Replay { of_roster, others } = self.split_roster(readable);
+        let ReappliedEntries { of_roster, others } = self.split_roster(readable);
         let mut membership = std::mem::take(&mut self.membership);
         membership.load(&self.context(), of_roster, |at| self.is_accepted(at));
         self.membership = membership;
@@ -94,7 +94,7 @@ impl Replica {
     }
 
     /// Reads the statements about membership, and lists the other entries.
-    pub(super) fn split_roster(&self, entries: impl Iterator<Item = Index>) -> Replay {
+    pub(super) fn split_roster(&self, entries: impl Iterator<Item = Index>) -> ReappliedEntries {
         let mut of_roster = Vec::new();
         let mut others = Vec::new();
         for at in entries {
@@ -103,7 +103,7 @@ impl Replica {
                 None => others.push(at),
             }
         }
-        Replay { of_roster, others }
+        ReappliedEntries { of_roster, others }
     }
 
     /// An entry's statement, unless it is of a kind that quotes an event. That spares a search for other kinds the large bodies.

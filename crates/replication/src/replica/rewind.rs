@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use super::partial::Replay;
+use super::partial::ReappliedEntries;
 use super::{Replica, StateMachine};
 use crate::log::graph::{Clock, Index};
 use crate::log::row::Verdict;
@@ -41,7 +41,8 @@ impl Replica {
             self.graph.is_in(*at, inside) && verdict != Verdict::Deferred && !verdict.is_void()
         };
         let stored = statements.iter().copied().filter(|at| *at < self.graph.len());
-        let Replay { of_roster, mut others } = self.split_roster(stored.filter(is_readable));
+        let ReappliedEntries { of_roster, mut others } =
+            self.split_roster(stored.filter(is_readable));
         self.membership = Membership::decided(&self.context(), of_roster);
 
         // Erasures go first (`false` sorts first), because their verdicts affect earlier entries.

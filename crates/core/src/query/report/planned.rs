@@ -23,7 +23,7 @@ use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 pub(super) use self::batch::Batch;
-use self::opened::{Opened, Replay};
+use self::opened::{Opened, ReplayedStatements};
 use self::stored::StoredPolicies;
 use super::describe::{Selection, describe};
 use super::past::cut_off_policies;
@@ -108,7 +108,7 @@ impl ReadPlan {
         let TermsRequest { policy_id, working_copy, office, cut, question } = request?;
 
         if !stands_alone(&opened.log, &cut) {
-            opened = self.open_with(disk, Replay::Rewound(&cut.inside))?;
+            opened = self.open_with(disk, ReplayedStatements::Rewound(&cut.inside))?;
             opened.refresh_verdicts(&cut, std::slice::from_ref(&working_copy.uid));
         }
 
@@ -170,7 +170,11 @@ impl ReadPlan {
         viewpoint: &Viewpoint,
     ) -> Result<DatedReport, CommandError> {
         let is_first_part = heads.is_none();
-        let replay = if is_first_part { Replay::WithErasures } else { Replay::WithoutErasures };
+        let replay = if is_first_part {
+            ReplayedStatements::WithErasures
+        } else {
+            ReplayedStatements::WithoutErasures
+        };
         let mut opened = self.open_with(disk, replay)?;
 
         let (mut cut, question) = self.resolve_report_request(&mut opened, as_of)?;
@@ -182,7 +186,7 @@ impl ReadPlan {
         let (Batch { uids, next }, detail) = if stands_alone(&opened.log, &cut) {
             (self.report_batch(&opened, &cut, &BTreeSet::new()), detail)
         } else {
-            opened = self.open_with(disk, Replay::Rewound(&cut.inside))?;
+            opened = self.open_with(disk, ReplayedStatements::Rewound(&cut.inside))?;
             // A shorter report uses the stored working copies, which were merged with today's verdicts.
             (self.rewound_report_batch(&mut opened, &cut), ReportDetail::Full)
         };

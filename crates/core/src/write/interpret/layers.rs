@@ -36,7 +36,7 @@ use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::change::Change;
-use super::personal::{self, Split};
+use super::personal::{self, WithoutPersonalData};
 use super::seen;
 use super::target::{EditTarget, check_condition};
 use super::{attendee, others};
@@ -234,7 +234,7 @@ impl Divider<'_> {
         }
 
         // The save may change the shared layer. Take out the user's own values, and other users' responses.
-        let Split { shared: mut event, has_personal_change } =
+        let WithoutPersonalData { shared: mut event, has_personal_change } =
             personal::split(event, Some(shown), &mut self.personal);
         self.personal.aspects.remove(&Aspect::Labels);
         self.keep_others_responses(&mut event, &base, &saver, merges_responses)?;

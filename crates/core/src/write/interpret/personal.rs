@@ -17,7 +17,7 @@ use fasti_events::timing;
 use serde_json::Value;
 
 /// A whole event without its personal data.
-pub(super) struct Split {
+pub(super) struct WithoutPersonalData {
     /// The event, with the defaults in place of the user's values.
     pub(super) shared: Object,
     /// Whether the user changed a personal value. An app's bookkeeping does not count.
@@ -27,7 +27,11 @@ pub(super) struct Split {
 /// Moves what differs from the defaults in `current` into `personal`.
 ///
 /// A new event's color and availability become its defaults, because other offices need them for free/busy.
-pub(super) fn split(mut event: Object, current: Option<&Object>, personal: &mut Personal) -> Split {
+pub(super) fn split(
+    mut event: Object,
+    current: Option<&Object>,
+    personal: &mut Personal,
+) -> WithoutPersonalData {
     let old = personal.aspects.clone();
     let empty = Object::new();
     let mut occurrences = BTreeSet::new();
@@ -50,7 +54,7 @@ pub(super) fn split(mut event: Object, current: Option<&Object>, personal: &mut 
     let is_changed = |aspect: Aspect| old.get(&aspect) != personal.aspects.get(&aspect);
     let has_personal_change =
         [Aspect::Reminders, Aspect::Availability, Aspect::Color].into_iter().any(is_changed);
-    Split { shared: event, has_personal_change }
+    WithoutPersonalData { shared: event, has_personal_change }
 }
 
 /// Replaces one aspect of an event with its default from `current`, and keeps the user's value if that differs.

@@ -44,7 +44,7 @@ pub(crate) fn unanswered_max(strings: Strings) -> usize {
 }
 
 /// Reads the groups of one batch.
-pub(crate) struct Reader<'a> {
+pub(crate) struct BatchReader<'a> {
     history: &'a History,
     own_values: &'a OwnValues,
     meant: &'a mut Cache,
@@ -68,7 +68,7 @@ struct ChangeGroup<'a> {
     paths: BTreeMap<Path, Vec<usize>>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> BatchReader<'a> {
     pub(crate) fn new(
         history: &'a History,
         own_values: &'a OwnValues,

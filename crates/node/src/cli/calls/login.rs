@@ -33,11 +33,11 @@ pub(crate) fn greet(dir: &Path) -> anyhow::Result<()> {
 const LINK_TTL_MINUTES: u64 = fasti_api::LINK_TTL.as_secs() / 60;
 
 #[derive(Deserialize)]
-struct Link {
+struct SignInLink {
     path: String,
 }
 
 fn link(client: &Client) -> anyhow::Result<String> {
-    let Link { path } = read(&client.post("/v1/session/link", &json!({}))?)?;
+    let SignInLink { path } = read(&client.post("/v1/session/link", &json!({}))?)?;
     Ok(format!("{}{path}", client.address()))
 }

@@ -34,7 +34,7 @@ pub(in crate::query::report) struct Opened {
 
 /// How to replay a snapshot's statements.
 #[derive(Clone, Copy)]
-pub(super) enum Replay<'a> {
+pub(super) enum ReplayedStatements<'a> {
     /// All but the erasures, which only a report lists.
     WithoutErasures,
     WithErasures,
@@ -47,7 +47,7 @@ impl ReadPlan {
         &self,
         disk: &Arc<dyn Disk>,
     ) -> Result<Opened, CommandError> {
-        self.open_with(disk, Replay::WithoutErasures)
+        self.open_with(disk, ReplayedStatements::WithoutErasures)
     }
 
     /// Like [`Self::open`], for a read through the caches. `None` unless the plan is current.
@@ -60,14 +60,14 @@ impl ReadPlan {
         // Every batch replays the same few statements, and reading one would decompress its whole block.
         log.borrow_bodies(slots.statements.get_or_init(|| log.small_bodies(&self.statements)));
 
-        let opened = self.replay(log, disk, Replay::WithoutErasures);
+        let opened = self.replay(log, disk, ReplayedStatements::WithoutErasures);
         Ok(opened.is_plan_current.then_some(opened))
     }
 
     pub(super) fn open_with(
         &self,
         disk: &Arc<dyn Disk>,
-        replay: Replay<'_>,
+        replay: ReplayedStatements<'_>,
     ) -> Result<Opened, CommandError> {
         Ok(self.replay(self.open_log(disk)?, disk, replay))
     }
@@ -80,7 +80,12 @@ impl ReadPlan {
         })
     }
 
-    fn replay(&self, mut log: Replica, disk: &Arc<dyn Disk>, replay: Replay<'_>) -> Opened {
+    fn replay(
+        &self,
+        mut log: Replica,
+        disk: &Arc<dyn Disk>,
+        replay: ReplayedStatements<'_>,
+    ) -> Opened {
         let mut calendars = CalendarState::open_without_conflicts(self.network, disk);
         let newer = log.replayed_from(self.hashes.length());
         let is_plan_current = newer.is_empty();
@@ -91,7 +96,7 @@ impl ReadPlan {
         statements.extend(newer.into_iter().filter(|at| replay.needs(&log, *at)));
 
         match replay {
-            Replay::Rewound(inside) => {
+            ReplayedStatements::Rewound(inside) => {
                 self.add_folded_statements(&mut statements);
                 log.apply_as_of(&mut calendars, inside, &statements);
             }
@@ -142,7 +147,7 @@ impl Opened {
         Ok(())
     }
 
-    /// After [`Replay::Rewound`], validates these events' entries again, because their stored verdicts reflect later removals.
+    /// After [`ReplayedStatements::Rewound`], validates these events' entries again, because their stored verdicts reflect later removals.
     pub(super) fn refresh_verdicts(&mut self, cut: &Cut, uids: &[String]) {
         for at in uids.iter().flat_map(|uid| history::entries(&self.calendars, uid)) {
             if cut.has(self.log.graph(), at) {
@@ -152,7 +157,7 @@ impl Opened {
     }
 }
 
-impl Replay<'_> {
+impl ReplayedStatements<'_> {
     fn has_erasures(self) -> bool {
         !matches!(self, Self::WithoutErasures)
     }

@@ -21,7 +21,7 @@ use crate::cli::print::{self, Cell};
 struct Group {
     label: &'static str,
     fields: FieldNames,
-    items: Vec<Item>,
+    items: Vec<ListedItem>,
 }
 
 /// The names of an item's two values, in the stored setting and in the JSON output.
@@ -30,14 +30,14 @@ struct FieldNames {
     detail: &'static str,
 }
 
-struct Item {
+struct ListedItem {
     id: String,
     detail: String,
     /// Why the user or token has no access: `disabled` or `expired`.
     state: Option<&'static str>,
 }
 
-impl Item {
+impl ListedItem {
     fn active(id: String, detail: String) -> Self {
         Self { id, detail, state: None }
     }
@@ -50,8 +50,9 @@ impl BackupContents {
     pub(super) fn of(store: &Store, offices: Vec<(String, OfficeId)>) -> anyhow::Result<Self> {
         let subscriptions = outbox::subscriptions(store)?
             .into_iter()
-            .map(|system| Item::active(system.name, system.target.scheme().to_owned()));
-        let offices = offices.into_iter().map(|(name, key)| Item::active(name, key.to_string()));
+            .map(|system| ListedItem::active(system.name, system.target.scheme().to_owned()));
+        let offices =
+            offices.into_iter().map(|(name, key)| ListedItem::active(name, key.to_string()));
         Ok(Self([
             Group::of_setting(store, settings::USERS, FieldNames { id: "name", detail: "role" })?,
             Group::of_setting(store, settings::TOKENS, FieldNames { id: "name", detail: "scope" })?,
@@ -72,7 +73,7 @@ impl BackupContents {
     /// Adds a list for each group to the output of `--json`.
     pub(super) fn add_to(&self, facts: &mut Value) {
         for Group { label, fields, items } in &self.0 {
-            let item = |Item { id, detail, state }: &Item| {
+            let item = |ListedItem { id, detail, state }: &ListedItem| {
                 let mut item = json!({ (fields.id): id, (fields.detail): detail });
                 if let Some(state) = state {
                     item["state"] = json!(state);
@@ -130,14 +131,14 @@ impl Group {
                 Some(end) if end <= now => Some("expired"),
                 _ => None,
             };
-            Item { id, detail: print::plain(&item[fields.detail]), state }
+            ListedItem { id, detail: print::plain(&item[fields.detail]), state }
         });
         let items = items.collect();
         Ok(Self { label, fields, items })
     }
 
     fn summary(&self) -> String {
-        let describe = |Item { id, detail, state }: &Item| match state {
+        let describe = |ListedItem { id, detail, state }: &ListedItem| match state {
             Some(state) => format!("{id} ({detail}, {state})"),
             None => format!("{id} ({detail})"),
         };
