@@ -13,10 +13,20 @@
 //! - A copy that a filter leaves outdated gets one of the `remarks`, which statuses show.
 //! - A new subscription or a replay queues existing events from its `backlog`.
 //!
-//! `Outbox::advance` runs at the end of each step.
+//! `Outbox::advance` runs at the end of each step. `Outbox`'s methods manage the subscriptions and their queues. Other jobs,
+//! such as answering a query or signing a confirmation, are functions of their modules:
 //!
-//! `Outbox`'s methods manage the subscriptions and their queues. Other jobs, such as answering a query, signing a confirmation
-//! or checking an older release's rows, are functions of their modules.
+//! | Job | Modules |
+//! |---|---|
+//! | Select events | `changed`, `backlog`, `replay`, `rooms`, `watch`, `finality` |
+//! | Read an event | `current`, `recent`, `step_cache`, `revision`, `transitions` |
+//! | Decide what a system needs | `compare`, `desired`, `plan`, `interest`, `concern`, `mailer` |
+//! | Build and send it | `queue`, `attempts`, `delivery`, `mailed_terms`, `results` |
+//! | Remember each copy | `row`, `rows`, `receipts`, `origin`, `remarks`, `bases`, `write_backs` |
+//! | Manage subscriptions | `subscribing`, `progress`, `failed_tests`, `refresh_tokens`, `former` |
+//! | Inform other offices | `status`, `flags`, `confirmations`, `held_periods` |
+//! | Answer queries | `delivered`, `unconfirmed`, `missing`, `skipped`, `reach`, `readiness`, `preview` |
+//! | Resume after a restore or an upgrade | `restored`, `upgrade` |
 
 mod attempts;
 pub(crate) mod backlog;
@@ -191,8 +201,10 @@ impl Outbox {
         for (id, queue) in &mut outbox.queues {
             queue.failed_test = read(disk, Table::Meta, &progress::FAILED_TEST.key(*id))?;
             queue.remarks = remarks::load(disk, *id)?;
-            let stored = read(disk, Table::Meta, &progress::UNREMARKED_AFTER.key(*id))?;
-            queue.unremarked_after = stored.unwrap_or_else(|| Some(String::new()));
+
+            // Without a stored position, the search has not begun. It starts after the empty UID, which precedes all others.
+            let stored = read(disk, Table::Meta, &progress::OUTDATED_SEARCH_AFTER.key(*id))?;
+            queue.outdated_search_after = stored.unwrap_or_else(|| Some(String::new()));
         }
 
         upgrade::resume(&mut outbox);
@@ -206,7 +218,8 @@ impl Outbox {
         }
     }
 
-    /// Takes a step's changes, and returns the attempts to start. Bookings must be refreshed.
+    /// Takes a step's changes, and returns the attempts to start. The caller must have refreshed the bookings
+    /// (`bookings_mut().refresh`) since the step's last entry.
     ///
     /// `redisplayed` has the events that changed only in how this release shows them in calendars. With `is_paused`, as
     /// while a restored node catches up, deliveries are queued but not attempted.
@@ -235,20 +248,26 @@ impl Outbox {
         // The status names the entries that it covers, so any new entry outdates it.
         self.status_changed |= !appended.is_empty();
 
+        // Queue deliveries for the events that this step changed.
         let mut cache = StepCache::new(log, calendars, recent);
         self.take_changes(cx, appended, redisplayed, first_new, &mut cache);
         rooms::follow(self, cx, appended);
+
+        // A subscription's new recipient lacks what the former one confirmed.
         for id in std::mem::take(&mut self.redirected) {
             missing::forget_recipient(self, cx, id);
         }
+
+        // Continue the work that spans steps. Two of its checks wait while rows may have an older release's digests.
         if !self.upgrade.is_reviewing() {
             self.check_watched(cx, &mut cache);
         }
         self.take_backlogs(cx);
         if !self.upgrade.is_reviewing() {
-            remarks::find_old(self, cx);
+            remarks::find_outdated_by_older_releases(self, cx);
         }
 
+        // This comes last, so that a delivery can start in the step that queued it.
         let attempts = self.start_attempts(cx, is_paused, &mut cache);
         cache.finish();
         attempts
@@ -366,7 +385,7 @@ impl Outbox {
             return None;
         }
 
-        if self.queues.values().any(|queue| queue.unremarked_after.is_some()) {
+        if self.queues.values().any(|queue| queue.outdated_search_after.is_some()) {
             return Some((Instant::default(), "find outdated copies"));
         }
 

@@ -73,6 +73,11 @@ impl<'a> Search<'a> {
         search
     }
 
+    /// A search for only these names, without any that an event gives the person or its other participants.
+    pub fn without_event(person: &'a Names) -> Self {
+        Self::new(person, &Value::Null)
+    }
+
     /// Whether any text in a value names the person. Properties with fixed vocabularies are skipped.
     pub fn mentions(&self, value: &Value) -> bool {
         match value {

@@ -12,7 +12,7 @@ mod rows;
 
 use fasti_calendar::reader::{self, Finding};
 
-use self::choices::{choose_columns, choose_sheets};
+use self::choices::{choose_all_but_columns, choose_columns};
 use self::rows::RowReader;
 use crate::baseline::Baseline;
 use crate::error::{Error, listed};
@@ -70,7 +70,7 @@ pub(crate) fn read(
         layout,
         has_several: sheets.len() > 1,
         is_export,
-        mapping: choose_sheets(&sheets, options)?,
+        mapping: choose_all_but_columns(&sheets, options)?,
         tables: Vec::new(),
         readings: Vec::new(),
         problem: None,

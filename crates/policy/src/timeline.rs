@@ -173,7 +173,7 @@ impl Timeline {
         }
     }
 
-    /// The standing on the nearest day of the policy's term, for deliveries and deadlines, which can precede or follow it.
+    /// The standing on the nearest day from the policy's first to its last, for deliveries and deadlines, which can lie outside them.
     /// It is never `Upcoming` or `Ended`.
     pub fn nearest_standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
         let nearest = self.nearest_day(day);
@@ -321,7 +321,7 @@ impl Timeline {
         self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
     }
 
-    /// Whether a day is outside the policy's term, or within a stay for all offices.
+    /// Whether a day is before the first or after the last, or within a stay for all offices.
     pub(crate) fn excludes_all_offices(&self, day: Date) -> bool {
         day < self.first
             || self.last.is_some_and(|last| last < day)
@@ -330,12 +330,12 @@ impl Timeline {
 
     /// The stays of a period's terms at an office, in order. Like the standing, a stay on the period's first day also covers the
     /// days before it.
-    pub(crate) fn stays_of(&self, office: &OfficeIdentity, period: Date) -> Vec<Stay> {
+    pub(crate) fn stays_of(&self, office: &OfficeIdentity, period_start: Date) -> Vec<Stay> {
         let mut stays: Vec<Stay> = Vec::new();
         let changes = listing_changes(&self.stays, office).map(|(day, _)| day);
         for day in [Date::MIN].into_iter().chain(changes) {
             let is_stayed = listed_on(&self.stays, office, day).unwrap_or(false)
-                || self.is_suspended(office, day.max(period));
+                || self.is_suspended(office, day.max(period_start));
             let ongoing = stays.last_mut().filter(|stay| stay.lifted.is_none());
             match ongoing {
                 Some(stay) if !is_stayed => stay.lifted = Some(day),
@@ -346,7 +346,7 @@ impl Timeline {
         stays
     }
 
-    /// The day itself if it is within the policy's term, or else the first or last day.
+    /// The day itself if it is from the first to the last day, or else the nearer of those.
     fn nearest_day(&self, day: Date) -> Date {
         day.min(self.last.unwrap_or(day)).max(self.first)
     }
@@ -376,10 +376,10 @@ impl Timeline {
 
     /// Whether an office has the same standing on every day in both timelines. It can be false although it does.
     pub(crate) fn has_same_standings(&self, other: &Self, office: &OfficeIdentity) -> bool {
-        let has_same_term = self.first == other.first && self.last == other.last;
+        let has_same_days = self.first == other.first && self.last == other.last;
         let lists_alike =
             |own, other| listing_changes(own, office).eq(listing_changes(other, office));
-        let is_same_alone = has_same_term
+        let is_same_alone = has_same_days
             && self.is_draft == other.is_draft
             && lists_alike(&self.audiences, &other.audiences)
             && lists_alike(&self.stays, &other.stays)

@@ -5,6 +5,9 @@
 //!
 //! One [`Zones`] serves all the events of a file, one at a time: [`Zones::begin`] starts an event, [`Zones::find`] resolves each
 //! of its TZIDs, and [`Zones::define`] stores the definitions that it used. For export, [`generated`] defines IANA zones.
+//!
+//! A stored event is also *read back*: exported and parsed again, to learn what a reader would get. [`Zones::of_stored`] then
+//! resolves its TZIDs from its own definitions ([`Stored`]), and replaces none with an IANA zone.
 
 mod generated;
 

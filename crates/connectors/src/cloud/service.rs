@@ -57,18 +57,20 @@ pub(crate) trait Service: Send + Sync {
     /// The request body with all fields that Fasti writes. Fails if the service cannot express them.
     fn body(&self, fields: &Fields) -> Result<Object, EventError>;
 
-    /// Adds to a patch what the item would otherwise lose.
+    /// Adds to a patch what the item would otherwise lose. `_current` has the item's fields as the service stores them now.
     fn complete_patch(
         &self,
         _id: &str,
-        _there: &Fields,
+        _current: &Fields,
         _patch: &mut Object,
     ) -> impl Future<Output = Result<(), DeliveryError>> + Send {
         async { Ok(()) }
     }
 
-    /// Adds the UID to a new event's body, and returns the creation ID if the service stores one.
-    /// `previous` is the ID that the event last had, and `replaces` that of a series that still exists.
+    /// Adds the UID to a new event's body. Returns the [`CreationId`], which names this request, if the service stores one.
+    ///
+    /// `previous` is the service's ID of the event's last item, if it is being created again. `replaces` is that ID too if the
+    /// item is a series that still exists, and that the new one takes the place of.
     fn identify(
         &self,
         body: &mut Object,
@@ -80,7 +82,8 @@ pub(crate) trait Service: Send + Sync {
     /// Adds the watermark to a new event's body, or to a patch.
     fn watermark(&self, body: &mut Object, watermark: &Watermark);
 
-    /// The patch that adds or removes an invitation's note that a guest cannot add a room. `None` if that is done or unsafe.
+    /// A guest who adds a room to their copy of an invitation books nothing, and a note in that copy tells them so. Returns the
+    /// patch that shows or removes the note. `None` if nothing would change, or if the note cannot be written safely.
     fn room_note(&self, invitation: &Value, is_shown: bool) -> Option<Object>;
 
     /// Whether a missing event, which this calendar owned, has moved to another calendar.

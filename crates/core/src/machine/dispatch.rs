@@ -5,6 +5,9 @@
 //!
 //! A handler only connects its request to a function in `write`, `query` or `outbox`. `compat::commands` has the handlers of
 //! released lists that newer requests have replaced.
+//!
+//! Besides its reply, a handler reports through [`Notes`]. Its transactions record the events that they write in `written`. A
+//! `WithEffects` wrapper collects its inner command's effects on policies and warnings in `watch`.
 
 mod bookings;
 mod conflicts;
@@ -119,13 +122,14 @@ impl Dispatcher<'_> {
         if self.log.is_newcomer() { self.check_writable() } else { Ok(()) }
     }
 
-    /// Fails with the most specific reason why this node cannot write now.
+    /// Fails with the most specific reason why this node cannot write now. It adds the reasons that last, such as a removal,
+    /// to the temporary ones of [`write_blocker`].
     fn check_writable(&self) -> Result<(), CommandError> {
         if let Some(removal) = views::own_removal(self.log) {
             return Err(CommandError::NotAllowed(removal));
         }
         if self.log.is_rebuilding() {
-            return Err(rebuilding());
+            return Err(still_fetching_log());
         }
         if let Some(refusal) = self.introductions.refusal(self.log) {
             return Err(CommandError::NotAllowed(refusal));
@@ -182,7 +186,8 @@ impl Dispatcher<'_> {
     }
 }
 
-/// The error that all writes get for now, if there is one.
+/// The temporary error that all writes get, if there is one: the admission has not arrived, the clock is wrong, or the node
+/// is *rebuilding*, which means that it is fetching its log again. The runtime also reads it without a command.
 pub(super) fn write_blocker(
     log: &Replica,
     gossip: &Gossip,
@@ -195,12 +200,12 @@ pub(super) fn write_blocker(
     if let Some(ClockView { ahead, offices, stops: true, .. }) = gossip.clocks.view() {
         return Some(CommandError::Clock { ahead, offices });
     }
-    log.is_rebuilding().then(rebuilding)
+    log.is_rebuilding().then(still_fetching_log)
 }
 
 /// The error for a write while the node is still fetching the log after a recovery or a repair. A removal or a demotion
 /// based on part of the log would reject the rest of its target's entries.
-fn rebuilding() -> CommandError {
+fn still_fetching_log() -> CommandError {
     let problem = "it was recovered or repaired and is still fetching the log; try again later";
     CommandError::Unavailable(problem.into())
 }

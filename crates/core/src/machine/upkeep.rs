@@ -47,7 +47,7 @@ pub(super) struct Upkeep {
 }
 
 impl Upkeep {
-    /// Runs one batch of each task that is due. Bookings must be refreshed.
+    /// Runs one batch of each task that is due. The caller must have refreshed the bookings.
     pub(super) fn run(
         &mut self,
         log: &mut Replica,

@@ -194,7 +194,7 @@ impl Outbox {
 /// Whether an older release chose not to mail this state. Only a later change or a replay mails it, so that an upgrade does not.
 fn was_left_unmailed(queue: &Queue, desired: &Desired<'_>, row: &Row) -> bool {
     let uid = &desired.current.uid;
-    let may_be_outdated = queue.has_outdated_copy(uid) || queue.unremarked_after.is_some();
+    let may_be_outdated = queue.has_outdated_copy(uid) || queue.outdated_search_after.is_some();
     may_be_outdated
         && queue.subscription.target.is_mail()
         && !queue.slots.contains_key(uid)

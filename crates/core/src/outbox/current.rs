@@ -289,7 +289,7 @@ fn restricted(
     uid: &str,
     copy: Option<&WorkingCopy>,
 ) -> Option<Restricted> {
-    let people = meetings::restricted(calendars, uid)?;
+    let people = meetings::people_if_restricted(calendars, uid)?;
     let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
 
     let versions = copy.map(|copy| copy.clone().into_versions().with_access(access));

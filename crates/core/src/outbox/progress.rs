@@ -30,7 +30,7 @@ pub(super) const CATCH_UP: Progress<(Index, Index)> = Progress("u", PhantomData)
 /// The error of the last test, until the system is shown to work.
 pub(super) const FAILED_TEST: Progress<String> = Progress("f", PhantomData);
 /// The UID after which the copies that older releases left outdated have yet to be found, or `None` after all.
-pub(super) const UNREMARKED_AFTER: Progress<Option<String>> = Progress("a", PhantomData);
+pub(super) const OUTDATED_SEARCH_AFTER: Progress<Option<String>> = Progress("a", PhantomData);
 /// See [`sync_token`].
 pub(super) const SYNC_TOKEN: Progress<String> = Progress("k", PhantomData);
 

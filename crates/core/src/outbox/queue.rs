@@ -73,8 +73,8 @@ pub(super) struct Queue {
     pub(super) failed_test: Option<String>,
     /// The copies that may not be current although they have no slot, by the event's UID.
     pub(super) remarks: BTreeMap<String, Remark>,
-    /// See [`super::progress::UNREMARKED_AFTER`].
-    pub(super) unremarked_after: Option<String>,
+    /// See [`super::progress::OUTDATED_SEARCH_AFTER`].
+    pub(super) outdated_search_after: Option<String>,
     /// The number of confirmed attempts since the node started.
     pub(super) confirmed: u64,
     /// The number of failed attempts since the node started.
@@ -94,7 +94,7 @@ impl Queue {
             problem: String::new(),
             failed_test: None,
             remarks: BTreeMap::new(),
-            unremarked_after: None,
+            outdated_search_after: None,
             confirmed: 0,
             failed: 0,
         }

@@ -116,10 +116,10 @@ impl Outbox {
 }
 
 /// Finds the copies that releases up to 0.7.0 left outdated, in one batch for each subscription. It sends nothing.
-pub(super) fn find_old(outbox: &mut Outbox, cx: StepContext<'_>) {
-    for id in outbox.ids(|queue| queue.unremarked_after.is_some()) {
+pub(super) fn find_outdated_by_older_releases(outbox: &mut Outbox, cx: StepContext<'_>) {
+    for id in outbox.ids(|queue| queue.outdated_search_after.is_some()) {
         let queue = &outbox.queues[&id];
-        let mut uids = match &queue.unremarked_after {
+        let mut uids = match &queue.outdated_search_after {
             Some(after) if may_leave_out_changes(&queue.subscription) => {
                 rows::sent_after(&outbox.pages, id, after)
             }
@@ -135,9 +135,9 @@ pub(super) fn find_old(outbox: &mut Outbox, cx: StepContext<'_>) {
         }
 
         let next = uids.pop();
-        progress::UNREMARKED_AFTER.set(&mut outbox.pages, id, &next);
+        progress::OUTDATED_SEARCH_AFTER.set(&mut outbox.pages, id, &next);
         if let Some(queue) = outbox.queues.get_mut(&id) {
-            queue.unremarked_after = next;
+            queue.outdated_search_after = next;
         }
     }
 }

@@ -79,7 +79,7 @@ impl Outbox {
         }
 
         self.queues.insert(id, Queue::new(new.into_subscription(id, now.wall)));
-        progress::UNREMARKED_AFTER.set(&mut self.pages, id, &None);
+        progress::OUTDATED_SEARCH_AFTER.set(&mut self.pages, id, &None);
         // An empty change stores the subscription.
         self.change(id, |_| {});
         Ok(view(&self.queues[&id]))

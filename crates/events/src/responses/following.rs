@@ -5,6 +5,12 @@
 //! with the title "Sync". That looks like a deliberate title for one day. [`follow_series`] drops it, so that March 2 becomes
 //! "Review" too.
 //!
+//! So an override follows its series in three cases:
+//!
+//! - It had only responses, as above.
+//! - It had only responses, and the app has *shifted* it to a new recurrence ID because the series moved.
+//! - A guest was removed from a private series. Even an override with other changes then loses that guest.
+//!
 //! An event is a map from field paths to values, and an edit maps paths to new values or `None`. An override's keys are paths
 //! themselves, so they appear escaped: `recurrenceOverrides/ID/participants~11~1participationStatus`.
 
@@ -70,7 +76,8 @@ struct OverrideMember {
 /// A field that an edit sets in an override.
 struct OverrideWrite {
     path: String,
-    /// Whether it has the value that the series had before the edit.
+    /// Whether it only repeats what the series gave the occurrence before the edit: a value, a participant who is now removed,
+    /// or the start from before a shift.
     repeats_series: bool,
 }
 

@@ -3,8 +3,8 @@
 //! A source's [`Mapping`] has its user's choices. If `March.xlsx` skipped the column Salary, and `April.xlsx` has that column too,
 //! then `--column "Salary=skip"` is open.
 //!
-//! A column's meaning is a field, or [`SKIP`]. In [`Options`], `mapping` has the choices of this import's flags, and `remembered`
-//! has those of the file's own source.
+//! A column's meaning is a field, custom text, or [`SKIP`]. A column that fills no field is skipped unless the layout keeps it as
+//! text. In [`Options`], `mapping` has the choices of this import's flags, and `remembered` has those of the file's own source.
 
 use crate::mapping::{Mapping, SKIP, is_same_name, name_key};
 use crate::options::Options;
@@ -69,9 +69,11 @@ fn open_columns(
     for column in file.sheets.iter().flat_map(|sheet| &sheet.columns) {
         let name = name_key(&column.name);
         let is_new = !others_names.contains(&name);
-        // A renamed private column is no longer recognized, unlike a new one such as Notes.
+        // Any new column may be a skipped one under another name. A renamed "Private" column is one whose name is no longer
+        // recognized, unlike a new one such as Notes.
+        let is_unrecognized = column.meaning == SKIP;
         let renamed = match lost {
-            Some(meaning) if meaning == SKIP || column.meaning == SKIP => is_new.then_some(meaning),
+            Some(meaning) if meaning == SKIP || is_unrecognized => is_new.then_some(meaning),
             _ => None,
         };
         let Some(meaning) = other.column(&column.name).or(renamed) else { continue };

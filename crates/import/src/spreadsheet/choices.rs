@@ -14,41 +14,44 @@ use crate::table::columns::Layout;
 use crate::table::sheet::Sheet;
 
 /// The remembered choices, with those of this run except for its columns.
-pub(super) fn choose_sheets(sheets: &[Sheet], options: &Options) -> Result<Mapping, Error> {
-    let chosen = &options.mapping;
-    let mut mapping = options.remembered.clone();
-    if chosen.selects_sheets() {
-        mapping.sheets.clear();
+pub(super) fn choose_all_but_columns(
+    sheets: &[Sheet],
+    options: &Options,
+) -> Result<Mapping, Error> {
+    let flags = &options.mapping;
+    let mut combined = options.remembered.clone();
+    if flags.selects_sheets() {
+        combined.sheets.clear();
     }
-    for (name, is_read) in &chosen.sheets {
+    for (name, is_read) in &flags.sheets {
         let Some(sheet) = sheets.iter().find(|sheet| is_same_name(&sheet.name, name)) else {
             let names =
                 sheets.iter().map(|sheet| sheet.name.clone()).filter(|name| !name.is_empty());
             return Err(Error::unknown("sheet", name, names));
         };
-        mapping.sheets.insert(sheet.name.clone(), *is_read);
+        combined.sheets.insert(sheet.name.clone(), *is_read);
     }
 
-    mapping.date_order = options.date_order.or(chosen.date_order).or(mapping.date_order);
-    mapping.time_zone = options.zone.clone().or(chosen.time_zone.clone()).or(mapping.time_zone);
+    combined.date_order = options.date_order.or(flags.date_order).or(combined.date_order);
+    combined.time_zone = options.zone.clone().or(flags.time_zone.clone()).or(combined.time_zone);
     // Only "no header" is remembered. A header is found again by its names.
-    mapping.header_row = chosen.header_row.or(mapping.header_row).filter(|row| *row == 0);
-    mapping.id_prefix =
-        chosen.id_prefix.clone().or(mapping.id_prefix).filter(|text| !text.is_empty());
-    mapping.statuses.retain(|old, _| !chosen.statuses.keys().any(|new| is_same_name(old, new)));
-    mapping.statuses.extend(chosen.statuses.clone());
-    Ok(mapping)
+    combined.header_row = flags.header_row.or(combined.header_row).filter(|row| *row == 0);
+    combined.id_prefix =
+        flags.id_prefix.clone().or(combined.id_prefix).filter(|text| !text.is_empty());
+    combined.statuses.retain(|old, _| !flags.statuses.keys().any(|new| is_same_name(old, new)));
+    combined.statuses.extend(flags.statuses.clone());
+    Ok(combined)
 }
 
 /// Adds this run's columns to the remembered ones, by name if possible, because a later file may move them.
 pub(super) fn choose_columns(
-    mapping: &mut Mapping,
+    combined: &mut Mapping,
     sheets: &[SheetReading],
     layout: &Layout,
     options: &Options,
     output: &mut Output<'_>,
 ) -> Result<(), Error> {
-    let mut chosen = Vec::new();
+    let mut added = Vec::new();
     for (typed, meaning) in &options.mapping.columns {
         let meaning = layout.meaning(meaning).ok_or_else(|| {
             Error::unknown("field", meaning, layout.meanings().map(|name| typed_name(name).into()))
@@ -56,9 +59,10 @@ pub(super) fn choose_columns(
 
         // A column that is no longer in the file can still be reassigned or forgotten.
         let mut names = names_for(sheets, typed);
-        let mut earlier = options.remembered.last_read.values().flat_map(|columns| columns.keys());
-        let forgets_earlier = meaning == AUTO && earlier.any(|name| is_same_name(name, typed));
-        if forgets_earlier || options.remembered.column(typed).is_some() {
+        let mut last_read =
+            options.remembered.last_read.values().flat_map(|columns| columns.keys());
+        let forgets_last_read = meaning == AUTO && last_read.any(|name| is_same_name(name, typed));
+        if forgets_last_read || options.remembered.column(typed).is_some() {
             names.push(typed.clone());
         }
         if names.is_empty() {
@@ -67,17 +71,17 @@ pub(super) fn choose_columns(
         }
 
         // A field has only one column, but many can be text or skipped.
-        mapping.columns.retain(|name, earlier| {
-            let is_replaced = earlier == meaning && ![SKIP, TEXT].contains(&meaning);
+        combined.columns.retain(|name, old_meaning| {
+            let is_replaced = old_meaning == meaning && ![SKIP, TEXT].contains(&meaning);
             !is_replaced && !names.iter().any(|new| is_same_name(new, name))
         });
         if meaning != AUTO {
-            chosen.extend(names.into_iter().map(|name| (name, meaning.to_owned())));
+            added.extend(names.into_iter().map(|name| (name, meaning.to_owned())));
         }
     }
-    mapping.columns.extend(chosen);
+    combined.columns.extend(added);
 
-    let lost = mapping.columns.iter().filter(|(name, _)| names_for(sheets, name).is_empty());
+    let lost = combined.columns.iter().filter(|(name, _)| names_for(sheets, name).is_empty());
     for (name, meaning) in lost {
         let reason = format!(
             "the column {name:?}, which an earlier import set to {meaning}, is not in the file; to forget it, add --column \"{name}=auto\""

@@ -1,6 +1,13 @@
 //! Detects edits to the read-only copies of a policy that a delivery has beside its payload.
 //!
 //! Only a write-back's changes to the payload are written, so a change to the copy in `event` or `amendments` gets a warning.
+//! A *copy* here is one of those two members, and the *envelope* is the request's outer object. A write-back has one of two shapes:
+//!
+//! - Plain: `{"payload": PAYLOAD, "event": COPY, "amendments": COPY}`. Parsing moves both copies into the payload, under
+//!   [`ENVELOPE`].
+//! - CloudEvent: `{"data": {"fasti:payload": PAYLOAD, "event": COPY}}`.
+//!
+//! [`PolicyEvent::data`] is the `payload` of the first shape, or the `data` of the second.
 
 use fasti_base::error::Object;
 use serde::{Deserialize, Serialize};
@@ -26,12 +33,12 @@ impl Copies {
         Self(copies.map(|copy| salt.digest_value(&Value::Object(copy))))
     }
 
-    /// Moves the copies from a request's envelope into its payload, for [`Self::edited`].
-    pub(crate) fn carry(envelope: &mut Object, payload: &mut Object) {
+    /// Moves the copies from a request's envelope into its `data`, for [`Self::edited`].
+    pub(crate) fn carry(envelope: &mut Object, data: &mut Object) {
         let copies =
             Object::from_iter(NAMES.iter().filter_map(|name| envelope.remove_entry(*name)));
         if !copies.is_empty() {
-            payload.insert(ENVELOPE.into(), copies.into());
+            data.insert(ENVELOPE.into(), copies.into());
         }
     }
 

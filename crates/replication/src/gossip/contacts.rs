@@ -1,7 +1,10 @@
 //! When this node last heard from each office, and which keys two running nodes share. Only the times survive a restart.
 //!
-//! A node draws a random *boot number* at each start. If a copied data directory runs beside the original, the two nodes
-//! displace each other's links, and their peers see two boot numbers alternate.
+//! If a copied data directory runs beside the original, that shows in two ways:
+//!
+//! - A node draws a random *boot number* at each start. The two nodes displace each other's links, so their peers see two boot
+//!   numbers alternate.
+//! - A node receives a notice that its own key signed since it started, and that it did not write.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -11,7 +14,7 @@ use fasti_base::ids::OfficeId;
 use fasti_base::time::{Instant, Now, SECOND};
 
 use super::Gossip;
-use super::clocks::APART;
+use super::clocks::APART as CLOCK_TOLERANCE_MS;
 use crate::replica::Replica;
 
 const ROW: &[u8] = b"contacts";
@@ -94,8 +97,13 @@ impl Contacts {
         let signed = i64::try_from(counter).unwrap_or(i64::MAX);
         if office != replica.office() {
             self.note(office, signed, now);
-        } else if signed > replica.writer().opened && signed < now.wall.saturating_add(APART) {
-            // After a restore, peers return only notices from before this start.
+            return;
+        }
+
+        // After a restore, peers return this node's own notices, but only those from before this start.
+        let is_since_start = signed > replica.writer().opened;
+        let is_plausible = signed < now.wall.saturating_add(CLOCK_TOLERANCE_MS);
+        if is_since_start && is_plausible {
             self.duplicates.insert(office, now.wall);
         }
     }
@@ -109,7 +117,7 @@ impl Contacts {
 
 impl Gossip {
     /// In a mesh, a peer's message also counts for the offices that the peer reaches, because it forwards their changes.
-    /// A peer that lacks an office's admission cannot report that it has no link to it.
+    /// A peer reports missing links only for the members that it knows, so it must also hold the office's admission.
     pub(super) fn note_contacts_through(&mut self, replica: &Replica, peer: &OfficeId, now: Now) {
         if !self.overlay.mesh {
             return;

@@ -2,6 +2,8 @@
 //!
 //! Evidence can be cut off by its office's removal. A sign-off answers the `original` request, or the one for an amendment,
 //! which is named by its day. An older report bundle lacks some facts, and must keep the text that its release gave it.
+//!
+//! An office that has left the network is called `removed` in a version's rows, and is among the `former_offices` in the compliance.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +19,8 @@ use super::wording::{Section, dated, evidence_key, short_key, signer, utc};
 pub(super) fn heading(section: Section<'_>, position: usize) -> String {
     let version = &section.policy.versions[position];
     let basis = section.compliance.and_then(|compliance| compliance.basis);
-    let is_unadopted = section.has_stage() && basis == Some(AdoptionBasis::Proposed);
+    let is_after_release_0_6 = section.has_stage();
+    let is_unadopted = is_after_release_0_6 && basis == Some(AdoptionBasis::Proposed);
     let act = match version.approved {
         true => "approved",
         false if is_unadopted => "written",
@@ -26,8 +29,7 @@ pub(super) fn heading(section: Section<'_>, position: usize) -> String {
     let label = match section.compliance.map(|compliance| compliance.standing) {
         _ if is_unadopted => " (not adopted)",
         _ if !version.current => "",
-        Some(Standing::InForce) if section.has_stage() => " (in force)",
-        // The word of a bundle from release 0.6 or earlier.
+        Some(Standing::InForce) if is_after_release_0_6 => " (in force)",
         Some(Standing::InForce) => " (in effect)",
         _ => " (current)",
     };
@@ -62,13 +64,13 @@ pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) 
     format!("{receipts}, {signed_off} signed off{earlier}{due}")
 }
 
-/// A version's totals. It adds the offices that have closed since, except in a bundle from release 0.5 or earlier, which has no
+/// A version's totals. It adds the offices that were removed since, except in a bundle from release 0.5 or earlier, which has no
 /// `basis`.
 fn totals(version: &VersionReport, compliance: Option<&Compliance>) -> VersionTotals {
-    let counts_former = compliance.is_some_and(|compliance| compliance.basis.is_some());
+    let is_after_release_0_5 = compliance.is_some_and(|compliance| compliance.basis.is_some());
     let count = |found: Option<&EvidenceView>| u64::from(found.is_some_and(|found| !found.cut_off));
     let mut totals = version.totals;
-    for office in version.offices.iter().filter(|office| counts_former && office.removed) {
+    for office in version.offices.iter().filter(|office| is_after_release_0_5 && office.removed) {
         totals.offices += 1;
         totals.received += count(office.received.as_ref());
         totals.confirmed += count(office.confirmed.as_ref());

@@ -107,7 +107,9 @@ impl<'a> Reader<'a> {
         let mut own = Vec::new();
         for view in events.iter().filter(|view| view.approval.is_none()) {
             let people = read_people(self.disk, Tag::of(&view.uid))?;
-            if people.concerns(user) && staff::is_own(&view.event.object(), &people, user) {
+            if people.concerns(user)
+                && staff::created_or_organizes(&view.event.object(), &people, user)
+            {
                 own.push(view.uid.clone());
             }
         }

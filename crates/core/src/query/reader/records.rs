@@ -188,7 +188,7 @@ impl Reader<'_> {
         index.update(*self)?;
         let names = subject.search_terms(&index, &index.people());
         let person = Names::new(&names);
-        let search = Search::new(&person, &Value::Null);
+        let search = Search::without_event(&person);
 
         let mut uids = BTreeSet::new();
         let mut other_records = 0;

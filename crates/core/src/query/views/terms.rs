@@ -236,7 +236,7 @@ fn adoption_after(record: &PolicyRecord<'_>, day: Date) -> Option<Date> {
 fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
     let had_deadlines = || {
         let is_deadline = |path: &str| DEADLINES.rest_of(path).is_some();
-        !record.scope.edits_after(&record.uid, &[], |edit| edit.paths().any(is_deadline)).is_empty()
+        !record.scope.edits_matching(&record.uid, |edit| edit.paths().any(is_deadline)).is_empty()
     };
     if day >= record.today {
         return None;

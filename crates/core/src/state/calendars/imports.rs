@@ -65,7 +65,7 @@ pub(crate) struct SourceRow {
     pub(crate) amendment: Option<String>,
     /// The fingerprint of the sheet's name, and the number of the list unless that is 0.
     pub(crate) sheet: String,
-    /// Hashes that identify an event without a UID.
+    /// For an event without a UID: its generated key, then hashes of its location, description and other details.
     pub(crate) traits: String,
     /// A policy's cells, by field. An event carries its own baseline, and has only the [`MATCH_FIELDS`] here.
     pub(crate) baseline: BTreeMap<Tag, Tag>,

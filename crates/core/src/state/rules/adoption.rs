@@ -221,6 +221,15 @@ impl Scope<'_> {
         self.calendars.documents().footprints(self.log.graph(), uid)
     }
 
+    /// All edits with a selected footprint, by [`Self::rank`].
+    pub(crate) fn edits_matching(
+        self,
+        uid: &str,
+        selects: impl Fn(&Footprint) -> bool,
+    ) -> Vec<Index> {
+        self.edits_after(uid, &[], selects)
+    }
+
     /// The edits with a selected footprint, without the `known` entries and their ancestors, by [`Self::rank`].
     pub(crate) fn edits_after(
         self,

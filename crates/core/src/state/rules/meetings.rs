@@ -20,7 +20,7 @@ use fasti_replication::replica::Replica;
 pub(crate) use self::stand_ins::{is_edit_of_stand_in, shares_with};
 pub(crate) use self::visibility::{
     access, check_editable, check_visible, find_policy, hides_draft, is_limited,
-    private_to_another_user, restricted, user_input, viewer,
+    people_if_restricted, private_to_another_user, user_input, viewer,
 };
 use crate::state::CalendarState;
 

@@ -31,13 +31,13 @@ pub(crate) fn check_target(
     if is_calendar(uid) {
         return Err(editors_only("change calendars"));
     }
-    if is_policy(calendars, uid) {
+    if is_policy_uid(calendars, uid) {
         return Err(editors_only(CHANGE_POLICIES));
     }
 
     let people = calendars.people().of(uid);
     let is_allowed = match calendars.event(log, uid) {
-        Some(copy) => is_own(copy.event.object(), &people, &user),
+        Some(copy) => created_or_organizes(copy.event.object(), &people, &user),
         // Bookings can outlive their event.
         None => people.belongs_to(&user) || calendars.bookings().of_event(uid).next().is_none(),
     };
@@ -61,7 +61,7 @@ pub(crate) fn check_possible_draft(
     event: RequestedEvent<'_>,
 ) -> Result<(), CommandError> {
     let RequestedEvent { uid, exists, may_create } = event;
-    let is_unused = !exists && !actor.has_role(UserRole::Editor) && is_policy(calendars, uid);
+    let is_unused = !exists && !actor.has_role(UserRole::Editor) && is_policy_uid(calendars, uid);
     if !is_unused && !meetings::hides_draft(calendars, actor, uid) {
         return Ok(());
     }
@@ -105,7 +105,7 @@ pub(crate) fn check_result(
 }
 
 /// Whether a user created or organizes an ordinary event.
-pub(crate) fn is_own(event: &Object, people: &EventPeople, user: &User) -> bool {
+pub(crate) fn created_or_organizes(event: &Object, people: &EventPeople, user: &User) -> bool {
     if is_official(event) {
         return false;
     }
@@ -113,7 +113,7 @@ pub(crate) fn is_own(event: &Object, people: &EventPeople, user: &User) -> bool 
 }
 
 /// Whether a UID is reserved for a policy, its meeting or its deadline, or names an event that was proposed for approval.
-pub(crate) fn is_policy(calendars: &CalendarState, uid: &str) -> bool {
+pub(crate) fn is_policy_uid(calendars: &CalendarState, uid: &str) -> bool {
     policy::candidate_id(uid).is_some()
         || parts::is_part(uid)
         || policies::has_approvals(calendars, uid)

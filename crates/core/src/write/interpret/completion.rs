@@ -1,9 +1,15 @@
 //! Turns the requested edits of an event's fields into an [`Edit`]: validates them, and adds the edits that follow from them.
 //!
-//! - Orphaned overrides are hidden but stay stored, because the occurrence may return.
-//! - An attendee's response is stamped with the meeting time that it was given for.
-//!
 //! For example, a user moves a meeting. The request edits only its start, but the edit also resets the attendees' responses.
+//!
+//! An attendee at another office may accept the old time concurrently, and no reset can reach that response. So each response has
+//! a *stamp*: a hidden field with the meeting time that it was given for. The response shows only while the meeting has that time.
+//!
+//! The event before the edit has three forms here:
+//!
+//! - `target.fields()` has the fields that users see.
+//! - `target.current()` is the same event as a JSON object, with derived members such as `created`.
+//! - `local_fields` also has the hidden fields: stamps, marks, and orphans, which stay because their occurrence may return.
 
 use std::collections::BTreeSet;
 
@@ -31,8 +37,10 @@ use crate::state::rules::conflicts;
 struct Completed {
     /// The event with the edits, and without stamps.
     after: Object,
-    /// The edits of stamps. `None` unless the event exists and may have participants.
-    stamps: Option<FieldEdits>,
+    /// Whether the event exists and may have participants.
+    may_have_responses: bool,
+    /// The edits of stamps.
+    stamps: FieldEdits,
 }
 
 /// Completes edits that follow the current version, or create the event.
@@ -51,7 +59,8 @@ pub(super) fn of_current_version(
     if exists && edits.is_empty() {
         return Ok(Interpretation::Unchanged(target.into_current().map(Box::new)));
     }
-    let Completed { mut after, stamps } = complete(request, &target, &mut edits, &mut warnings)?;
+    let Completed { mut after, may_have_responses, stamps } =
+        complete(request, &target, &mut edits, &mut warnings)?;
     if exists && edits.is_empty() {
         return Ok(Interpretation::Unchanged(target.into_current().map(Box::new)));
     }
@@ -66,8 +75,8 @@ pub(super) fn of_current_version(
     // regain its occurrence, and a response may regain the time in its stamp.
     let writes_value = edits.values().any(Option::is_some);
     let is_predictable =
-        writes_value && !conflicts::has_orphans(calendars, uid) && stamps.is_none();
-    edits.extend(stamps.unwrap_or_default());
+        writes_value && !conflicts::has_orphans(calendars, uid) && !may_have_responses;
+    edits.extend(stamps);
 
     let (shared, private) = privacy::divide(request, &target, edits)?;
     let mut is_secret = false;
@@ -103,7 +112,7 @@ pub(super) fn of_earlier_version(
     edits.extend(stamps.unwrap_or_default());
     complete_amendments(request, &target, &mut edits)?;
     if after.contains_key(Policy::FIELD) {
-        review::keep_branch_pending(request.log, request.calendars, uid, &mut edits);
+        review::hold_back_branch_if_needed(request.log, request.calendars, uid, &mut edits);
     }
 
     let before = target.into_current().map(|current| current.event);
@@ -129,7 +138,7 @@ fn prepare(
     let Request { log, calendars, user, channel, .. } = request;
 
     schedule_input::normalize(target.fields(), edits)?;
-    invited_rooms::relocate(calendars, target, edits)?;
+    invited_rooms::update_location(calendars, target, edits)?;
     if channel.is_app() {
         responses::follow_series(target.fields(), edits);
     }
@@ -152,11 +161,13 @@ fn complete(
 ) -> Result<Completed, CommandError> {
     let Request { log, calendars, .. } = request;
 
+    // Each step reads the edits that the earlier ones added. Overrides follow a moved series before their responses are reset.
     let mut after = target.after(edits)?;
     series_edit::complete(target.fields(), &mut after, edits);
     let stamps = complete_responses(request, target, edits);
-    let may_have_reset_responses = stamps.is_some();
-    if may_have_reset_responses {
+    let may_have_responses = stamps.is_some();
+    if may_have_responses {
+        // Some may have been reset.
         after = target.after(edits)?;
     }
     replace_orphans(request, target, edits);
@@ -174,10 +185,12 @@ fn complete(
         if log.levels().active() < ANNOTATIONS.level {
             warnings.extend(advice::on_removal(before, &after));
         }
-        review::keep_revoked_past(log, calendars, target.uid(), edits);
+        review::hold_back_if_revoked(log, calendars, target.uid(), edits);
     }
+
+    // This comes last, because the steps above read the edits of amendments as they were requested.
     complete_amendments(request, target, edits)?;
-    Ok(Completed { after, stamps })
+    Ok(Completed { after, may_have_responses, stamps: stamps.unwrap_or_default() })
 }
 
 /// Resets the responses to an existing meeting that an edit reschedules. Returns the changes to their stamps, or `None` if the

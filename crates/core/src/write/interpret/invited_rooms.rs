@@ -25,7 +25,7 @@ use crate::state::rules::invitations::Invited;
 const SERIES: &str = "";
 
 /// Adds the changes of location to edits of the current version.
-pub(super) fn relocate(
+pub(super) fn update_location(
     calendars: &CalendarState,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,

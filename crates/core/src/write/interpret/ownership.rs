@@ -38,7 +38,8 @@ pub(super) fn check(
     let uid = target.uid();
     if let Some(calendar) = edits.get(CALENDAR).and_then(|leaf| leaf.as_ref()?.as_str()) {
         let calendar = format!("{CALENDAR_UIDS}{calendar}");
-        if meetings::restricted(calendars, &calendar).is_some_and(|people| !people.belongs_to(user))
+        if meetings::people_if_restricted(calendars, &calendar)
+            .is_some_and(|people| !people.belongs_to(user))
         {
             return Err(meetings::private_to_another_user(&calendar));
         }

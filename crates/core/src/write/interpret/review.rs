@@ -21,7 +21,7 @@ pub(super) fn propose(edits: &mut FieldEdits) {
 /// from the adopted one. Choosing that value would otherwise publish a proposal without an approval.
 ///
 /// This applies only to a policy that was published and never approved.
-pub(super) fn keep_choice_pending(
+pub(super) fn hold_back_choice_if_needed(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
@@ -53,7 +53,7 @@ pub(super) fn keep_choice_pending(
 ///
 /// Adoption reads only an edit's ancestors, and a branch's ancestors may not include the setting that requires approval, or
 /// the policy's revocation. Without a common version, they do not even include the draft or the first proposal.
-pub(super) fn keep_branch_pending(
+pub(super) fn hold_back_branch_if_needed(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
@@ -64,12 +64,12 @@ pub(super) fn keep_branch_pending(
     if is_unpublished || calendars.settings().requires_approval(log.graph(), &|_| true) {
         propose(edits);
     } else {
-        keep_revoked_past(log, calendars, uid, edits);
+        hold_back_if_revoked(log, calendars, uid, edits);
     }
 }
 
 /// Makes edits of a revoked policy await approval. If it was never approved, they would otherwise change its past terms.
-pub(super) fn keep_revoked_past(
+pub(super) fn hold_back_if_revoked(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
@@ -88,7 +88,7 @@ pub(super) fn keep_revoked_past(
 ///
 /// The caller uses this when it derives a last day that the user did not set. That day follows from the pending days, and
 /// would otherwise take effect at once.
-pub(super) fn keep_days_pending(
+pub(super) fn hold_back_if_days_pending(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,

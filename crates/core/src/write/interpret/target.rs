@@ -80,11 +80,12 @@ impl<'a> EditTarget<'a> {
         self.uid
     }
 
-    /// The visible fields, including private details.
+    /// The visible fields, including private details. Unlike [`CalendarState::local_fields`], they lack marks and orphans.
     pub(crate) fn fields(&self) -> &Flat {
         &self.fields
     }
 
+    /// The event as a JSON object, with its derived members. `None` if it does not exist.
     pub(crate) fn current(&self) -> Option<&WorkingCopy> {
         self.current.as_ref()
     }

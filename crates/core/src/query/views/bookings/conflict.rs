@@ -68,7 +68,9 @@ fn side(
     let mut side = conflict_value(log, booked.at, value, label);
 
     // Colleagues may know whose private event it is, but an unidentified viewer may not.
-    if actor.name() == Some(PUBLIC) && meetings::restricted(calendars, &booked.uid).is_some() {
+    if actor.name() == Some(PUBLIC)
+        && meetings::people_if_restricted(calendars, &booked.uid).is_some()
+    {
         side.person = None;
     }
     side

@@ -3,9 +3,9 @@
 //! A system that may not have the details gets a stand-in. An edit of that stand-in must not be imported, because it would replace
 //! the real event. An edit of a *real copy*, which the system got some other way, is imported.
 //!
-//! An [`ImportEdit`] has the system's version (`event`), the last version that both sides shared (`before`), and the role of the
-//! synced calendar's owner in the event. [`EventPeople`] has the user who created the event (`author`), the user or system that made
-//! it private (`owner`), and the systems with a copy that did not come from Fasti (`sources`).
+//! An [`ImportEdit`] has the system's version (`event`), the last version that both sides shared (`before`), and the synced
+//! calendar's *role* in the event (`owner`). [`EventPeople`] has the user who created the event (`author`), the user or system that
+//! *made it private* (`owner`), and the systems with a copy that did not come from Fasti (`sources`).
 
 use fasti_base::actor::Actor;
 use fasti_base::person::Tag;
@@ -13,7 +13,7 @@ use fasti_events::origin::{is_external_meeting, is_invited_elsewhere};
 use fasti_events::privacy::BUSY;
 use fasti_replication::replica::Replica;
 
-use super::restricted;
+use super::people_if_restricted;
 use crate::model::systems::Subscription;
 use crate::model::{CopyOwner, ImportEdit};
 use crate::state::CalendarState;
@@ -22,7 +22,8 @@ use crate::state::calendars::people::EventPeople;
 /// Whether a subscription gets the details of a private event: it asked for them, or the event came from it.
 pub(crate) fn shares_with(people: &EventPeople, subscription: &Subscription) -> bool {
     let system = Actor::system(&subscription.name).name().map(Tag::of);
-    let is_source = |tag: Tag| people.owner == Some(tag) || people.sources.contains(&tag);
+    let made_private_by = people.owner;
+    let is_source = |tag: Tag| made_private_by == Some(tag) || people.sources.contains(&tag);
     subscription.target.gets_private_details() || system.is_some_and(is_source)
 }
 
@@ -33,20 +34,23 @@ pub(crate) fn is_edit_of_stand_in(
     subscription: &Subscription,
     edit: &ImportEdit,
 ) -> bool {
-    let Some(people) = restricted(calendars, &edit.uid) else { return false };
-    let is_external = || {
+    let Some(people) = people_if_restricted(calendars, &edit.uid) else { return false };
+    let is_known_only_from_invitees = || {
         let copy = calendars.event(log, &edit.uid);
         copy.is_some_and(|copy| is_external_meeting(copy.event.object()))
     };
     let has_original =
         || is_another_original(&people, edit) || was_invited(log, calendars, &people, edit);
 
-    let is_real_copy = match edit.owner {
+    let role = &edit.owner;
+    let is_real_copy = match role {
+        // The event has no organizer, or the role is unknown.
         CopyOwner::Shared => has_original(),
-        // The event has moved from this calendar to another.
-        _ if edit.owner.is_former() => false,
+        // The event has moved from this calendar to another. This role is encoded as an attendee, so it must precede that arm.
+        _ if role.is_former() => false,
         // This role proves nothing, because adding an attendee to a stand-in makes it an organizer's copy too.
-        CopyOwner::Organizer => is_external() || has_original(),
+        CopyOwner::Organizer => is_known_only_from_invitees() || has_original(),
+        // A stand-in names no organizer, so an invitee's copy is a real invitation.
         CopyOwner::Attendee(_) | CopyOwner::Room(_) => true,
     };
     !is_real_copy && !shares_with(&people, subscription)
@@ -57,15 +61,17 @@ pub(crate) fn is_edit_of_stand_in(
 /// Several synced calendars can have one event. But if a user created it, a calendar gains no claim to it by knowing its UID.
 fn is_another_original(people: &EventPeople, edit: &ImportEdit) -> bool {
     let Some(copy) = &edit.event else { return false };
+    let made_private_by = people.owner;
     let came_from_calendar = people.author.is_none()
-        && people.owner.is_some_and(|owner| people.sources.contains(&owner));
+        && made_private_by.is_some_and(|system| people.sources.contains(&system));
     let has_details = copy.get("title").is_none_or(|title| title != BUSY);
     edit.before.is_none() && came_from_calendar && has_details
 }
 
-/// Whether a calendar had a real invitation before it became the event's owner.
+/// Whether a calendar had a real invitation before it took the event over.
 ///
-/// Its earlier version must name the event's organizer in `replyTo`. A stand-in would have named none.
+/// Ann's calendar invites Bob to a private meeting, which then passes to Bob. His copy's `replyTo` changes from Ann to him, so it
+/// is no longer an attendee's. But its earlier version names the stored organizer, and a stand-in would have named none.
 fn was_invited(
     log: &Replica,
     calendars: &CalendarState,
@@ -81,6 +87,7 @@ fn was_invited(
 
     calendars.event(log, &edit.uid).is_some_and(|stored| {
         let stored = stored.event.object();
-        is_invited_elsewhere(stored) && stored.get("replyTo") == Some(organizer)
+        let other_system_invites = is_invited_elsewhere(stored);
+        other_system_invites && stored.get("replyTo") == Some(organizer)
     })
 }

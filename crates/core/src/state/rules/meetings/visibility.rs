@@ -24,7 +24,7 @@ use crate::state::rules::policies;
 use crate::state::rules::privacy::other_owners;
 
 /// An event's people, if this office hides its details from those whom it does not concern.
-pub(crate) fn restricted(calendars: &CalendarState, uid: &str) -> Option<EventPeople> {
+pub(crate) fn people_if_restricted(calendars: &CalendarState, uid: &str) -> Option<EventPeople> {
     let is_hidden = calendars.people().visibility() == PrivateVisibility::User
         && calendars.private().contains(uid);
     if !is_hidden {
@@ -47,7 +47,7 @@ pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, ui
     }
 
     if is_limited(actor)
-        && let Some(people) = restricted(calendars, uid)
+        && let Some(people) = people_if_restricted(calendars, uid)
         && let Some(viewer) = viewer(log, actor)
     {
         return people.access(&viewer);
@@ -128,7 +128,7 @@ pub(crate) fn check_editable(
     check_visible(log, calendars, actor, uid)?;
 
     let Some(copy) = calendars.event(log, uid) else { return Ok(()) };
-    let is_foreign = match restricted(calendars, uid) {
+    let is_foreign = match people_if_restricted(calendars, uid) {
         Some(people) => {
             !people.belongs_to(&user) && !Meeting::of(copy.event.object()).is_organized_by(&user)
         }

@@ -125,7 +125,7 @@ pub(super) fn is_all_canceled(record: &PolicyRecord<'_>) -> bool {
     }
 
     let writes_status = |edit: &Footprint| Status::FIELDS.iter().any(|field| edit.writes(field));
-    let status_edits = record.scope.edits_after(&record.uid, &[], writes_status);
+    let status_edits = record.scope.edits_matching(&record.uid, writes_status);
     let later_edits =
         record.scope.edits_after(&record.uid, &status_edits, |edit| edit.paths().any(is_term));
     later_edits.is_empty()

@@ -41,7 +41,7 @@ pub(crate) struct Pending {
 pub(crate) struct Change {
     /// The part's key, such as `2027-07-01/budget`.
     pub(crate) key: String,
-    /// The name by which an approver selects it.
+    /// The name by which an approver selects it. That is its key, except `start_date` or `end_date` if only that day changes.
     pub(crate) name: String,
     /// Its description for users.
     pub(crate) label: String,

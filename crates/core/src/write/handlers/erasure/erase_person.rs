@@ -124,7 +124,7 @@ impl Planner<'_> {
     fn add(&mut self, tx: &Transaction<'_>, uid: &str) {
         // A resource, such as "Ana's office", is only reported. Its name is not an event's field, so it is not rewritten.
         if let Some(title) = resource_name(tx, uid) {
-            if Search::new(self.names, &Value::Null).is_in(&title) {
+            if Search::without_event(self.names).is_in(&title) {
                 let kept = planned(tx, uid, ErasureAction::Keep);
                 self.listed.add(PlannedEvent { title, reason: Some(KeepReason::Text), ..kept });
             }

@@ -13,6 +13,7 @@ mod changed_ids;
 mod destroyed;
 mod event_row;
 mod former_fields;
+mod generated_ids;
 mod lifecycle;
 mod missing_row;
 mod notes;

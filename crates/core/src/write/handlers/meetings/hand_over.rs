@@ -36,7 +36,7 @@ struct Ties {
     /// The user owns its private details.
     owns: bool,
     /// Another user organizes it.
-    is_others: bool,
+    has_other_organizer: bool,
 }
 
 impl Ties {
@@ -51,30 +51,32 @@ impl Ties {
         let meeting = Meeting::of(event.object());
 
         let is_private = calendars.private().contains(uid);
-        let end = event.series().ok().and_then(|series| series.last_second());
-        let is_live = !is_calendar(uid)
-            && !event.is_canceled()
-            && end.is_none_or(|end| end >= tx.time() / 1000);
+        let is_current = is_ongoing_or_upcoming(tx, uid, event);
 
         // An event that another user organizes, as after a hand-over, no longer depends on its creator.
-        let is_others = meeting
+        let has_other_organizer = meeting
             .organizer()
             .is_some_and(|address| meetings::is_colleague(calendars, user, address));
-        let is_own_public_event = is_live
+
+        // An event without a policy's terms can still be a policy's meeting or deadline, or have been proposed for approval.
+        let is_policy_related = || staff::is_policy_uid(calendars, uid);
+        let is_own_public_event = is_current
             && !is_private
-            && !is_others
-            && !staff::is_policy(calendars, uid)
-            && staff::is_own(event.object(), &people, user);
+            && !has_other_organizer
+            && !is_policy_related()
+            && staff::created_or_organizes(event.object(), &people, user);
 
         // An event that names no organizer counts as organized by its creator.
-        let is_own_meeting = meeting.attendees().next().is_some() && people.belongs_to(user);
+        let created_or_made_private = people.belongs_to(user);
+        let is_own_meeting = meeting.attendees().next().is_some() && created_or_made_private;
         let is_creator = is_own_public_event || is_own_meeting;
         let is_implied = meeting.organizer().is_none() && is_creator;
         let is_organizer = meeting.is_organized_by(user) || is_implied;
-        let organizes = is_live && people.concerns(user) && is_organizer;
+        let is_own_or_invited = people.concerns(user);
+        let organizes = is_current && is_own_or_invited && is_organizer;
 
         // A transfer also covers past private events and private calendars.
-        let is_covered = is_live || request.private == PrivateHandOver::Transfer;
+        let is_covered = is_current || request.private == PrivateHandOver::Transfer;
         let owns = is_private
             && is_covered
             && people.is_owned_by(user)
@@ -82,8 +84,15 @@ impl Ties {
 
         // The user's public event with an outside organizer cannot be handed over, but the response must list it.
         let is_listed = organizes || owns || is_own_public_event;
-        is_listed.then_some(Self { is_private, organizes, owns, is_others })
+        is_listed.then_some(Self { is_private, organizes, owns, has_other_organizer })
     }
+}
+
+/// False for a calendar, and for an event that has ended or is canceled.
+fn is_ongoing_or_upcoming(tx: &Transaction<'_>, uid: &str, event: &Event) -> bool {
+    let end = event.series().ok().and_then(|series| series.last_second());
+    let has_ended = end.is_some_and(|end| end < tx.time() / 1000);
+    !is_calendar(uid) && !event.is_canceled() && !has_ended
 }
 
 /// `None` if the event is not the user's, or needs no hand-over.
@@ -92,7 +101,8 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
     let uid = &request.uid;
     let user = address::user(&request.from, &log.address_name_of(&log.office()));
     let event = tx.working_copy(uid)?;
-    let Ties { is_private, organizes, owns, is_others } = Ties::of(tx, request, &user, &event)?;
+    let Ties { is_private, organizes, owns, has_other_organizer } =
+        Ties::of(tx, request, &user, &event)?;
     let title = views::title(log, tx.calendars(), tx.actor(), uid);
 
     let refusal = |reason: &str| Err(CommandError::NotAllowed(reason.into()));
@@ -109,7 +119,9 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
             refusal("its organizer is not a user; an editor can change or cancel it")
         }
         Some(PrivateHandOver::Keep) => refusal("it is private"),
-        Some(PrivateHandOver::Cancel) if is_others => refusal("another user organizes it"),
+        Some(PrivateHandOver::Cancel) if has_other_organizer => {
+            refusal("another user organizes it")
+        }
         Some(PrivateHandOver::Cancel) => {
             write(tx, request, Change::Cancel).map(|()| HandOverOutcome::Canceled)
         }
@@ -194,7 +206,7 @@ fn replace_organizer(
     };
 
     // Without the event, the search knows only the addresses, and spares lines that mention the name.
-    let mut after = event::unflatten(&Search::new(&names, &Value::Null).remove(fields)?);
+    let mut after = event::unflatten(&Search::without_event(&names).remove(fields)?);
     promote(after.entry(PARTICIPANTS).or_insert(json!({})));
     after.insert("replyTo".into(), json!({ "imip": uri }));
 

@@ -99,7 +99,7 @@ fn in_amendment(
         edits.insert(path.to_owned(), None);
     }
 
-    review::keep_choice_pending(log, calendars, uid, path, &mut edits);
+    review::hold_back_choice_if_needed(log, calendars, uid, path, &mut edits);
     // The amendment can also conflict with a change to earlier terms, and the choice must not publish a proposal there either.
     let publishes_proposal = outdated::open(scope, uid)
         .iter()
@@ -129,7 +129,7 @@ fn in_field(
         edits = target.complete(edits)?;
     }
     edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
-    review::keep_choice_pending(log, calendars, target.uid(), path, &mut edits);
+    review::hold_back_choice_if_needed(log, calendars, target.uid(), path, &mut edits);
 
     // A policy stores its text twice, and a choice for either field resolves both.
     let text_paths = [text::FIELD, text::COPY_PATH];

@@ -131,7 +131,7 @@ fn complete(
     let editor_chose_end = base == Base::Effective || requested.contains_key(LAST_DAY);
     let mut edits = target.complete(requested)?;
     if !editor_chose_end && edits.contains_key(LAST_DAY) {
-        review::keep_days_pending(log, calendars, target.uid(), &mut edits);
+        review::hold_back_if_days_pending(log, calendars, target.uid(), &mut edits);
     }
 
     let outcomes = seen::outcomes(target, adopted.as_ref().unwrap_or(fields), &edits);

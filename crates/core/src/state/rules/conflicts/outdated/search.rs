@@ -60,7 +60,7 @@ fn may_have_conflicts(scope: Scope<'_>, uid: &str) -> bool {
         return true;
     }
 
-    let with_rivals = scope.edits_after(uid, &[], |edit| edit.has_rival);
+    let with_rivals = scope.edits_matching(uid, |edit| edit.has_rival);
     with_rivals.into_iter().any(|at| stored_kind(scope, at).is_some())
 }
 
@@ -111,7 +111,7 @@ impl<'a> Search<'a> {
         let fields = marks::visible(stored);
 
         let undecided_edits =
-            scope.edits_after(uid, &[], |edit| edit.paths().any(fasti_events::undecided::is_mark));
+            scope.edits_matching(uid, |edit| edit.paths().any(fasti_events::undecided::is_mark));
         let shapes = carry::with_parts(&fields);
         Self { scope, uid, values, fields, undecided_edits, shapes }
     }

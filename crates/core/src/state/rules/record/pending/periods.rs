@@ -1,13 +1,13 @@
 //! Links the pending changes to one field in different periods of a policy.
 //!
 //! A change's key is `text` for the original terms, or `2027-03-01/text` for an amendment. Changes are sorted by key, so those to
-//! amendments are in date order.
+//! amendments are in date order. Approvers select a change by its name, so [`Change::after`] lists names.
 //!
 //! An amendment stores its values whole, so it repeats the pending changes to earlier periods that its author saw. Dana raises meals
 //! in the text from February, and Maria then raises mileage from March. The March text has both raises, so:
 //!
 //! - The March change comes *after* the February change.
-//! - It also has Dana's edit, which makes Dana one of its authors.
+//! - It *carries* Dana's edit: it counts that edit among its own, which makes Dana one of its authors.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +20,11 @@ use crate::state::rules::record::PolicyRecord;
 
 /// Fills in [`Change::after`]. `working` has the fields of the policy with all edits.
 ///
-/// Unlike `carried`, the order also counts an edit that wrote both periods, and an amendment's edits that have no
-/// author. If one edit amends the text from February and from March, March comes after February but carries no edit.
+/// A change can come after another without carrying an edit:
+///
+/// - One edit amends the text from February and from March. That edit is already March's own.
+/// - The March edit only restates other users' work, as a choice in a conflict does. It makes nobody an author, so
+///   [`Change::edits`] omits it. The order therefore uses all edits of the part.
 pub(super) fn find_order(changes: &mut [Change], record: &PolicyRecord<'_>, working: &Flat) {
     let graph = record.scope.log.graph();
     let present_keys =
@@ -47,8 +50,9 @@ pub(super) fn add_carried_edits(changes: &mut [Change], record: &PolicyRecord<'_
     let rules = record.scope.calendars.documents().rules(graph);
 
     for field in repeatable_fields(working).iter().map(String::as_str) {
-        // Below feature level 4, only the edits of a few fixed fields are carried.
-        let can_be_carried = |edit: Index| carry::FIELDS.contains(&field) || rules.is_level_4(edit);
+        // Below feature level 4, only the edits of the text and the documents are carried.
+        let is_text_or_documents = carry::FIELDS.contains(&field);
+        let can_be_carried = |edit: Index| is_text_or_documents || rules.is_level_4(edit);
 
         let original = changes.iter().filter(|change| change.key == field);
         let mut earlier = BTreeSet::from_iter(original.flat_map(|change| change.edits.clone()));
@@ -95,14 +99,15 @@ fn edits_of_present_part(
     key: &str,
     present_keys: &BTreeSet<String>,
 ) -> Vec<Index> {
-    record.scope.edits_after(&record.uid, &[], |edit| {
+    record.scope.edits_matching(&record.uid, |edit| {
         present_keys.contains(key) && written_keys(edit).any(|written| written == key)
     })
 }
 
-/// The payload fields in which an amendment can repeat a piece of an earlier period's value.
+/// The payload fields in which an amendment can repeat a piece of an earlier period's value: the text, the documents, and
+/// each amended field whose value merges in pieces.
 fn repeatable_fields(working: &Flat) -> BTreeSet<String> {
-    let parts = carry::with_parts(working);
-    let names = parts.keys().filter_map(|name| name.split('/').next());
+    let merged_in_pieces = carry::with_parts(working);
+    let names = merged_in_pieces.keys().filter_map(|name| name.split('/').next());
     names.chain(carry::FIELDS).map(str::to_owned).collect()
 }

@@ -4,21 +4,25 @@
 //! unknown row key is compared with the imported items that have its title and start. If one matches, the user decides whether it
 //! is that item.
 //!
-//! For each row of a source, this node keeps a [`SourceRow`] with its baseline. Rows without a UID can share a title and start, and
-//! are then called twins.
+//! For each row of a source, this node keeps a [`SourceRow`] with its baseline, under the *fingerprint* (a hash) of its row key.
+//!
+//! Rows without a UID that share a title and start are *twins*. Their keys only count them: "Training" at 9:00 in Room A gets
+//! `HASH@no-uid`, and the one in Room B gets `HASH-1@no-uid`. Another file may list Room B first. So this search takes a twin's
+//! event for the row without asking the user only if the location and the description agree too.
 
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::person::Tag;
-use fasti_calendar::ical::{NO_UID, fingerprint};
+use fasti_calendar::ical::fingerprint;
 use fasti_calendar::merge;
 use fasti_events::parsed::Event;
 use fasti_policy as policy;
 use fasti_policy::fields::{ID, START, TITLE};
 use serde_json::{Value, json};
 
-use super::source::{SCOPED_SUFFIX, Source};
+use super::generated_ids::{identity_of, is_generated_key, is_generated_uid};
+use super::source::Source;
 use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::meetings;
 use crate::write::transaction::Transaction;
@@ -34,8 +38,8 @@ const UNDECIDED: &str = "an earlier import stored a row with this title and star
 /// The stored item that a row with a new key is.
 pub(super) struct Former {
     pub(super) uid: String,
-    /// The key of this source's row about it.
-    pub(super) key: Option<String>,
+    /// The fingerprint of the key of this source's row about it, if there is one.
+    pub(super) key_fingerprint: Option<String>,
 }
 
 /// How closely a stored item matches a row. An event is compared by location and then by description. A policy has both or neither.
@@ -56,8 +60,7 @@ struct Candidate {
 /// One source's row about a stored item.
 struct RememberedRow {
     source: Tag,
-    /// The fingerprint of the row's key.
-    key: String,
+    key_fingerprint: String,
     row: SourceRow,
 }
 
@@ -65,14 +68,13 @@ struct RememberedRow {
 struct Search<'a> {
     source: &'a Source<'a>,
     event: Event,
-    /// The fingerprint of the row's key.
-    own_key: String,
+    key_fingerprint: String,
     /// The hashes of the row's title and start, as in a baseline.
     title: Tag,
     start: Tag,
     /// The beginnings of the key fingerprints of the file's other rows with this title and start.
-    namesakes: &'a [String],
-    /// For a row without a UID, the hash that it shares with its twins.
+    other_rows: &'a [String],
+    /// For a row without a UID, the hash of its title and start, which it shares with its twins.
     identity: Option<&'a str>,
 }
 
@@ -104,7 +106,7 @@ pub(super) fn of_event(
 }
 
 /// The stored policy that a row with an unknown ID is.
-/// Two registers can each have a "Travel" from one day, so another source's policy must have the row's other cells too.
+/// Two lists can each have a "Travel" from one day, so another source's policy must have the row's other cells too.
 pub(super) fn of_policy(
     tx: &Transaction<'_>,
     source: &Source<'_>,
@@ -125,7 +127,8 @@ pub(super) fn of_policy(
     })
 }
 
-/// Finds an imported item of this owner that has the event's title and start, and that no other row of the file names.
+/// Finds an imported item that has the event's title and start, that belongs to no other user or office, and that no other
+/// row of the file names.
 /// `likeness` ranks them, or rules one out. It also learns whether this source lists the item.
 fn find(
     tx: &Transaction<'_>,
@@ -137,7 +140,7 @@ fn find(
 ) -> Result<Option<Former>, CommandError> {
     // The user's `--changed-ids`: `Some(true)` for keep, `Some(false)` for new, and `None` if they have not chosen.
     let keeps_former_ids = source.context.keeps_former_ids;
-    let Some(namesakes) = &source.context.namesakes else { return Ok(None) };
+    let Some(other_rows) = &source.context.namesakes else { return Ok(None) };
     if keeps_former_ids == Some(false) {
         return Ok(None);
     }
@@ -145,13 +148,12 @@ fn find(
     let event = Event::new(event.clone());
     let search = Search {
         source,
-        own_key: fingerprint(&[key]),
+        key_fingerprint: fingerprint(&[key]),
         title: Tag::of(event.title()),
         start: Tag::of(start_cell),
         event,
-        namesakes,
-        // The keys of rows without a UID are positions among their twins, and identify nothing.
-        identity: if key.ends_with(NO_UID) { key.split(['-', '@']).next() } else { None },
+        other_rows,
+        identity: is_generated_key(key).then(|| identity_of(key)),
     };
 
     let imported_alike =
@@ -194,24 +196,23 @@ impl Search<'_> {
         }
         let likeness = likeness(&stored, own_row.is_some())?;
 
-        // Another edition may already have chosen this item for this row.
+        // An earlier import, perhaps of a file with another name, may already have matched this item with this row.
         let is_chosen = if rows.iter().any(|record| self.is_twin(&record.row)) {
             let is_equal = likeness.main_details && likeness.other_details;
-            let has_generated_uid = uid.ends_with(SCOPED_SUFFIX) || uid.ends_with(NO_UID);
-            if !is_equal && has_generated_uid {
-                // `placement::namesakes` has found that this is another event.
+            if !is_equal && is_generated_uid(&uid) {
+                // `placement::namesakes` has compared the row with such twins already, and found that this is another event.
                 return None;
             }
             is_equal
         } else {
-            rows.iter().any(|record| record.key == self.own_key)
+            rows.iter().any(|record| record.key_fingerprint == self.key_fingerprint)
         };
 
-        let key = own_row.map(|record| record.key.clone());
-        Some(Candidate { is_chosen, likeness, item: Former { uid, key } })
+        let key_fingerprint = own_row.map(|record| record.key_fingerprint.clone());
+        Some(Candidate { is_chosen, likeness, item: Former { uid, key_fingerprint } })
     }
 
-    /// Whether the item's recorded `rows` or its owner show that the row cannot be this item. `own_row` is this source's.
+    /// Whether the item's recorded `rows` or the user's lack of access rule it out. `own_row` is this source's.
     fn is_ruled_out(
         &self,
         tx: &Transaction<'_>,
@@ -227,8 +228,9 @@ impl Search<'_> {
         }
 
         // Another row of the file may be this item: by its UID, by a recorded key, or as this row's twin.
-        let is_other_row =
-            |record: &RememberedRow| self.is_in_file(&record.key) && !self.is_twin(&record.row);
+        let is_other_row = |record: &RememberedRow| {
+            self.is_in_file(&record.key_fingerprint) && !self.is_twin(&record.row)
+        };
         let has_other_row = self.is_in_file(&fingerprint(&[uid]))
             || rows.iter().any(is_other_row)
             || own_row.is_some_and(|record| self.is_twin(&record.row));
@@ -241,10 +243,11 @@ impl Search<'_> {
     }
 
     /// Whether another row of the file has the key with this fingerprint.
-    fn is_in_file(&self, key: &str) -> bool {
-        self.namesakes.iter().any(|prefix| key.starts_with(prefix))
+    fn is_in_file(&self, key_fingerprint: &str) -> bool {
+        self.other_rows.iter().any(|prefix| key_fingerprint.starts_with(prefix))
     }
 
+    /// Whether a recorded row is a twin of this one. Its `traits` begin with its generated key, and so with its identity.
     fn is_twin(&self, row: &SourceRow) -> bool {
         self.identity.is_some_and(|hash| row.traits.starts_with(hash))
     }
@@ -252,7 +255,9 @@ impl Search<'_> {
 
 fn records_of(tx: &Transaction<'_>, uid: &str) -> Vec<RememberedRow> {
     let rows = tx.calendars().imports().rows_about(uid);
-    rows.into_iter().map(|(source, key, row)| RememberedRow { source, key, row }).collect()
+    rows.into_iter()
+        .map(|(source, key_fingerprint, row)| RememberedRow { source, key_fingerprint, row })
+        .collect()
 }
 
 /// The hash of the cell that each row last imported for this field, if it had one.

@@ -153,7 +153,7 @@ fn find_list_row(
 
     let event = &placement.incoming.event;
     if let Some(former) = changed_ids::of_event(tx, placement.source, event, placement.calendar)? {
-        notes.former_key = former.key;
+        notes.former_key = former.key_fingerprint;
         // The warnings so far were about adding a new event.
         notes.warnings.clear();
         return Ok(Destination { uid: former.uid, known_as: None, ..found });

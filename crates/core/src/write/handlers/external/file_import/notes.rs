@@ -13,7 +13,7 @@ pub(super) struct Notes {
     /// Whether later edits in Fasti were kept against the file.
     pub(super) kept_edits: bool,
     pub(super) policy: Option<AffectedPolicy>,
-    /// The key that the row had in an earlier import, if its UID or policy ID has changed.
+    /// The fingerprint of the key that the row had in an earlier import, if its UID or policy ID has changed.
     pub(super) former_key: Option<String>,
 }
 

@@ -5,13 +5,13 @@
 //! file's rows, and the location and the description decide.
 
 use fasti_base::error::Object;
-use fasti_calendar::ical::NO_UID;
 use fasti_calendar::merge;
 use fasti_events::place::uid_beside;
 use fasti_events::privacy::Privacy;
 use serde_json::Value;
 
 use super::Placement;
+use crate::write::handlers::external::file_import::generated_ids::{generated_key, identity_of};
 use crate::write::transaction::Transaction;
 
 /// The most positions that are searched, besides the row's own.
@@ -41,11 +41,8 @@ struct Namesake {
 /// The stored event that the row with this key is, or the UID for a new one.
 pub(super) fn find(row: &Placement<'_>, tx: &Transaction<'_>, key: &str) -> Match {
     let Uids { stored, unused } = uids(row, tx, key, row.former_uid.clone());
-    let identity = key.split(['-', '@']).next().unwrap_or_default();
-    let key_at = |position: usize| match position {
-        0 => format!("{identity}{NO_UID}"),
-        _ => format!("{identity}-{position}{NO_UID}"),
-    };
+    let identity = identity_of(key);
+    let key_at = |position: usize| generated_key(identity, position);
 
     // Most rows are the first with their title and start, and need no search.
     let count = if stored.is_empty() && key == key_at(0) { 0 } else { POSITIONS_MAX };

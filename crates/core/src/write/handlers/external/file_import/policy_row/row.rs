@@ -203,7 +203,7 @@ fn find_policy(
     }
     if let Some(former) = changed_ids::of_policy(tx, source, id, cells)? {
         row.uid = former.uid;
-        notes.former_key = former.key;
+        notes.former_key = former.key_fingerprint;
     }
     Ok(Some(row))
 }
