@@ -1,10 +1,12 @@
 // Reads what a user needs to know beside the sides of a policy's conflict: the value before it, and the authors' reasons.
+//
+// Here, a value of `undefined` is unknown, and `null` means that the field was not set.
 
 import type { Effect, Effects, EventHistory, Reason, Signature } from '../lib/answers';
 import { get, isPassing, segment, withQuery } from '../lib/api';
 import { isObject, isSame } from '../lib/patch';
 import type { Conflict, Policy } from '../lib/types';
-import { isOpenWork } from '../policies/pending';
+import { isForEditOrProposal } from '../policies/pending';
 import { signer } from '../views/said';
 import type { Card } from './choices';
 
@@ -26,21 +28,21 @@ export async function readBackground({ uid = '' }: Conflict, card: Card, signal:
   const sides = card.choices.filter(({ by }) => by);
 
   // While a change is pending, the adopted value is the original. Otherwise it is the one that each author replaced.
-  const isAdopted = policy.changed;
-  const values = isAdopted
+  const hasPendingChange = policy.changed;
+  const values = hasPendingChange
     ? [valueBefore(await compare(), card, card.choices.find(({ shown }) => shown))]
     : await Promise.all(sides.map(async (side) => valueBefore(await effectsOf(side.by!), card, side)));
   const [value] = values;
   const isKnown = value !== undefined && values.every((other) => isSame(other, value));
 
-  // A policy lists only the reasons for its open work, and for its latest entry.
+  // A policy lists only the reasons for the edits and proposals that await approval, and for its latest entry.
   const history = card.awaits_approval ? [] : (await get<EventHistory>(`/v1/events/${segment(uid)}/history?limit=${HISTORY_ENTRIES}`, signal)).edits;
   const given = [...(policy.reasons ?? []), ...history.flatMap(({ reason, ...by }) => (reason ? [{ by, reason }] : []))];
-  const open = card.awaits_approval ? given.filter((reason) => isOpenWork(reason, policy)) : [];
+  const awaitingApproval = card.awaits_approval ? given.filter((reason) => isForEditOrProposal(reason, policy)) : [];
 
   return {
-    original: isKnown ? { value, isAdopted } : undefined,
-    reasons: Object.fromEntries(sides.map(({ by }) => [by!.entry, reasonsOf(by!, given, open)])),
+    original: isKnown ? { value, isAdopted: hasPendingChange } : undefined,
+    reasons: Object.fromEntries(sides.map(({ by }) => [by!.entry, reasonsOf(by!, given, awaitingApproval)])),
   };
 }
 
@@ -52,6 +54,7 @@ function valueBefore(effects: Effect[], { field, amendment }: Card, side: Card['
 
   const [first, last] = [oldValue(terms, 'start_date'), oldValue(terms, 'end_date')];
   if (first === undefined && last === undefined) return undefined;
+  // A day that the effects do not change was already the side's. A last day of null is none.
   return { first: first ?? side.days.first, last: last === undefined ? (side.days.last ?? null) : last };
 }
 
@@ -65,8 +68,8 @@ function oldValue(effects: Effect[], path: string): unknown {
 }
 
 /** An author can also have given the reason with an earlier edit, or with the request for approval. */
-function reasonsOf(author: Signature, given: Reason[], open: Reason[]): string[] {
+function reasonsOf(author: Signature, given: Reason[], awaitingApproval: Reason[]): string[] {
   const own = given.filter(({ by }) => by.entry === author.entry);
-  const reasons = own.length > 0 ? own : open.filter(({ by }) => signer(by) === signer(author));
+  const reasons = own.length > 0 ? own : awaitingApproval.filter(({ by }) => signer(by) === signer(author));
   return [...new Set(reasons.map(({ reason }) => reason))];
 }

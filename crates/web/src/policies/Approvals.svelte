@@ -4,7 +4,7 @@
   import { atMoment } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { signer } from '../views/said';
-  import { isOpenWork } from './pending';
+  import { isForEditOrProposal } from './pending';
   import type { Numbered } from './progress';
   import Reasons from './Reasons.svelte';
   import Revert from './Revert.svelte';
@@ -14,7 +14,7 @@
 
   const approvers = $derived(policy.approved.flatMap(({ by }) => by));
   const published = $derived(versions.find(({ current, approved }) => current && !approved));
-  const reasons = $derived(policy.reasons?.filter((reason) => !isOpenWork(reason, policy)) ?? []);
+  const reasons = $derived(policy.reasons?.filter((reason) => !isForEditOrProposal(reason, policy)) ?? []);
 </script>
 
 {#if approvers.length > 0 || published || reasons.length > 0}

@@ -26,7 +26,18 @@
     if (across === undefined || down === undefined || event.altKey || event.metaKey) return;
     event.preventDefault();
     const cell = event.currentTarget.closest('td')!;
-    cell.closest('table')!.rows[cell.closest('tr')!.rowIndex + down]?.cells[cell.cellIndex + across]?.querySelector<HTMLElement>(':is(td) > button')?.focus();
+    const nextRow = cell.closest('table')!.rows[cell.closest('tr')!.rowIndex + down];
+    nextRow?.cells[cell.cellIndex + across]?.querySelector<HTMLElement>(':is(td) > button')?.focus();
+  }
+
+  function describeWorst({ stage, names }: ReturnType<typeof worstOf>): string {
+    const lagsBehind = stage === 'received' && names.length < offices.length;
+    const prefix = lagsBehind ? `${t.overview.leastProgress} · ` : '';
+    return `${prefix}${t.overview.stages[stage]}: ${describeOffices(names, offices.length)}`;
+  }
+
+  function openAllOffices(row: Row) {
+    opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) };
   }
 </script>
 
@@ -45,15 +56,23 @@
               <th scope="row">
                 <a href={linkOf(row, viewpoint)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), ...describeDue(row, offices)].filter(Boolean).join(' · ')}</span>
-                <button type="button" class="worst" data-stage={worst.stage} onclick={() => (opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) })}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {describeOffices(worst.names, offices.length)}</button>
+                <button type="button" class="worst" data-stage={worst.stage} onclick={() => openAllOffices(row)}>{describeWorst(worst)}</button>
               </th>
               {#each offices as column, place (column.office)}
                 {@const [stage] = stagesOf(row.progress[column.office])}
                 {@const words = describeProgress(row, column.office)}
-                <!-- An office whose standing differs from the row's is never only a symbol. -->
-                {@const isSymbol = isDense || (isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing))}
+                <!-- An office whose standing differs from the row's needs attention, unless it is exempt. -->
+                {@const needsNoAttention = isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing)}
+                {@const isSymbol = isDense || needsNoAttention}
                 <td>
-                  <button type="button" data-stage={stage} class:symbol={isSymbol} tabindex={place === 0 ? 0 : -1} title="{column.name}: {words.join(', ')}" onkeydown={walk} onclick={() => (opened = { policy: row.policy, offices: [column] })}
+                  <button
+                    type="button"
+                    data-stage={stage}
+                    class:symbol={isSymbol}
+                    tabindex={place === 0 ? 0 : -1}
+                    title="{column.name}: {words.join(', ')}"
+                    onkeydown={walk}
+                    onclick={() => (opened = { policy: row.policy, offices: [column] })}
                     >{#if isSymbol}<span class="hidden">{words.join(', ')}</span>{:else}{words[0]} <span class="quiet">{words.slice(1).filter((word) => !RECEIPTS.includes(word)).join(', ')}</span>{/if}</button>
                 </td>
               {/each}

@@ -18,7 +18,7 @@
   import Details from './Details.svelte';
   import { differencesOf, differencesOfTerms, requestName } from './differences';
   import Differences from './Differences.svelte';
-  import { isOpenWork, isOwn, lastReview, mayApprovePart, obstacleOf, proposalsOf, type Proposal } from './pending';
+  import { isForEditOrProposal, isOwn, lastReview, mayApprovePart, obstacleOf, proposalsOf, type Proposal } from './pending';
   import Periods from './Periods.svelte';
   import Reasons from './Reasons.svelte';
   import { pathOf } from './requests';
@@ -55,7 +55,7 @@
   });
 
   const authors = (all: Signature[]) => listOf(all.map((by) => `${signer(by)}, ${atMoment(by.time)}`));
-  const reasons = $derived(policy.reasons?.filter((reason) => isOpenWork(reason, policy)) ?? []);
+  const reasons = $derived(policy.reasons?.filter((reason) => isForEditOrProposal(reason, policy)) ?? []);
   const isTerm = ({ kind }: Effect) => kind === 'term';
   /** New duties are listed below, with all sign-offs that will be due. */
   const isNoNewDuty = ({ kind, before }: Effect) => kind !== 'duty' || before !== null;

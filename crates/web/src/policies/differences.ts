@@ -1,4 +1,10 @@
-// Formats the node's effects. The node decides what changed; this file only words it.
+// Turns changes into the differences that a reader sees, with the removed and added words marked.
+//
+// For a policy, the node decides what changed, and lists it as effects. Versions of other events are compared here.
+//
+// 1. The old and the new version become `Part`s: named values as a reader sees them, such as the title or the schedule.
+// 2. Each part that changed becomes a `Difference`.
+// 3. That has a `Passage` for each changed value, paragraph or table, whose `Piece`s are runs of kept, removed or added words.
 
 import { readableLabel } from '../conflicts/labels';
 import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
@@ -36,6 +42,11 @@ interface Value {
   file?: Attachment | undefined;
 }
 
+/** The position of the old or the new value in an effect's `values`. */
+type Version = typeof BEFORE | typeof AFTER;
+const BEFORE = 0;
+const AFTER = 1;
+
 /** A longer value is prose, whose changed words are marked. */
 const SHORT_VALUE_CHARS = 120;
 /** Stands between the paragraphs that the node quotes from a text. */
@@ -43,19 +54,34 @@ const OMISSION = '[...]';
 
 export const requestName = (request: string): string => (isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original);
 
-export const effectName = ({ kind, field }: Effect): string => (kind === 'term' ? termName(field) : kind === 'standing' ? t.systems.state : t.signOff.title);
+export function effectName({ kind, field }: Effect): string {
+  if (kind === 'term') return termName(field);
+  return kind === 'standing' ? t.systems.state : t.signOff.title;
+}
 
 /** `policy` is the ID of the policy on the screen, and `first` its first day. */
 export function differencesOf(effects: Effect[], policy: string, first: string): Difference[] {
   return joinLinks(effects).flatMap((effect) => {
-    const { kind, field, offices, from, until } = effect;
-    const days = until ? (from ? t.policies.days(atWall(from, true), atWall(until, true)) : t.today.until(atWall(until, true))) : from && t.timeline.from(atWall(from, true));
-    const scope = [effect.policy !== policy && effect.policy, offices && listOf(offices), kind === 'duty' ? requestName(field) : days].filter(Boolean).join(' · ');
-    const [before, after] = [0, 1].map((side) => partsOf(effect, side, from ?? first)) as [Part[], Part[]];
-    const marked = markParts(before, after);
-    // The node has the last word, even if both values read alike here.
-    return (marked.length > 0 ? marked : markParts(wordsOf(effect, 0), wordsOf(effect, 1))).map((difference) => ({ ...difference, scope }));
+    const scope = scopeOf(effect, policy);
+    const day = effect.from ?? first;
+    const marked = markParts(partsOf(effect, BEFORE, day), partsOf(effect, AFTER, day));
+    // The node found a change, so if both values read alike here, its own wording shows it.
+    const differences = marked.length > 0 ? marked : markParts(wordsOf(effect, BEFORE), wordsOf(effect, AFTER));
+    return differences.map((difference) => ({ ...difference, scope }));
   });
+}
+
+/** Where and when an effect holds. It names its policy unless that is the one on the screen. */
+function scopeOf(effect: Effect, shownPolicy: string): string {
+  const { kind, field, offices, policy } = effect;
+  const when = kind === 'duty' ? requestName(field) : daysOf(effect);
+  return [policy !== shownPolicy && policy, offices && listOf(offices), when].filter(Boolean).join(' · ');
+}
+
+function daysOf({ from, until }: Effect): string {
+  if (from && until) return t.policies.days(atWall(from, true), atWall(until, true));
+  if (until) return t.today.until(atWall(until, true));
+  return from ? t.timeline.from(atWall(from, true)) : '';
 }
 
 /** Terms that the node has worded itself, as for an approved event that is no policy. */
@@ -91,47 +117,64 @@ function differenceOfQuotes(before: string[], after: string[]): Difference {
 }
 
 /** The value is `cancelled` whoever ended the policy. Only the text names an approver's act, as in "…: in force -> revoked". */
-function refusalOf({ kind, text }: Effect, side: number): string | undefined {
+function refusalOf({ kind, text }: Effect, version: Version): string | undefined {
   if (kind !== 'standing') return undefined;
-  const word = text.split(': ').at(-1)?.split(' -> ')[side];
+  const word = text.split(': ').at(-1)?.split(' -> ')[version];
   return word === 'revoked' || word === 'rejected' ? t.policies.stages[word] : undefined;
 }
 
-function partsOf(effect: Effect, side: number, first: string): Part[] {
+function partsOf(effect: Effect, version: Version, first: string): Part[] {
   const { kind, field, values } = effect;
-  const refusal = refusalOf(effect, side);
-  if (refusal) return [{ key: kind, name: effectName(effect), value: refusal }];
-  if (!values) return wordsOf(effect, side);
-  if (kind === 'term') return partsOfTerm(field, values[side], first);
-  const describeDuty = ({ state, due }: Duty) => `${t.timeline.duties[state]} · ${t.signOff.due(atWall(due, true))}`;
-  const value = values[side] === null ? '' : kind === 'standing' ? t.timeline.standings[values[side] as Standing] : describeDuty(values[side] as Duty);
-  return [{ key: kind, name: effectName(effect), value }];
+  const onlyPart = (value: string): Part[] => [{ key: kind, name: effectName(effect), value }];
+
+  const refusal = refusalOf(effect, version);
+  if (refusal) return onlyPart(refusal);
+  if (!values) return wordsOf(effect, version);
+
+  const value = values[version];
+  if (kind === 'term') return partsOfTerm(field, value, first);
+  if (value === null) return onlyPart('');
+  if (kind === 'standing') return onlyPart(t.timeline.standings[value as Standing]);
+  const { state, due } = value as Duty;
+  return onlyPart(`${t.timeline.duties[state]} · ${t.signOff.due(atWall(due, true))}`);
 }
 
 /** The node's own wording of a value, with a day or a standing as it reads elsewhere. */
-function wordsOf(effect: Effect, side: number): Part[] {
-  const text = [effect.before, effect.after][side] ?? '';
+function wordsOf(effect: Effect, version: Version): Part[] {
+  const text = [effect.before, effect.after][version] ?? '';
   const standing = effect.kind === 'standing' ? t.timeline.standings[text.replace(' ', '_').replace('canceled', 'cancelled') as Standing] : undefined;
-  return [{ key: effect.field === 'description' ? 'text' : effect.kind, name: effectName(effect), value: standing ?? (isDay(text) ? atWall(text, true) : text) }];
+  const value = standing ?? (isDay(text) ? atWall(text, true) : text);
+  return [{ key: effect.field === 'description' ? 'text' : effect.kind, name: effectName(effect), value }];
 }
 
-/** The node lists each member of a link, but an inline document is read as a whole. */
+/**
+ * The node lists each member of a link, but an inline document is read as a whole. So consecutive effects on
+ * `Event links/1/href` and `Event links/1/title` become one on `Event links/1`, whose values have both members.
+ */
 function joinLinks(effects: Effect[]): Effect[] {
   const joined: Effect[] = [];
   for (const effect of effects) {
     const [, field, member] = /^(Event links\/[^/]+)\/(.+)/.exec(effect.field) ?? [];
     const last = joined.at(-1);
-    const others = last?.field === field ? joined.pop()?.values : undefined;
-    const values = member && effect.values?.map((value, side) => (value === null ? (others?.[side] ?? null) : { ...(isObject(others?.[side]) && others[side]), [member]: value }));
+    const earlierMembers = last?.field === field ? joined.pop()?.values : undefined;
+    const values = member && effect.values?.map((value, version) => withMember(earlierMembers?.[version], member, value));
     joined.push(field && values ? { ...effect, field, values } : effect);
   }
   return joined;
 }
 
+/** A null `value` means that this version of the link lacks the member. */
+function withMember(link: unknown, member: string, value: unknown): unknown {
+  if (value === null) return link ?? null;
+  return { ...(isObject(link) && link), [member]: value };
+}
+
+/** A difference for each part that was changed, added or removed. */
 function markParts(before: Part[], after: Part[]): Difference[] {
   const [old, now] = [before, after].map((parts) => new Map(parts.map((part) => [part.key, part])));
   return [...new Map([...old!, ...now!])].flatMap(([key, { name }]) => {
     const both = [old!.get(key), now!.get(key)];
+    // Two zones can both read "Mountain Time". Only then does the reader also get the `exact` value, here the zone's ID.
     const readAlike = both[0]?.value === both[1]?.value;
     const [was, is] = both.map((part) => (readAlike && part?.exact ? `${part.value} (${part.exact})` : (part?.value ?? ''))) as [string, string];
     const [oldFile, newFile] = both.map((part) => part?.file);

@@ -105,7 +105,7 @@ export function obstacleOf(proposal: Proposal, all: Proposal[], conflicts: Confl
 export const mayApprovePart = ({ may = [] }: Policy, { by }: Proposal, wrotePublished: boolean): boolean => may.includes('approve') || (may.includes('reject') && !wrotePublished && !by.some(isOwn));
 
 /** Whether a reason is for an edit or a proposal, and not for a decision. A publisher's edit shares the time of its approval. */
-export const isOpenWork = ({ decision, by: { time } }: Reason, { approved }: Policy): boolean =>
+export const isForEditOrProposal = ({ decision, by: { time } }: Reason, { approved }: Policy): boolean =>
   decision ? decision === 'proposed' : !approved.some(({ by }) => by.some((approval) => approval.time === time));
 
 /** The rejection that the open proposal answers, preferably the user's own, and the entry with the version that it refused. An approval is a later review. */
