@@ -51,6 +51,8 @@ pub use object::{ADDED, Kind, Object};
 pub use occurrences::lost::{added, lost, nearest};
 pub use occurrences::{Anchor, Found, Occurrence, Problem, Series, SeriesError};
 pub use patch::{PatchError, apply_patch};
+#[doc(hidden)]
+pub use recurrence::local_date_time;
 pub use recurrence::{Expansion, Frequency, Rule, RuleError};
 pub use split::{SplitError, split};
 pub use zone::Zone;

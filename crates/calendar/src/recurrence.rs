@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::Object;
 
 pub use expand::Expansion;
-pub(crate) use parse::local_date_time;
+pub use parse::local_date_time;
 pub(crate) use plan::CompiledRule;
 
 /// An invalid property of a recurrence rule.

@@ -234,7 +234,7 @@ fn error(path: &str, expected: &str, found: &Value) -> RuleError {
 }
 
 /// A LocalDateTime (RFC 8984, 1.4.5): `2024-04-01T00:00:00`, and perhaps a fraction.
-pub(crate) fn local_date_time(text: &str) -> Option<DateTime> {
+pub fn local_date_time(text: &str) -> Option<DateTime> {
     let bytes = text.as_bytes();
     // The general parser takes several times as long for this, the usual form.
     if let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2, b'T', h1, h2, b':', n1, n2, b':', s1, s2] =

@@ -320,6 +320,11 @@ fn bad_edits_are_refused_with_what_would_be_right() {
         "\"status\": expected confirmed, cancelled or tentative"
     );
     assert!(error(json!({"start": "2024-04-31T00:00:00"})).contains("local date-time"));
+    for offset in ["Z", "+05:00", "-05:00", "-05", "[America/Denver]"] {
+        let time = format!("2024-04-01T09:00:00{offset}");
+        assert!(error(json!({"start": time})).contains("without an offset"), "{time}");
+        assert!(error(json!({"due": time})).contains("local date-time"), "{time}");
+    }
     assert!(error(json!({"start": null})).contains("missing"));
     assert!(error(json!({"duration": "P1M"})).contains("duration"));
     assert!(error(json!({"x": 18446744073709551615u64})).contains("64-bit"));

@@ -4,8 +4,7 @@
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::field::canonical;
-use fasti_calendar::Kind;
-use jiff::civil::DateTime;
+use fasti_calendar::{Kind, local_date_time};
 use serde_json::Value;
 
 use crate::property;
@@ -87,7 +86,7 @@ fn repeated_bytes(event: &Object) -> usize {
 /// Tasks and journal entries need no start.
 fn check_start(event: &Object, kind: Kind) -> Result<(), CommandError> {
     match event.get("start") {
-        Some(Value::String(start)) if is_local_date_time(start) => Ok(()),
+        Some(start) if is_local(start) => Ok(()),
         None if kind != Kind::Event => Ok(()),
         None => Err(invalid(
             "start",
@@ -157,8 +156,9 @@ const CHECKS: &[Check] = &[
     ("categories", is_set, "an object that maps each category to true"),
 ];
 
+/// This asks the parser that lists occurrences, so that every accepted event can be shown.
 fn is_local(value: &Value) -> bool {
-    value.as_str().is_some_and(is_local_date_time)
+    value.as_str().and_then(local_date_time).is_some()
 }
 
 fn is_text(value: &Value) -> bool {
@@ -179,14 +179,6 @@ fn is_map_of_objects(value: &Value) -> bool {
 
 fn is_set(value: &Value) -> bool {
     value.as_object().is_some_and(|map| map.values().all(|value| value == &Value::Bool(true)))
-}
-
-/// RFC 8984, section 1.4.5: no zone, and seconds are required.
-fn is_local_date_time(text: &str) -> bool {
-    text.len() >= 19
-        && text.as_bytes()[10] == b'T'
-        && text.parse::<DateTime>().is_ok()
-        && !text.contains(['Z', 'z', '+', '['])
 }
 
 /// RFC 8984, 1.4.6: not negative, no months or years.
