@@ -74,7 +74,9 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
     await page.getByLabel('URL').fill(`${origin}/hok?key=1`);
     await page.getByLabel('Name', { exact: true }).fill('CRM');
     await page.getByLabel('Include existing events').uncheck();
+    await page.getByLabel('Fasti calendar').selectOption('default');
     await denver.button('Connect').click();
+    await expect(page.getByText('CRM keeps its earlier version')).toBeVisible();
     const secret = await page.locator('code.secret').innerText();
     const card = page.getByRole('article', { name: 'CRM' });
     await expect(card).toContainText(/Test failed.*404/s);

@@ -71,8 +71,8 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
     let repeated = json!({ "calendars": ["Procurement"], "offices": [stranger] });
     let edited = api.send("PATCH", "/v1/subscriptions/Typo", &repeated).unwrap();
     assert_eq!(edited["calendars"], json!(["Procurement"]));
-    // Three values match nothing, and a filter of offices leaves out changes.
-    assert_eq!(edited["warnings"].as_array().unwrap().len(), 4, "{edited}");
+    // Three values match nothing. The system gets no copy, so none can be outdated.
+    assert_eq!(edited["warnings"].as_array().unwrap().len(), 3, "{edited}");
 
     for rule in [
         json!({ "calendar": "Legal", "hold": "case 5" }),

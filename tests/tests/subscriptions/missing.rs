@@ -113,6 +113,9 @@ fn only_settings_that_give_a_system_other_terms_warn() {
         ),
         (json!({"approved": true, "offices": [office]}), "other offices' changes"),
         (json!({"types": ["event_update"]}), "out event_cancel,"),
+        (json!({"calendars": ["default"]}), "changes to an event that moves to another calendar"),
+        (json!({"approved": true, "calendars": ["policies", "default"]}), "another calendar"),
+        (json!({"types": ["event_cancel"], "calendars": ["default"], "offices": [office]}), ""),
         (json!({"approved": true, "format": "plain"}), ""),
         (json!({"options": {"effective": true}, "calendars": ["policies"]}), ""),
         (json!({"types": ["event_update", "event_cancel"]}), ""),
@@ -126,6 +129,44 @@ fn only_settings_that_give_a_system_other_terms_warn() {
         assert_eq!(warnings.len(), usize::from(!words.is_empty()), "{settings}: {warnings:?}");
         assert!(added["warnings"].to_string().contains(words), "{settings}: {warnings:?}");
     }
+}
+
+#[test]
+fn only_an_edit_that_narrows_a_filter_warns_of_outdated_copies() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let system = WebhookSink::start().unwrap();
+    run(core, &format!("subscription add CRM {} --approved", system.url()));
+
+    let edits = [
+        (json!({"calendars": ["policies", "default"]}), 1),
+        (json!({"name": "CRM"}), 0),
+        (json!({"calendars": ["policies"]}), 1),
+        (json!({"calendars": []}), 0),
+        (json!({"types": ["event_update", "event_cancel"]}), 1),
+        (json!({"types": []}), 0),
+        // The plain format has only policies by default.
+        (json!({"format": "plain"}), 1),
+    ];
+    for (edit, expected) in edits {
+        let edited = core.api().send("PATCH", "/v1/subscriptions/CRM", &edit).unwrap();
+        let warnings = edited["warnings"].to_string();
+        assert_eq!(warnings.matches("an outdated version").count(), expected, "{edit}: {warnings}");
+    }
+}
+
+#[test]
+fn a_policy_that_is_moved_out_of_its_calendar_is_missing() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let system = WebhookSink::start().unwrap();
+    run(core, &format!("subscription add CRM {} --calendars policies", system.url()));
+    run(core, "policy publish policy_start --policy P --start 2090-04-01");
+    shows(core, "status --policy P", "1 of 1 system");
+
+    let moved = json!({"fasti:calendar": "default", "title": "Fees"});
+    core.api().send("PATCH", "/v1/events/policy-P", &moved).unwrap();
+    shows(core, "status --policy P", "missing: CRM at Core");
 }
 
 #[test]

@@ -164,6 +164,7 @@
   {#if added}
     {#if testResult !== null}<p>{testResult || t.setup.connecting}</p>{/if}
     {#if getsUnapproved}<p class="note">{t.systems.getsUnapproved(added.name, t.systems.workingCopy)}</p>{/if}
+    {#if added.warnings?.some((text) => text.includes('outdated version'))}<p class="note">{t.systems.keepsMoved(added.name)}</p>{/if}
     {#if added.missing}<p class="note">{t.systems.missesPolicies(added.name, added.missing.count, t.systems.again)}</p>{/if}
     {#if added.secret}<p>{t.systems.signed}</p><ToCopy name={t.systems.secret} text={added.secret} />{/if}
   {/if}

@@ -481,6 +481,7 @@ const de: Texts = {
     missing: (name: string, office: string) => `${name} in ${office} wurde nach dieser Fassung hinzugefügt oder geändert und hat sie möglicherweise nicht.`,
     outdated: (name: string, office: string) => `${name} in ${office} hat diese Fassung nicht erhalten, etwa wegen eines Filters.`,
     webPage: (name: string, office: string) => `${name} in ${office} hat mit einer Webseite geantwortet, die ein Anmeldeformular oder eine Fehlerseite sein kann.`,
+    keepsMoved: (name: string) => `Wird ein Termin in einen anderen Kalender verschoben, behält ${name} seine frühere Fassung.`,
     getsUnapproved: (name: string, option: string) => `${name} erhält Änderungen an Regelungen vor deren Genehmigung. Um das zu verhindern, bearbeiten Sie die Integration und deaktivieren Sie „${option}“.`,
     missingRemedy: (office: string, steps: string) => `Die Administration in ${office} kann sie mit ${steps} senden.`,
     missesPolicies: (name: string, count: number, action: string) => `Aktuelle Richtlinien, die ${name} nicht erhält: ${count}. Alles senden: ${action}`,

@@ -448,6 +448,7 @@ const en = {
     missing: (name: string, office: string) => `${name} at ${office} was added or changed after this version, and may lack it.`,
     outdated: (name: string, office: string) => `${name} at ${office} was not sent this version, for example because of its filter.`,
     webPage: (name: string, office: string) => `${name} at ${office} responded with a web page, which may be a login form or an error.`,
+    keepsMoved: (name: string) => `If an event moves to another calendar, ${name} keeps its earlier version.`,
     getsUnapproved: (name: string, option: string) => `${name} gets changes to policies before they are approved. To prevent that, edit it and turn off “${option}”.`,
     missingRemedy: (office: string, steps: string) => `An administrator at ${office} can send it with ${steps}.`,
     missesPolicies: (name: string, count: number, action: string) => `${name} will not get ${s(count, 'current policy', 'current policies')}. To send everything, choose ${action}`,

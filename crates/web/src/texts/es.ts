@@ -481,6 +481,7 @@ const es: Texts = {
     missing: (name: string, office: string) => `${name} en ${office} se añadió o cambió después de esta versión y puede que no la tenga.`,
     outdated: (name: string, office: string) => `No se envió esta versión a ${name} en ${office}, por ejemplo debido a su filtro.`,
     webPage: (name: string, office: string) => `${name} en ${office} respondió con una página web, que puede ser un formulario de acceso o un error.`,
+    keepsMoved: (name: string) => `Si un evento pasa a otro calendario, ${name} conserva su versión anterior.`,
     getsUnapproved: (name: string, option: string) => `${name} recibe los cambios de las normas antes de su aprobación. Para evitarlo, edite la integración y desactive «${option}».`,
     missingRemedy: (office: string, steps: string) => `Un administrador de ${office} puede enviarla con ${steps}.`,
     missesPolicies: (name: string, count: number, action: string) => `Políticas actuales que ${name} no recibirá: ${count}. Para enviarlo todo: ${action}`,

@@ -481,6 +481,7 @@ const fr: Texts = {
     missing: (name: string, office: string) => `L’intégration ${name} (${office}) a été ajoutée ou modifiée après cette version et ne l’a peut-être pas.`,
     outdated: (name: string, office: string) => `Cette version n’a pas été envoyée à ${name} (${office}), par exemple à cause de son filtre.`,
     webPage: (name: string, office: string) => `L’intégration ${name} (${office}) a répondu par une page web, qui peut être un formulaire de connexion ou une erreur.`,
+    keepsMoved: (name: string) => `Si un événement est déplacé vers un autre calendrier, ${name} conserve sa version précédente.`,
     getsUnapproved: (name: string, option: string) => `${name} reçoit les modifications des règles avant leur approbation. Pour l’éviter, modifiez l’intégration et désactivez « ${option} ».`,
     missingRemedy: (office: string, steps: string) => `Un administrateur de ${office} peut l’envoyer avec ${steps}.`,
     missesPolicies: (name: string, count: number, action: string) => `Politiques actuelles que ${name} ne recevra pas : ${count}. Pour tout envoyer : ${action}`,

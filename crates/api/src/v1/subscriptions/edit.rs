@@ -73,9 +73,9 @@ pub(crate) async fn edit(
         names.resolve_option(target, name, Some(&before.target))?;
     }
 
-    let target = new_target.as_ref().unwrap_or(&before.target);
-    let mut warnings = names.warnings(&filter, target, name);
-    warnings.extend(edit_warnings(&before, target, &filter, body.options.is_some()));
+    let target = new_target.as_ref().unwrap_or(&before.target).clone();
+    let mut warnings = names.warnings(&filter, &target, name);
+    warnings.extend(edit_warnings(&before, &target, &filter, body.options.is_some()));
 
     let sets_target = new_target.is_some();
     let may_miss_policies = sets_target || filter != before.filter;
@@ -88,6 +88,8 @@ pub(crate) async fn edit(
     };
     let done = audit::did(describe_edit(&before, &edit));
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
+    // The stored filter has the types that its format implies.
+    warnings.extend(advice::edit_warnings(&before, &view.filter, &target));
 
     if sets_target {
         app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
@@ -215,10 +217,6 @@ fn edit_warnings(
     if version(&old) != version(&new) || filter.approved != before.filter.approved {
         warnings.push(NEW_VERSION.into());
     }
-
-    let known = advice::warnings(&before.filter, &before.target);
-    warnings
-        .extend(advice::warnings(filter, target).into_iter().filter(|new| !known.contains(new)));
     warnings
 }
 
