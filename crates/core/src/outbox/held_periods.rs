@@ -80,7 +80,8 @@ fn verdict(
     // The connector had nothing to send, as mail has for a policy that is over.
     let revision = revision::digests(policy, interest).revision;
     let was_skipped = !is_queued && row.sent.revision == Some(revision);
-    if was_skipped { PeriodRelation::NoSay } else { PeriodRelation::Lacks }
+    let is_outdated = queue.has_outdated_copy(&policy.uid);
+    if was_skipped && !is_outdated { PeriodRelation::NoSay } else { PeriodRelation::Lacks }
 }
 
 /// The verdict for a system that has accepted all that its subscription sends.

@@ -120,8 +120,7 @@ fn forget_copy(
 
     // The recorded status stays, because the same system at a new address must still hear of a revocation.
     if let Some(holding) = &mut row.holding {
-        holding.content = Default::default();
-        holding.entries.clear();
+        holding.forget_content();
         if !is_queued {
             row.sent.revision = None;
         }

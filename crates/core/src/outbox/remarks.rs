@@ -18,7 +18,7 @@ use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::Presence;
 use super::row::{ConfirmedCopy, Row};
-use super::{Outbox, StepContext, progress, rows};
+use super::{Outbox, StepContext, mailed_terms, progress, rows};
 use crate::model::systems::{DeliveryState, Filter, Subscription, SubscriptionId, mailed};
 
 const TAG: &str = "b";
@@ -129,6 +129,7 @@ pub(super) fn find_outdated_by_older_releases(outbox: &mut Outbox, cx: StepConte
         // A meeting or a deadline has its policy's entries, which do not show whether it has changed itself.
         for uid in uids.iter().filter(|uid| !parts::is_part(uid)) {
             let current = outbox.watch.current(cx.log, cx.calendars, uid);
+            forget_untold_terms(outbox, id, &current);
             if was_left_outdated(outbox, id, &current, cx.now.wall) {
                 outbox.set_outdated(id, &current, true);
             }
@@ -139,6 +140,24 @@ pub(super) fn find_outdated_by_older_releases(outbox: &mut Outbox, cx: StepConte
         if let Some(queue) = outbox.queues.get_mut(&id) {
             queue.outdated_search_after = next;
         }
+    }
+}
+
+/// Corrects a mailing list's row if it has terms as confirmed that the list was never told. Its next delivery then mails them.
+fn forget_untold_terms(outbox: &mut Outbox, id: SubscriptionId, current: &Current<'_>) {
+    let subscription = &*outbox.queues[&id].subscription;
+    let target = &subscription.target;
+    if !target.is_mail() || target.mails_attendees() {
+        return;
+    }
+
+    let mut row = Row::load(&outbox.pages, id, &current.uid);
+    if row.confirmed_copy() == ConfirmedCopy::Live
+        && let Some(holding) = &mut row.holding
+        && mailed_terms::has_untold_change(current, subscription)
+    {
+        holding.forget_content();
+        row.store(&mut outbox.pages, id, &current.uid);
     }
 }
 

@@ -124,6 +124,14 @@ impl Mailing {
     }
 }
 
+impl Holding {
+    /// Makes it match no version. It keeps its ruling.
+    pub(super) fn forget_content(&mut self) {
+        self.content = Default::default();
+        self.entries.clear();
+    }
+}
+
 impl NotBinding {
     /// Whether systems must drop the policy.
     pub(super) fn is_ended(self) -> bool {

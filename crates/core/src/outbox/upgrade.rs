@@ -174,6 +174,11 @@ fn review_confirmation(
 
 /// Has the next policies' confirmations checked. After an upgrade, the office thus signs once for what its systems hold.
 fn check_earlier_holdings(outbox: &mut Outbox, cx: StepContext<'_>) {
+    // A row can still claim terms that its system lacks.
+    if outbox.queues.values().any(|queue| queue.outdated_search_after.is_some()) {
+        return;
+    }
+
     let Some(after) = outbox.upgrade.holdings_after.take() else { return };
     if !outbox.queues.is_empty() {
         let uids = policies::uids_after(cx.log, cx.calendars, &after, POLICIES_PER_STEP);

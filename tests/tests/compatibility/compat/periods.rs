@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use fasti_tests::mocks::WebhookSink;
+use fasti_tests::mocks::{SmtpSink, WebhookSink};
 use fasti_tests::{Cluster, Fasti, Node, fasti, wait_for};
 use serde_json::{Value, json};
 
@@ -65,6 +65,39 @@ fn the_previous_release_runs_beside_the_receipts_for_periods() {
     wait_for("the same evidence", || Ok(versions(boston) == versions(core))).unwrap();
     let status = boston.api().get("/v1/status").unwrap();
     assert_eq!([&status["deferred"], &status["rejected"]], [0, 0]);
+}
+
+#[test]
+#[ignore = "needs the binaries of earlier releases; run .ci/compat"]
+fn a_list_is_missing_a_custom_field_that_the_previous_release_did_not_mail() {
+    let mut cluster = Cluster::of(&Release("0.7.0".into()).binary(), &["Core"]).unwrap();
+    let core = &mut cluster.nodes[0];
+    let server = SmtpSink::start().unwrap();
+    let options = "--option from=fasti@example.org --option to=staff@example.org";
+    does(core, &format!("subscription add Staff {} {options}", server.url()));
+    let publish = |kind: &str, payload: Value| {
+        let publication = json!({ "type": kind, "payload": payload });
+        core.api().send("POST", "/v1/publish", &publication).unwrap();
+        let is_done = || Ok(core.api().get("/v1/deliveries")?["deliveries"] == json!([]));
+        wait_for("the delivery", is_done).unwrap();
+    };
+    for (id, change) in [("A", "meals"), ("B", "title")] {
+        let start = json!({ "policy_id": id, "start_date": "2090-04-01", "meals": "30" });
+        publish("policy_start", start);
+        publish("policy_update", json!({ "policy_id": id, change: "40" }));
+    }
+    assert_eq!(server.count(), 3);
+
+    core.stop().unwrap();
+    core.upgrade_to(&fasti());
+    core.start().unwrap();
+    await_row(core, "A", "", "a replay is needed for Staff at Core");
+    await_row(core, "B", "", "1 of 1 1 of 1");
+    assert_eq!(server.count(), 3);
+
+    does(core, "subscription replay Staff --event policy-A");
+    await_row(core, "A", "", "1 of 1 1 of 1");
+    assert!(server.invitations()[3].replace("\r\n ", "").contains("meals: 40"));
 }
 
 /// Prints the figures in `docs/measured.md`.

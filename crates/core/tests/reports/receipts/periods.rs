@@ -1,6 +1,8 @@
 //! The receipts for amendments and endings, as an outsider reads them from a bundle.
 
 use fasti_core::command::{ConfirmationState, PeriodConfirmation, PeriodSubject, Revoke};
+use fasti_core::internal::{MissingSystems, mailed};
+use fasti_core::outbox::subscriptions;
 use jiff::{Timestamp, ToSpan as _};
 
 use super::*;
@@ -120,4 +122,109 @@ fn a_claim_for_a_period_that_is_due_at_a_crash_is_signed_at_startup() {
     world.restart(office);
     world.settle();
     assert_eq!(proven(&mut world, office)[1], (Cancellation, Confirmed));
+}
+
+/// Policy A is in force. A mailing list at the office has handled its start and this change.
+fn mailed_policy(types: &[&str], mut change: serde_json::Value) -> (World, OfficeId, OfficeId) {
+    let (mut world, [core, office, _]) = network();
+    let options = json!({ "to": "staff@example.org" }).to_string();
+    let list = NewSubscription {
+        name: "staff".into(),
+        target: Target { url: "smtp://mail.example".into(), options },
+        filter: Filter {
+            types: types.iter().map(|&kind| kind.into()).collect(),
+            ..Filter::default()
+        },
+        secret: Secret(vec![7; 32]),
+        start: Start::Now,
+    };
+    world.ask(office, list).unwrap();
+
+    let start = json!({ "policy_id": "A", "start_date": "2000-04-01", "end_date": "2090-12-31", "meals": 30 });
+    change["policy_id"] = json!("A");
+    for (kind, payload) in [("policy_start", start), ("policy_update", change)] {
+        let publication = json!({ "type": kind, "payload": payload });
+        world.ask(core, PolicyEvent::from_json(publication).unwrap()).unwrap();
+        accept(&mut world, office);
+    }
+    (world, core, office)
+}
+
+/// Restarts an office as if release 0.7 had made all its deliveries, whose rows have the same form.
+fn upgrade_from_0_7(world: &mut World, office: OfficeId) {
+    let disk = &world.offices[&office].disk;
+    for subscription in subscriptions(&*disk.0).unwrap() {
+        let key = [b"progress/", &subscription.id.0.to_be_bytes()[..], b"a"].concat();
+        disk.0.commit(&[fasti_core::Write { table: Table::Meta, key, value: None }]);
+    }
+    disk.forget("periods-checked");
+    world.restart(office);
+    world.settle();
+}
+
+fn is_missing(world: &mut World, office: OfficeId) -> bool {
+    !world.ask(office, MissingSystems { uid: UID.into() }).unwrap().is_empty()
+}
+
+#[test]
+fn an_upgrade_names_a_list_only_for_a_change_that_its_mail_did_not_tell() {
+    let today = Timestamp::from_millisecond(network().0.wall()).unwrap().in_tz("UTC").unwrap();
+    let amendment = json!({ "meals": 40, "fasti:from": today.date().to_string() });
+    let all: &[&str] = &[];
+    let cases = [
+        (all, json!({ "meals": 40 }), true),
+        (all, json!({ "meals": 40, "title": "Trips" }), true),
+        (all, json!({ "hotels": 90 }), true),
+        (all, json!({ "meals": 40, "fasti:from": "2001-01-01" }), true),
+        (&["policy_start", "policy_update"], amendment.clone(), true),
+        (all, amendment, false),
+        (all, json!({ "title": "Trips" }), false),
+        (all, json!({ "end_date": "2080-12-31" }), false),
+    ];
+    for (types, change, is_untold) in cases {
+        let (mut world, core, office) = mailed_policy(types, change.clone());
+        upgrade_from_0_7(&mut world, office);
+
+        assert!(sent(&mut world).is_empty(), "{change}");
+        for asked in [office, core] {
+            assert_eq!(is_missing(&mut world, asked), is_untold, "{change}");
+        }
+    }
+}
+
+#[test]
+fn the_next_delivery_mails_a_change_that_release_0_7_did_not_tell() {
+    let (mut world, core, office) = mailed_policy(&[], json!({ "meals": 40 }));
+    upgrade_from_0_7(&mut world, office);
+
+    approve(&mut world, core);
+    world.settle();
+    let attempts = confirm_all(&mut world, office);
+    let event = &attempts[0].delivery.event;
+    assert!(event[mailed::TERMS].as_str().unwrap().contains("meals: 40"));
+    assert!(!event.contains_key(mailed::UNCHANGED));
+
+    accept(&mut world, office);
+    assert!(!is_missing(&mut world, office));
+    assert_eq!(proven(&mut world, office), [(Terms, Confirmed)]);
+}
+
+#[test]
+fn an_office_signs_for_no_period_while_a_skipped_change_leaves_a_copy_outdated() {
+    let (mut world, core, office) = mailed_policy(&[], json!({ "title": "Trips" }));
+    subscribe(&mut world, office, "payroll", "{}", Filter::default());
+
+    world.patch(core, UID, json!({ "title": "Tours" }));
+    // The second delivery says that the change has settled.
+    for _ in 0..2 {
+        world.settle();
+        for attempt in sent(&mut world) {
+            let is_list = attempt.subscription.name == "staff";
+            let outcome = if is_list { Outcome::Skipped { receipt: Vec::new() } } else { taken() };
+            answer(&mut world, office, &attempt, outcome);
+        }
+    }
+    world.settle();
+    assert!(is_missing(&mut world, office));
+    assert_eq!(proven(&mut world, office), [(Terms, Unconfirmed)]);
 }
